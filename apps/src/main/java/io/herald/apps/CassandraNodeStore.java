@@ -125,7 +125,7 @@ final class CassandraNodeStore implements NodeStore {
         PersistenceQuery.get(system)
             .getReadJournalFor(CassandraReadJournal.class, CassandraConfig.PLUGINS.query()),
         DiskSpace.UNLIMITED,
-        begun,
+        io.herald.persistence.leadership.SoleLeader.INSTANCE,
         Optional.empty(),
         restoredMillis,
         this::unhealthyBecause);

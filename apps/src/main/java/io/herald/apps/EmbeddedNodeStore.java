@@ -18,8 +18,8 @@ import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
-import io.herald.persistence.lease.Leases;
-import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.leadership.Leadership;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.replicated.Replicas;
 import java.io.InputStream;
 import java.util.List;
@@ -51,12 +51,15 @@ final class EmbeddedNodeStore implements NodeStore {
   public BrokerStore open(ActorSystem<?> system) {
     store = EmbeddedStore.of(system);
     // This node owns everything in its data directory, which is locked.
-    return forBroker(system, store, SoleOwner.INSTANCE, Optional.empty());
+    return forBroker(system, store, SoleLeader.INSTANCE, Optional.empty());
   }
 
   /** Adapts the store for the broker; {@code replicas} is present if the store is replicated. */
   static BrokerStore forBroker(
-      ActorSystem<?> system, EmbeddedStore store, Leases leases, Optional<Replicas> replicas) {
+      ActorSystem<?> system,
+      EmbeddedStore store,
+      Leadership leadership,
+      Optional<Replicas> replicas) {
     return new BrokerStore(
         PLUGINS,
         Optional.of(EventWriter.of(system)),
@@ -64,7 +67,7 @@ final class EmbeddedNodeStore implements NodeStore {
         PersistenceQuery.get(system)
             .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
         DiskSpace.of(store.dataDirectory()),
-        leases,
+        leadership,
         replicas.map(all -> all),
         Math.max(
             RestoreMark.millis(store.dataDirectory().path()),

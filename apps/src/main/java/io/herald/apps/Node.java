@@ -518,7 +518,7 @@ final class Node {
       return;
     }
     try {
-      broker.handOff(timeout).toCompletableFuture().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+      broker.handOff().toCompletableFuture().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException slow) {
       system
           .log()

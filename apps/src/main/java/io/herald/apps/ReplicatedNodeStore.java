@@ -20,7 +20,6 @@ import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.replicated.Detachment;
-import io.herald.persistence.replicated.FencedLeases;
 import io.herald.persistence.replicated.RaftTls;
 import io.herald.persistence.replicated.ReplicaSettings;
 import io.herald.persistence.replicated.ReplicaStatus;
@@ -169,7 +168,7 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public BrokerStore open(ActorSystem<?> system) {
     return EmbeddedNodeStore.forBroker(
-        system, store, new FencedLeases(leases.begin(system), replicas), Optional.of(replicas));
+        system, store, io.herald.persistence.leadership.SoleLeader.INSTANCE, Optional.of(replicas));
   }
 
   @Override

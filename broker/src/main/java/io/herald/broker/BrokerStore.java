@@ -5,7 +5,7 @@ import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
-import io.herald.persistence.lease.Leases;
+import io.herald.persistence.leadership.Leadership;
 import io.herald.persistence.lease.RaftGroups;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -16,7 +16,7 @@ import java.util.function.Supplier;
  * @param plugins the persistence plugins for all stored data
  * @param eventWriter writes events without going through an actor; empty if unsupported
  * @param purge deletes all data for a persistence ID
- * @param leases determine which node owns a partition
+ * @param leadership determines which node runs a topic or partition
  * @param parts the store's Raft groups, if some are closer to this node than others
  * @param restoredMillis time of the last restore from a backup, since the epoch; 0 = never
  * @param trouble the last failure, or empty if the store is healthy
@@ -27,7 +27,7 @@ public record BrokerStore(
     PersistenceIdPurge purge,
     ReadJournal journal,
     DiskSpace disk,
-    Leases leases,
+    Leadership leadership,
     Optional<RaftGroups> parts,
     long restoredMillis,
     Supplier<Optional<String>> trouble) {

@@ -10,8 +10,7 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import io.herald.broker.auth.AuthServers;
-import io.herald.broker.cluster.LoadPlacement;
-import io.herald.broker.cluster.TopicSharding;
+import io.herald.broker.cluster.Shards;
 import io.herald.broker.connection.ConnectionContext;
 import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.connection.ConnectionMessage.Drain;
@@ -24,6 +23,7 @@ import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.placement.LoadMeter;
+import io.herald.broker.placement.PartitionShards;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
@@ -43,6 +43,7 @@ import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.topic.UndeliveredResponder;
+import io.herald.broker.wire.RemoteWatch;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
@@ -64,7 +65,6 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
@@ -91,7 +91,7 @@ public final class LocalBroker implements Broker {
   private final TopicDirectory directory = new TopicDirectory();
   private final Connections connections;
   private final Optional<AuthServers> authServers;
-  private final Optional<TopicSharding> sharding;
+  private final Optional<Shards> shards;
   private final DiskReserve reserve;
   private final LoadMeter meter;
   private final ActorRef<Topics.Command> topics;
@@ -132,22 +132,31 @@ public final class LocalBroker implements Broker {
             store.disk(),
             store.parts().map(RaftGroups::peerDisks).orElse(PeerDisks.NONE),
             settings.store().minFreeSpace());
-    stats.leases(store.leases()::metrics);
     store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
     shared = topicContext(listener, knownChannels);
     startDiskKeeper();
-    this.sharding =
-        settings.store().store().isShared()
-            ? Optional.of(
-                TopicSharding.start(
-                    system, shared, store.leases(), store.parts(), store::unhealthyBecause))
+    boolean isShared = settings.store().store().isShared();
+    if (isShared) {
+      RemoteWatch.start(system, settings.cluster().clusterFailureAfter());
+    }
+    this.shards =
+        isShared
+            ? Optional.of(new Shards(system, shared, store.leadership(), store::unhealthyBecause))
             : Optional.empty();
     this.meter =
-        sharding.map(TopicSharding::meter).orElseGet(() -> LoadPlacement.meter(system, stats));
+        new LoadMeter(
+            stats,
+            new PartitionShards(store.leadership().shards()),
+            system.settings().config().getInt("herald.placement.idle-load"),
+            settings
+                .cluster()
+                .rebalanceInterval()
+                .dividedBy(2), // so that each round sees fresh data
+            System::nanoTime);
     Behavior<Topics.Command> all =
         Topics.create(
             shared,
-            sharding.map(started -> started),
+            shards.map(started -> started),
             settings.cluster().defaultPartitions(),
             connections::tellAll);
     this.topics = NodeActors.start(system, all, "herald-topics", ON_LOOP);
@@ -221,8 +230,8 @@ public final class LocalBroker implements Broker {
    * all of them have been opened.
    */
   public CompletionStage<Done> findStoredTopics() {
-    if (sharding.isPresent()) {
-      sharding.get().awaken(store.query(CurrentPersistenceIdsQuery.class));
+    if (shards.isPresent()) {
+      shards.get().start(store.query(CurrentPersistenceIdsQuery.class));
       return recovered;
     }
     return persistenceIds()
@@ -303,7 +312,7 @@ public final class LocalBroker implements Broker {
   }
 
   public int partitions() {
-    return sharding.map(TopicSharding::partitions).orElseGet(directory::partitions);
+    return shards.map(Shards::partitions).orElseGet(directory::partitions);
   }
 
   /** The load of this node's partitions in messages per second; see {@link LoadMeter}. */
@@ -314,24 +323,9 @@ public final class LocalBroker implements Broker {
   /**
    * Hands off this node's partitions to other nodes, if there are any. Clients keep working during
    * the handoff.
-   *
-   * @param timeout how long the caller waits; partitions start to move within half this time
    */
-  public CompletionStage<Done> handOff(Duration timeout) {
-    long half = timeout.toNanos() / 2;
-    long due = System.nanoTime() + half;
-    CompletionStage<Done> begun =
-        store
-            .parts()
-            .map(parts -> parts.leave().toCompletableFuture())
-            .orElseGet(() -> CompletableFuture.completedFuture(Done.getInstance()))
-            .completeOnTimeout(Done.getInstance(), half, TimeUnit.NANOSECONDS);
-    return sharding
-        .map(
-            all ->
-                begun.thenComposeAsync(
-                    done -> all.handOver(Duration.ofNanos(due - System.nanoTime()))))
-        .orElse(begun);
+  public CompletionStage<Done> handOff() {
+    return store.leadership().leave();
   }
 
   /**
@@ -359,11 +353,8 @@ public final class LocalBroker implements Broker {
               authServers.ifPresent(AuthServers::close);
               return AskPattern.ask(topics, Topics.Drain::new, ASK_TIMEOUT, system.scheduler());
             })
-        .thenApply(
-            done -> {
-              sharding.ifPresent(TopicSharding::stopRegionsWhenEmpty);
-              return Done.getInstance();
-            });
+        .thenCompose(
+            done -> shards.map(Shards::stop).orElse(CompletableFuture.completedFuture(done)));
   }
 
   @Override

@@ -38,6 +38,7 @@ import io.herald.broker.stats.Counts;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.broker.wire.NodeMessage;
+import io.herald.broker.wire.RemoteWatch;
 import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
@@ -587,8 +588,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         zone.isEmpty() && region.isEmpty()
             ? notCounted -> {}
             : count -> counts.add(Count.deliveries(proximity), count));
-    getContext()
-        .watchWith(consumer.connection(), new ConsumerGone(consumer.id(), consumer.connection()));
+    RemoteWatch.watchWith(
+        getContext(),
+        consumer.connection(),
+        new ConsumerGone(consumer.id(), consumer.connection()));
     consumer.connection().tell(new Subscribed(index, getContext().getSelf()));
   }
 
@@ -616,6 +619,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     Subscriber consumer = delivery.consumer(gone.consumer());
     if (consumer != null && consumer.connection().equals(gone.connection())) {
       remove(gone.consumer());
+      gone.connection().tell(hasMoved(parts)); // its node may only have been slow
     }
     closeIfDeserted();
   }

@@ -20,6 +20,7 @@ import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.broker.wire.NodeMessage;
 import io.herald.persistence.leadership.Ownership;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -27,9 +28,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Runs one partition in a cluster with a shared store, on the node that holds its lease ({@link
- * LeasedEntity}). It gets the settings from the topic, starts the {@link TopicPartition} as its
- * child and reports its location to the other nodes. Messages do not pass through this actor.
+ * Runs one partition in a cluster with a shared store, on the leader of its shard ({@link
+ * ShardHost}). It gets the settings from the topic, starts the {@link TopicPartition} as its child
+ * and reports its location to the other nodes. Messages do not pass through this actor.
  *
  * <pre>
  * ASKING ──► STARTING ──► LIVE ──► (moved to another node)
@@ -96,7 +97,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private final TopicName topic;
   private final int index;
   private final Ownership ownership;
-  private final TopicSharding sharding;
+  private final Shards shards;
   private final ActorRef<Topic.Description> descriptions;
   private final StashBuffer<Command> early;
   private final List<ActorRef<Done>> deleters =
@@ -112,7 +113,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       TopicName topic,
       int index,
       Ownership ownership,
-      TopicSharding sharding) {
+      Shards shards) {
     super(context);
     context.setLoggerName(PartitionEntity.class);
     this.early = early;
@@ -120,30 +121,23 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     this.topic = topic;
     this.index = index;
     this.ownership = ownership;
-    this.sharding = sharding;
+    this.shards = shards;
     this.descriptions = context.messageAdapter(Topic.Description.class, FromTopic::new);
     describe();
   }
 
-  /** Creates a partition whose lease this node holds. */
+  /** Creates a partition of a shard that this node leads. */
   static Behavior<Command> create(
-      TopicContext shared,
-      TopicName topic,
-      int index,
-      Ownership ownership,
-      TopicSharding sharding) {
+      TopicContext shared, TopicName topic, int index, Ownership ownership, Shards shards) {
     return Behaviors.setup(
         context ->
             Behaviors.withStash(
                 STASH_MAX,
                 early ->
-                    new PartitionEntity(
-                        context, early, shared, topic, index, ownership, sharding)));
+                    new PartitionEntity(context, early, shared, topic, index, ownership, shards)));
   }
 
-  /**
-   * Fails this actor if the partition fails. The actor is restarted when this node holds the lease.
-   */
+  /** Fails this actor if the partition fails. The {@link ShardHost} restarts it. */
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal instanceof ChildFailed failed) {
@@ -155,7 +149,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     } else if (signal == PostStop.instance()) {
       shared.stats().removePartition(topic, index);
       if (phase == Phase.LIVE) {
-        sharding.closed(topic, hosted());
+        shards.closed(topic);
       }
     }
     return Behaviors.unhandled();
@@ -163,8 +157,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   @Override
   public Behavior<Command> onMessage(Command command) {
-    if (isForNewerIncarnation(command)) {
-      sharding.tell(topic, index, command);
+    if (command instanceof Forward forward && isForNewerIncarnation(forward)) {
+      passivate();
+      shards.tell(topic, index, forward);
       return Behaviors.stopped();
     } else if (command instanceof FromTopic from) {
       if (from.description() == Topic.NotDescribed.INSTANCE) {
@@ -183,6 +178,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     } else if (command == HasLeft.INSTANCE) {
       return Behaviors.stopped();
     } else if (command == IsDeleted.INSTANCE) {
+      passivate();
       shared.listener().topicDeleted(topic);
       deleters.forEach(deleter -> deleter.tell(Done.getInstance()));
       return Behaviors.stopped();
@@ -193,6 +189,10 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       stash(command);
     }
     return this;
+  }
+
+  private void passivate() {
+    shards.passivate(TopicOrPartition.of(topic, index));
   }
 
   private boolean isReady() {
@@ -217,11 +217,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
    * Whether a command belongs to a newer incarnation of the topic. An ephemeral topic exists only
    * in its actor, so it is re-created after a move, with new partitions.
    */
-  private boolean isForNewerIncarnation(Command command) {
-    return isReady()
-        && topic.isEphemeral()
-        && command instanceof Forward forward
-        && forward.incarnation() > described.incarnation();
+  private boolean isForNewerIncarnation(Forward forward) {
+    return isReady() && topic.isEphemeral() && forward.incarnation() > described.incarnation();
   }
 
   /**
@@ -240,7 +237,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   private void describe() {
-    sharding.tell(topic, new Topic.Describe(index, descriptions));
+    shards.tell(topic, new Topic.Describe(index, descriptions));
     getContext().scheduleOnce(ASK_AGAIN, getContext().getSelf(), AskAgain.INSTANCE);
   }
 
@@ -269,24 +266,19 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return this; // gateways detect that the partition is unresponsive
     }
     if (!(message instanceof Topic.PartitionReady)) {
-      sharding.tell(topic, message);
+      shards.tell(topic, message);
       return this;
     }
     phase = described.isLive() ? Phase.LIVE : Phase.REMOVING;
     if (phase == Phase.LIVE) {
-      sharding.opened(topic, hosted());
+      shards.opened(topic);
     }
     return early.unstashAll(this);
   }
 
-  private TopicGateway.Hosted hosted() {
-    return new TopicGateway.Hosted(
-        described.incarnation(), described.spec(), new TopicGateway.Located(index, partition));
-  }
-
   private void onReadyCommand(Command command) {
     if (command instanceof Locate locate && phase == Phase.LIVE) {
-      locate.replyTo().tell(hosted().partition());
+      locate.replyTo().tell(new TopicGateway.Located(index, partition));
     } else if (command instanceof Forward forward) {
       forward(forward);
     } else if (command != Wake.INSTANCE && phase == Phase.LIVE) {

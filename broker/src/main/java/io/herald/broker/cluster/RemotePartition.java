@@ -1,8 +1,5 @@
 package io.herald.broker.cluster;
 
-import akka.actor.ActorIdentity;
-import akka.actor.Address;
-import akka.actor.Identify;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -11,11 +8,8 @@ import akka.actor.typed.Signal;
 import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
-import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
-import akka.cluster.ClusterEvent.UnreachableMember;
-import akka.cluster.typed.Cluster;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage;
@@ -33,42 +27,23 @@ import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.partition.TopicPartition.Subscribe;
 import io.herald.lookup.actor.NodeActors;
 import java.time.Duration;
-import java.util.List;
-import java.util.Optional;
 
 /**
  * A local proxy for a partition on another node. Appends go through an {@link AppendWindow}, so
  * that every publisher gets a reply even if the other node fails. Each subscription gets a {@link
  * RemoteConsumer}. Other commands are forwarded.
  *
- * <p>While appends are in flight, this actor periodically probes the partition's actor; Akka
- * replies to the probe without involving the store. If the node is unresponsive, the {@link
- * TopicGateway} routes publishers to other partitions, and this actor returns appends to their
- * publishers until the node responds.
- *
- * <p>When the cluster marks the node unreachable, consumers resubscribe. Until the node is back or
- * the partition has moved, their connections assign the ready count to other partitions.
- *
- * <p>Stops together with the partition's actor and persists nothing.
+ * <p>Stops soon after its {@link TopicGateway} has given up the partition, and persists nothing.
  */
 public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartition.Command> {
-  private static final int SILENCE_TICKS = 4; // probes per silence timeout
+  private static final Duration DEADLINE_CHECK = Duration.ofMillis(250);
 
-  /** Notifies the gateway that a partition's node has stopped or resumed responding. */
-  record Silence(ActorRef<TopicPartition.Command> standIn, boolean isSilent) {}
+  /** The partition has stopped, has been replaced, or cannot be reached. */
+  enum Gone implements TopicPartition.Command {
+    INSTANCE
+  }
 
   private record Answered(AppendReply reply) implements TopicPartition.Command {}
-
-  /** The partition's actor has responded. */
-  private enum ProbeReply implements TopicPartition.Command {
-    INSTANCE
-  }
-
-  private enum PartitionGone implements TopicPartition.Command {
-    INSTANCE
-  }
-
-  private record Unreachable(Address node) implements TopicPartition.Command {}
 
   /** The grace period for late replies from a stopped partition has expired. */
   private enum LateRepliesExpired implements TopicPartition.Command {
@@ -84,68 +59,28 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   private final RemoteSettings settings;
   private final AppendWindow appends;
   private final TimerScheduler<TopicPartition.Command> timers;
-  private final ActorRef<Silence> gateway;
-  private final ActorRef<ActorIdentity> probeReplies;
-  private long askedNanos; // when the pending probe was sent; 0 = none
-  private boolean isSilent;
   private boolean isGone;
 
   private RemotePartition(
       ActorContext<TopicPartition.Command> context,
       TimerScheduler<TopicPartition.Command> timers,
       int index,
-      ActorRef<TopicPartition.Command> partition,
-      Optional<AppendCalls> calls,
-      ActorRef<Silence> gateway) {
+      ActorRef<TopicPartition.Command> partition) {
     super(context);
     context.setLoggerName(RemotePartition.class);
     this.timers = timers;
     this.index = index;
     this.partition = partition;
-    this.gateway = gateway;
-    this.probeReplies =
-        context.messageAdapter(ActorIdentity.class, identity -> ProbeReply.INSTANCE);
     this.settings = RemoteSettings.of(context.getSystem().settings().config());
     ActorRef<AppendReply> answers = context.messageAdapter(AppendReply.class, Answered::new);
-    this.appends = new AppendWindow(settings, answers, sender(calls, context.getSelf()));
-    context.watchWith(partition, PartitionGone.INSTANCE);
-    Cluster.get(context.getSystem())
-        .subscriptions()
-        .tell(
-            akka.cluster.typed.Subscribe.create(
-                context.messageAdapter(
-                    UnreachableMember.class, event -> new Unreachable(event.member().address())),
-                UnreachableMember.class));
+    this.appends = new AppendWindow(settings, answers, partition::tell);
   }
 
   static Behavior<TopicPartition.Command> create(
-      int index,
-      ActorRef<TopicPartition.Command> partition,
-      Optional<AppendCalls> calls,
-      ActorRef<Silence> gateway) {
+      int index, ActorRef<TopicPartition.Command> partition) {
     return Behaviors.setup(
         context ->
-            Behaviors.withTimers(
-                timers -> new RemotePartition(context, timers, index, partition, calls, gateway)));
-  }
-
-  private AppendWindow.Sender sender(
-      Optional<AppendCalls> calls, ActorRef<TopicPartition.Command> self) {
-    return new AppendWindow.Sender() {
-      @Override
-      public void send(Append append) {
-        if (isGone) { // it stopped while a call was waiting to be sent
-          append.redirect();
-        } else {
-          partition.tell(append);
-        }
-      }
-
-      @Override
-      public boolean call(List<Append> all) {
-        return calls.isPresent() && calls.get().call(partition, all, self::tell);
-      }
-    };
+            Behaviors.withTimers(timers -> new RemotePartition(context, timers, index, partition)));
   }
 
   /**
@@ -157,7 +92,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     if (signal == PostStop.instance()) {
       appends.partitionGone(
           isGone
-              ? "the partition has left " + node()
+              ? "the partition on " + node() + " has stopped or is unreachable"
               : "the connection to " + node() + " was closed");
     }
     return Behaviors.unhandled();
@@ -170,9 +105,6 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     } else if (command instanceof Answered answered) {
       appends.answered(answered.reply());
       return isGone && appends.isEmpty() ? Behaviors.stopped() : this;
-    } else if (command instanceof AppendCalls.Ended ended) {
-      appends.callEnded(ended);
-      return isGone && appends.isEmpty() ? Behaviors.stopped() : this;
     } else if (command instanceof Subscribe subscribe) {
       getContext()
           .spawnAnonymous(
@@ -180,20 +112,10 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
               DispatcherSelector.sameAsParent());
     } else if (command == AppendTick.INSTANCE) {
       onTick();
-    } else if (command == ProbeReply.INSTANCE) {
-      askedNanos = 0;
-      silent(false);
-      appends.failLost("the response from " + node() + " was lost");
-    } else if (command instanceof Unreachable unreachable) {
-      if (unreachable.node().equals(partition.path().address())) {
-        endSubscriptions();
-      }
-    } else if (command == PartitionGone.INSTANCE) {
+    } else if (command == Gone.INSTANCE) {
       return onPartitionGone();
     } else if (command == LateRepliesExpired.INSTANCE) {
-      return appends.isCalling()
-          ? onPartitionGone()
-          : Behaviors.stopped(); // a pending call eventually times out
+      return Behaviors.stopped();
     } else {
       partition.tell(command);
     }
@@ -201,58 +123,23 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   private void onAppend(Append append) {
-    if (!isGone && !timers.isTimerActive(AppendTick.INSTANCE)) {
-      timers.startTimerWithFixedDelay(
-          AppendTick.INSTANCE, AppendTick.INSTANCE, settings.silence().dividedBy(SILENCE_TICKS));
-      silent(isUnreachable());
+    if (isGone) {
+      append.redirect();
+      return;
     }
-    if (isGone || isSilent) {
-      appends.turnAway(append);
-    } else {
-      appends.add(append, System.nanoTime());
+    if (!timers.isTimerActive(AppendTick.INSTANCE)) {
+      timers.startTimerWithFixedDelay(AppendTick.INSTANCE, DEADLINE_CHECK);
     }
+    appends.add(append, System.nanoTime());
   }
 
   private void onTick() {
-    long now = System.nanoTime();
     appends.expire(
-        now,
+        System.nanoTime(),
         "no response from " + node() + " within " + settings.appendDeadline().toSeconds() + " s");
-    if (askedNanos == 0 && appends.isIdle() && !isSilent) {
+    if (appends.isEmpty()) {
       timers.cancel(AppendTick.INSTANCE);
-    } else if (askedNanos == 0) {
-      askedNanos = now;
-      Adapter.toClassic(partition).tell(new Identify(index), Adapter.toClassic(probeReplies));
-    } else if (now - askedNanos > settings.silence().toNanos()) {
-      silent(true);
-      askedNanos = 0; // the probe may have been lost, so resend it
     }
-    if (isSilent && isUnreachable()) {
-      appends.failInFlight(node() + " is not responding");
-    }
-  }
-
-  private void silent(boolean isSilentNow) {
-    if (isSilent != isSilentNow) {
-      isSilent = isSilentNow;
-      gateway.tell(new Silence(getContext().getSelf(), isSilent));
-      if (isSilent) {
-        appends.silent(node() + " is not responding");
-      }
-    }
-  }
-
-  /** Whether the cluster considers the partition's node unreachable. */
-  private boolean isUnreachable() {
-    return Cluster.get(getContext().getSystem()).state().getUnreachable().stream()
-        .anyMatch(member -> member.address().equals(partition.path().address()));
-  }
-
-  private boolean isMember() {
-    return Cluster.get(getContext().getSystem())
-        .state()
-        .members()
-        .exists(member -> member.address().equals(partition.path().address()));
   }
 
   /**
@@ -265,7 +152,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     timers.cancel(AppendTick.INSTANCE);
     endSubscriptions();
     appends.returnWaiting();
-    if (appends.isEmpty() || isUnreachable() || !isMember()) { // a dead node sends no replies
+    if (appends.isEmpty()) {
       return Behaviors.stopped();
     }
     timers.startSingleTimer(LateRepliesExpired.INSTANCE, settings.lateAnswers());
@@ -349,8 +236,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     /** Makes the connection resubscribe, regardless of why this actor stopped. */
     @Override
     public Behavior<Object> onSignal(Signal signal) {
-      if (signal instanceof Terminated terminated) {
-        return terminated.getRef().path().equals(connection.path()) ? ended() : Behaviors.stopped();
+      if (signal instanceof Terminated) { // the connection
+        return ended();
       } else if (signal == PostStop.instance() && !hasEnded) {
         connection.tell(new ChannelMoved(index, getContext().getSelf().narrow()));
       }
@@ -419,7 +306,6 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
         return isUnused ? this : Behaviors.stopped();
       }
       channel = subscribed.channel();
-      getContext().watch(channel);
       connection.tell(new Subscribed(index, getContext().getSelf().narrow()));
       return this;
     }

@@ -7,7 +7,6 @@ import java.time.Duration;
  * Limits for communicating with partitions on other nodes; see reference.conf.
  *
  * @param appendDeadline maximum time to wait for the reply to an append
- * @param silence time without a response after which a partition's node is considered unresponsive
  * @param lateAnswers time to wait for late replies after the partition has stopped
  * @param windowBytes maximum total size of in-flight appends per partition
  * @param windowCount maximum number of in-flight appends per partition
@@ -15,7 +14,6 @@ import java.time.Duration;
  */
 record RemoteSettings(
     Duration appendDeadline,
-    Duration silence,
     Duration lateAnswers,
     long windowBytes,
     int windowCount,
@@ -25,7 +23,6 @@ record RemoteSettings(
     Config remote = system.getConfig("herald.remote");
     return new RemoteSettings(
         remote.getDuration("append-deadline"),
-        remote.getDuration("silence"),
         remote.getDuration("late-answers"),
         remote.getBytes("append-window-bytes"),
         remote.getInt("append-window-count"),

@@ -1,28 +1,33 @@
 package io.herald.broker.cluster;
 
+import akka.actor.Address;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.Topic.Host;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.HashMap;
+import java.util.Map;
 
 /** Runs the partitions of a topic on any node of the cluster. */
-public final class ShardedHost implements Host {
+final class ShardedHost implements Host {
   private final ActorContext<Topic.Command> context;
   private final TopicName name;
-  private final TopicSharding sharding;
-  private final Set<ActorRef<Topic.Notice>> users = new HashSet<>();
+  private final Shards shards;
+
+  /** The latest gateway of each node that has used the topic. */
+  private final Map<Address, ActorRef<Topic.Notice>> users = new HashMap<>();
+
   private long incarnation;
 
-  public ShardedHost(ActorContext<Topic.Command> context, TopicName name, TopicSharding sharding) {
+  ShardedHost(ActorContext<Topic.Command> context, TopicName name, Shards shards) {
     this.context = context;
     this.name = name;
-    this.sharding = sharding;
+    this.shards = shards;
   }
 
   @Override
@@ -39,7 +44,7 @@ public final class ShardedHost implements Host {
       return;
     }
     for (int index = 0; index < state.partitions(); index++) {
-      sharding.tell(name, index, PartitionEntity.Wake.INSTANCE);
+      shards.tell(name, index, PartitionEntity.Wake.INSTANCE);
     }
   }
 
@@ -53,32 +58,25 @@ public final class ShardedHost implements Host {
 
   @Override
   public void forward(Topic.Command command) {
-    sharding.tell(name, command);
+    shards.tell(name, command);
   }
 
   @Override
   public void tell(int partition, TopicPartition.Command command) {
-    sharding.tell(name, partition, new PartitionEntity.Forward(incarnation, command));
+    shards.tell(name, partition, new PartitionEntity.Forward(incarnation, command));
   }
 
   @Override
   public void attached(ActorRef<Topic.Notice> user, TopicState state) {
-    if (users.add(user)) {
-      context.watchWith(user, new Topic.Detached(user));
-    }
+    users.put(user.path().address(), user);
     if (state.isLive()) {
       user.tell(attachedTo(state));
     }
   }
 
   @Override
-  public void detached(ActorRef<Topic.Notice> user) {
-    users.remove(user);
-  }
-
-  @Override
   public void opened(TopicState state) {
-    users.forEach(user -> user.tell(attachedTo(state)));
+    users.values().forEach(user -> user.tell(attachedTo(state)));
   }
 
   private Topic.Attached attachedTo(TopicState state) {
@@ -87,12 +85,12 @@ public final class ShardedHost implements Host {
 
   @Override
   public void refused(String reason) {
-    users.forEach(user -> user.tell(new Topic.Refused(reason)));
+    users.values().forEach(user -> user.tell(new Topic.Refused(reason)));
   }
 
   @Override
   public void notCreated(String reason) {
-    users.forEach(user -> user.tell(new Topic.NotCreated(reason)));
+    users.values().forEach(user -> user.tell(new Topic.NotCreated(reason)));
   }
 
   /** Does nothing, because gateways detect that the topic is unresponsive. */
@@ -107,7 +105,7 @@ public final class ShardedHost implements Host {
 
   @Override
   public void closed(TopicState state) {
-    sharding.forget(name, state.partitions());
-    users.forEach(user -> user.tell(Topic.Gone.INSTANCE));
+    shards.passivate(TopicOrPartition.of(name));
+    users.values().forEach(user -> user.tell(Topic.Gone.INSTANCE));
   }
 }

@@ -20,11 +20,12 @@ import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.NodeMessage;
+import io.herald.broker.wire.RemoteWatch;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -35,9 +36,8 @@ import java.util.Set;
  * partitions and follows them when they move. {@link Topics}, its parent, uses it like the topic
  * itself; administrative commands are forwarded to the topic.
  *
- * <p>Publishers avoid partitions on unresponsive nodes unless there is no alternative. If the topic
- * itself does not respond because its node has just died, this actor queries all nodes for the
- * topic's partitions and starts with the ones it finds.
+ * <p>A partition is given up when its shard has a new leader, its actor stops, or its node stops
+ * responding. Until it has been located again, publishers use the topic's other partitions.
  *
  * <pre>
  * ATTACHING ──► SHUT ──► OPEN ──► (deleted)
@@ -50,19 +50,23 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** The location of a ready partition; the reply to {@link PartitionEntity.Locate}. */
   record Located(int index, ActorRef<TopicPartition.Command> partition) implements NodeMessage {}
 
-  /**
-   * A partition that is running on some node; the reply to {@link TopicSharding.WhatRuns}.
-   *
-   * @param spec the partition's view of the topic's settings
-   */
-  record Hosted(long incarnation, TopicSpec spec, Located partition) implements NodeMessage {}
+  /** The leader of a shard with this topic or one of its partitions has changed. */
+  record LeaderChanged(int shard) {}
 
   private record TopicEnded(ActorRef<Topic.Command> topic) {}
 
-  private record PartitionEnded(int index, PartitionRef partition) {}
+  private record PartitionEnded(int index, ActorRef<TopicPartition.Command> partition) {}
 
-  /** Locates a partition again after it has stopped. */
-  private record LocateAgain(int index, Duration after) {}
+  /** Repeats requests sooner than {@link Check}, because an actor that is stopping loses them. */
+  private record Retry(Duration after) {}
+
+  /**
+   * A located partition.
+   *
+   * @param actor the partition itself, on any node
+   * @param local what this node's clients use: the same actor, or its {@link RemotePartition}
+   */
+  private record Route(ActorRef<TopicPartition.Command> actor, PartitionRef local) {}
 
   private enum Check {
     INSTANCE
@@ -80,7 +84,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** Retry interval for pending requests, which can be lost while an actor moves. */
   private static final Duration CHECK = Duration.ofSeconds(1);
 
-  private static final Duration FIRST_RETRY = Duration.ofMillis(40);
+  private static final Duration FIRST_RETRY = Duration.ofMillis(100);
 
   /**
    * Number of checks after which waiting clients are rejected. This outlasts a failover but is
@@ -104,7 +108,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private static final int STASH_MAX = 10_000;
 
   private final TopicName name;
-  private final TopicSharding sharding;
+  private final Shards shards;
   private final ActorRef<Topics.Command> topics;
   private final TopicSpec newSpec;
   private final StashBuffer<Object> early;
@@ -117,9 +121,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private long incarnation;
   private ActorRef<Topic.Command> topic; // null while no topic actor is watched
   private TopicSpec spec = TopicSpec.UNSPECIFIED;
-  private PartitionRef[] partitions = new PartitionRef[0]; // null if not located
-  private final Set<ActorRef<TopicPartition.Command>> silent =
-      new HashSet<>(); // unresponsive partitions
+  private Route[] partitions = new Route[0]; // null if not located
+  private boolean isRetrying;
 
   private TopicGateway(
       ActorContext<Object> context,
@@ -127,7 +130,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       TopicName name,
       boolean mayCreate,
       TopicSpec newSpec,
-      TopicSharding sharding,
+      Shards shards,
       ActorRef<Topics.Command> topics) {
     super(context);
     context.setLoggerName(TopicGateway.class);
@@ -135,24 +138,25 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     this.name = name;
     this.mayCreate = mayCreate;
     this.newSpec = newSpec;
-    this.sharding = sharding;
+    this.shards = shards;
     this.topics = topics;
+    shards.follow(TopicOrPartition.of(name), context.getSelf());
     check();
+    retrySoon(FIRST_RETRY);
   }
 
   static Behavior<Topic.Command> create(
       TopicName name,
       boolean mayCreate,
       TopicSpec newSpec,
-      TopicSharding sharding,
+      Shards shards,
       ActorRef<Topics.Command> topics) {
     return Behaviors.<Object>setup(
             context ->
                 Behaviors.withStash(
                     STASH_MAX,
                     early ->
-                        new TopicGateway(
-                            context, early, name, mayCreate, newSpec, sharding, topics)))
+                        new TopicGateway(context, early, name, mayCreate, newSpec, shards, topics)))
         .narrow();
   }
 
@@ -170,26 +174,19 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       return closed();
     } else if (message instanceof Located located) {
       onLocated(located);
-    } else if (message instanceof Hosted hosted) {
-      return onHosted(hosted);
     } else if (message instanceof TopicEnded ended) {
-      if (ended.topic().equals(topic)) {
-        topic = null;
-        attach();
-        scheduleCheck();
-      }
+      onTopicEnded(ended.topic());
     } else if (message instanceof PartitionEnded ended) {
-      onPartitionEnded(ended);
-    } else if (message instanceof RemotePartition.Silence silence) {
-      onSilence(silence);
-    } else if (message instanceof LocateAgain again) {
-      locateSoon(again.index(), again.after().multipliedBy(2));
+      onPartitionEnded(ended.index(), ended.partition());
+    } else if (message instanceof LeaderChanged changed) {
+      onLeaderChanged(changed.shard());
+    } else if (message instanceof Retry retry) {
+      isRetrying = false;
+      request();
+      retrySoon(retry.after().multipliedBy(2));
     } else if (message == Check.INSTANCE) {
       isChecking = false;
       check();
-      if (phase != Phase.OPEN) {
-        sharding.askAllNodes(name, getContext().getSelf().narrow());
-      }
     } else if (message instanceof Topic.Command command) {
       return onCommand(command);
     } else {
@@ -207,6 +204,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   @Override
   public Behavior<Object> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
+      shards.unfollow(getContext().getSelf());
       for (Topic.Subscribe each : unlocated) {
         each.consumer()
             .connection()
@@ -224,13 +222,9 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   /** Retries pending requests. */
   private void check() {
-    if (topic == null) {
-      attach();
-    } else {
-      locate();
-      if (isDeleting) {
-        topic.tell(new Topic.Delete());
-      }
+    request();
+    if (topic != null && isDeleting) {
+      topic.tell(new Topic.Delete());
     }
     shutChecks = phase == Phase.OPEN ? 0 : shutChecks + 1;
     if (shutChecks == SHUT_CHECKS_QUIET) {
@@ -240,11 +234,9 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       shutChecks = 0;
       topics.tell(new Topics.OpenRefused(name, "no partition of the topic is reachable"));
     } else if (shutChecks >= SHUT_CHECKS_MAX_WITHOUT_STORE) {
-      sharding
-          .storeTrouble()
-          .ifPresent(reason -> topics.tell(new Topics.OpenRefused(name, reason)));
+      shards.storeTrouble().ifPresent(reason -> topics.tell(new Topics.OpenRefused(name, reason)));
     }
-    if (topic == null || isDeleting || Arrays.asList(partitions).contains(null)) {
+    if (isDeleting || isIncomplete()) {
       scheduleCheck();
     }
   }
@@ -272,11 +264,22 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  private void attach() {
-    sharding.tell(name, new Topic.Attach(mayCreate, newSpec, getContext().getSelf().narrow()));
+  private boolean isIncomplete() {
+    return topic == null || Arrays.asList(partitions).contains(null);
   }
 
-  private void locate() {
+  private void retrySoon(Duration after) {
+    if (!isRetrying && isIncomplete() && after.compareTo(CHECK.dividedBy(2)) < 0) {
+      isRetrying = true;
+      getContext().scheduleOnce(after, getContext().getSelf(), new Retry(after));
+    }
+  }
+
+  /** Asks for the topic and the partitions whose location is unknown. */
+  private void request() {
+    if (topic == null) {
+      attach();
+    }
     for (int index = 0; index < partitions.length; index++) {
       if (partitions[index] == null) {
         locate(index);
@@ -284,8 +287,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
+  private void attach() {
+    shards.tell(name, new Topic.Attach(mayCreate, newSpec, getContext().getSelf().narrow()));
+  }
+
   private void locate(int index) {
-    sharding.tell(name, index, new PartitionEntity.Locate(getContext().getSelf().narrow()));
+    shards.tell(name, index, new PartitionEntity.Locate(getContext().getSelf().narrow()));
   }
 
   private Behavior<Object> onAttached(Topic.Attached attached) {
@@ -296,29 +303,20 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     mayCreate = false; // it exists now
     if (!attached.topic().equals(topic)) {
       topic = attached.topic();
-      getContext().watchWith(topic, new TopicEnded(topic));
+      RemoteWatch.watchWith(getContext(), topic, new TopicEnded(topic));
     }
     return begin(attached.spec());
-  }
-
-  /** Uses a partition's description of the topic if the topic itself does not respond. */
-  private Behavior<Object> onHosted(Hosted hosted) {
-    if (phase == Phase.ATTACHING) {
-      incarnation = hosted.incarnation();
-    }
-    if (hosted.incarnation() != incarnation) {
-      return this;
-    }
-    getContext().getSelf().tell(hosted.partition());
-    return begin(hosted.spec());
   }
 
   private Behavior<Object> begin(TopicSpec known) {
     if (known.partitions() > partitions.length) { // otherwise it is stale
       spec = known;
       partitions = Arrays.copyOf(partitions, spec.partitions());
+      for (int index = 0; index < partitions.length; index++) {
+        shards.follow(TopicOrPartition.of(name, index), getContext().getSelf());
+      }
     }
-    locate();
+    request();
     scheduleCheck();
     if (phase != Phase.ATTACHING) {
       return this;
@@ -333,8 +331,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       return;
     }
     ActorRef<TopicPartition.Command> actor = located.partition();
-    partitions[index] = reference(index, actor);
-    getContext().watchWith(actor, new PartitionEnded(index, partitions[index]));
+    partitions[index] = new Route(actor, reference(index, actor));
+    RemoteWatch.watchWith(getContext(), actor, new PartitionEnded(index, actor));
     publish();
     for (Topic.Subscribe waiting : List.copyOf(unlocated)) {
       if (waiting.partition() == index) {
@@ -345,63 +343,66 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private PartitionRef reference(int index, ActorRef<TopicPartition.Command> actor) {
-    if (sharding.isLocal(actor)) {
+    if (RemoteWatch.isLocal(actor)) {
       return new PartitionRef(index, actor, true);
     }
-    ActorRef<TopicPartition.Command> standIn =
+    ActorRef<TopicPartition.Command> proxy =
         getContext()
             .spawnAnonymous(
-                RemotePartition.create(
-                    index, actor, sharding.calls(), getContext().getSelf().narrow()),
-                DispatcherSelector.sameAsParent());
-    return new PartitionRef(index, standIn, false);
+                RemotePartition.create(index, actor), DispatcherSelector.sameAsParent());
+    return new PartitionRef(index, proxy, false);
   }
 
-  private void onPartitionEnded(PartitionEnded ended) {
-    if (ended.partition().equals(partitions[ended.index()])) {
-      partitions[ended.index()] = null;
-      silent.remove(ended.partition().actor());
-      publish();
-      locateSoon(ended.index(), FIRST_RETRY);
+  /** Does not wait for the former leader, which may be dead, and repeats what it may have lost. */
+  private void onLeaderChanged(int shard) {
+    if (shards.shardOf(TopicOrPartition.of(name)) == shard) {
+      if (topic == null) {
+        attach();
+      } else if (shards.isDeposed(shard, topic)) {
+        onTopicEnded(topic);
+      }
+    }
+    for (int index = 0; index < partitions.length; index++) {
+      if (shards.shardOf(TopicOrPartition.of(name, index)) == shard) {
+        if (partitions[index] == null) {
+          locate(index);
+        } else if (shards.isDeposed(shard, partitions[index].actor())) {
+          onPartitionEnded(index, partitions[index].actor());
+        }
+      }
+    }
+  }
+
+  private void onTopicEnded(ActorRef<Topic.Command> ended) {
+    if (ended.equals(topic)) {
+      topic = null;
+      attach();
+      retrySoon(FIRST_RETRY);
       scheduleCheck();
     }
   }
 
-  /**
-   * Retries quickly, because requests are lost until sharding detects that the partition has
-   * stopped.
-   */
-  private void locateSoon(int index, Duration retry) {
-    if (partitions[index] == null) {
-      locate(index);
-      if (retry.compareTo(CHECK.dividedBy(2)) < 0) {
-        getContext().scheduleOnce(retry, getContext().getSelf(), new LocateAgain(index, retry));
-      }
-    }
-  }
-
-  private void onSilence(RemotePartition.Silence silence) {
-    boolean isOurs =
-        Arrays.stream(partitions)
-            .anyMatch(each -> each != null && each.actor().equals(silence.standIn()));
-    if (isOurs) {
-      if (silence.isSilent()) {
-        silent.add(silence.standIn());
-      } else {
-        silent.remove(silence.standIn());
-      }
+  private void onPartitionEnded(int index, ActorRef<TopicPartition.Command> ended) {
+    Route route = partitions[index];
+    if (route != null && route.actor().equals(ended)) {
+      partitions[index] = null;
       publish();
+      if (!RemoteWatch.isLocal(ended)) {
+        route.local().actor().tell(RemotePartition.Gone.INSTANCE);
+      }
+      locate(index);
+      retrySoon(FIRST_RETRY);
+      scheduleCheck();
     }
   }
 
   /** Notifies the topic's users of which partitions are reachable. */
   private void publish() {
-    List<PartitionRef> known = Arrays.stream(partitions).filter(Objects::nonNull).toList();
-    List<PartitionRef> usable =
-        known.stream().filter(each -> !silent.contains(each.actor())).toList();
+    List<PartitionRef> known =
+        Arrays.stream(partitions).filter(Objects::nonNull).map(Route::local).toList();
     if (!known.isEmpty()) {
       phase = Phase.OPEN;
-      topics.tell(new Topics.Opened(new OpenTopic(name, spec, usable.isEmpty() ? known : usable)));
+      topics.tell(new Topics.Opened(new OpenTopic(name, spec, known)));
     } else if (phase == Phase.OPEN) {
       phase = Phase.SHUT;
       topics.tell(new Topics.Unavailable(name));
@@ -422,7 +423,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     } else if (command instanceof Topic.Subscribe subscribe) {
       subscribe(subscribe);
     } else {
-      sharding.tell(name, command);
+      shards.tell(name, command);
     }
     return this;
   }
@@ -443,6 +444,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       unlocated.add(subscribe);
     } else {
       partitions[index]
+          .local()
           .actor()
           .tell(new TopicPartition.Subscribe(subscribe.channel(), index, subscribe.consumer()));
     }

@@ -6,9 +6,6 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
-import akka.cluster.ClusterEvent.MemberRemoved;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Subscribe;
 import akka.pattern.StatusReply;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.stream.javadsl.Sink;
@@ -17,18 +14,22 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.topic.Topics;
+import io.herald.persistence.leadership.TopicOrPartition;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.ToIntFunction;
 
 /**
- * Starts every stored topic on some node of the cluster, because deferred messages must become due
- * and /lookup must return a node even if no client has used the topic. Runs as a cluster singleton,
- * and checks at startup, after a node has left, and periodically.
+ * Starts the stored topics and partitions of the shards that this node leads, because deferred
+ * messages must become due and /lookup must return a node even if no client has used the topic.
+ * Checks after each election, and periodically in case a command was lost.
  *
  * <p>After a restart, thousands of topics may have to load their state, so only a limited number
  * start concurrently. A topic that a client requests bypasses the queue.
@@ -37,20 +38,14 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
   interface Command {}
 
-  /**
-   * Stops the singleton so that it can move to another node. The default Akka stop message is a
-   * signal, which an {@link AbstractOnMessageBehavior} ignores unless it reports the signal as
-   * unhandled.
-   */
-  enum Stop implements Command {
-    INSTANCE
-  }
+  /** This node has been elected for a shard, or has resigned. */
+  record Leads(int shard, boolean isLeader) implements Command {}
 
   private enum ListTopics implements Command {
     INSTANCE
   }
 
-  private record Found(List<TopicName> topics) implements Command {}
+  private record Found(List<TopicOrPartition> stored) implements Command {}
 
   /** All partitions of a topic are running, or the topic's startup timed out. */
   private enum Woken implements Command {
@@ -60,7 +55,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   private record NotRead(Throwable failure) implements Command {}
 
   /**
-   * Maximum number of topics that start concurrently in the cluster: enough to keep the store busy
+   * Maximum number of topics that start concurrently for this node: enough to keep the store busy
    * without delaying the topics that clients are waiting for.
    */
   static final int AT_ONCE = 32;
@@ -73,47 +68,48 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
   private final TimerScheduler<Command> timers;
   private final CurrentPersistenceIdsQuery store;
+  private final ToIntFunction<TopicOrPartition> shardOf;
 
   /** Starts a topic and notifies the given actor when all its partitions are running. */
   private final BiConsumer<TopicName, ActorRef<PartitionReply>> waker;
 
   private final Set<TopicName> waiting = new LinkedHashSet<>();
+  private final Set<Integer> led = new HashSet<>();
   private int starting;
   private boolean isListing;
+  private boolean isListStale; // a shard was elected after the listing began
 
   private TopicLoader(
       ActorContext<Command> context,
       TimerScheduler<Command> timers,
       CurrentPersistenceIdsQuery store,
+      ToIntFunction<TopicOrPartition> shardOf,
       BiConsumer<TopicName, ActorRef<PartitionReply>> waker) {
     super(context);
     context.setLoggerName(TopicLoader.class);
     this.timers = timers;
     this.store = store;
     this.waker = waker;
-    Cluster.get(context.getSystem())
-        .subscriptions()
-        .tell(
-            Subscribe.create(
-                context.messageAdapter(MemberRemoved.class, gone -> ListTopics.INSTANCE),
-                MemberRemoved.class));
-    timers.startTimerWithFixedDelay(ListTopics.INSTANCE, Duration.ZERO, CHECK_INTERVAL);
+    this.shardOf = shardOf;
+    timers.startTimerWithFixedDelay(ListTopics.INSTANCE, CHECK_INTERVAL);
   }
 
   static Behavior<Command> create(
-      CurrentPersistenceIdsQuery store, BiConsumer<TopicName, ActorRef<PartitionReply>> waker) {
+      CurrentPersistenceIdsQuery store,
+      ToIntFunction<TopicOrPartition> shardOf,
+      BiConsumer<TopicName, ActorRef<PartitionReply>> waker) {
     return Behaviors.setup(
-        context -> Behaviors.withTimers(timers -> new TopicLoader(context, timers, store, waker)));
+        context ->
+            Behaviors.withTimers(
+                timers -> new TopicLoader(context, timers, store, shardOf, waker)));
   }
 
   @Override
   public Behavior<Command> onMessage(Command command) {
-    if (command == Stop.INSTANCE) {
-      return Behaviors.stopped();
+    if (command instanceof Leads leads) {
+      onLeads(leads);
     } else if (command instanceof Found found) {
-      isListing = false;
-      waiting.addAll(found.topics());
-      wakeNext();
+      onFound(found.stored());
     } else if (command == Woken.INSTANCE) {
       starting--;
       wakeNext();
@@ -126,19 +122,45 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
                   + " retrying: {}",
               notRead.failure().toString());
       timers.startSingleTimer("again", ListTopics.INSTANCE, AFTER_FAILURE);
-    } else if (!isListing) {
+    } else if (!isListing && !led.isEmpty()) {
       listTopics();
     }
     return this;
   }
 
+  private void onLeads(Leads leads) {
+    if (!leads.isLeader()) {
+      led.remove(leads.shard());
+      return;
+    }
+    led.add(leads.shard());
+    if (isListing) {
+      isListStale = true;
+    } else {
+      listTopics();
+    }
+  }
+
+  /** A partition is started through its topic, which may be on another node. */
+  private void onFound(List<TopicOrPartition> stored) {
+    isListing = false;
+    stored.stream()
+        .filter(key -> led.contains(shardOf.applyAsInt(key)))
+        .forEach(key -> waiting.add(new TopicName(key.topic())));
+    wakeNext();
+    if (isListStale) {
+      listTopics();
+    }
+  }
+
   private void listTopics() {
+    isListStale = false;
     getContext()
         .pipeToSelf(
             store
                 .currentPersistenceIds()
-                .filter(Topics::isTopic)
-                .map(Topics::topicName)
+                .filter(id -> Topics.isTopic(id) || PartitionId.isManifest(id))
+                .map(TopicOrPartition::of)
                 .runWith(Sink.seq(), getContext().getSystem()),
             (topics, failure) -> failure == null ? new Found(topics) : new NotRead(failure));
     isListing = true;
@@ -151,15 +173,14 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       next.remove();
       starting++;
       ActorRef<Command> self = getContext().getSelf();
-      waker.accept(topic, collector(getContext(), TIMEOUT, () -> self.tell(Woken.INSTANCE)));
+      waker.accept(topic, collector(() -> self.tell(Woken.INSTANCE)));
     }
   }
 
   /** Runs a task when all partitions of a topic have replied or timed out. */
-  static ActorRef<PartitionReply> collector(
-      ActorContext<?> parent, Duration timeout, Runnable task) {
+  private ActorRef<PartitionReply> collector(Runnable task) {
     ActorRef<StatusReply<PartitionResults>> woken =
-        parent.spawnAnonymous(Countdown.one(reply -> task.run()));
-    return parent.spawnAnonymous(ReplyCollector.create(false, timeout, woken));
+        getContext().spawnAnonymous(Countdown.one(reply -> task.run()));
+    return getContext().spawnAnonymous(ReplyCollector.create(false, TIMEOUT, woken));
   }
 }

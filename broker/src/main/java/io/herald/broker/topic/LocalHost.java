@@ -7,7 +7,7 @@ import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.topic.Topic.Host;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
-import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
@@ -57,7 +57,7 @@ final class LocalHost implements Host {
                   shared,
                   new PartitionId(name, state.incarnation(), index),
                   TopicOutline.of(state),
-                  SoleOwner.INSTANCE,
+                  SoleLeader.INSTANCE,
                   context.getSelf()),
               "partition-" + index,
               DispatcherSelector.sameAsParent());

@@ -109,9 +109,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   public record Attach(boolean create, TopicSpec spec, ActorRef<Notice> user)
       implements Command, NodeMessage {}
 
-  /** A node has stopped using the topic. */
-  public record Detached(ActorRef<Notice> user) implements Command {}
-
   /** A partition that is starting on some node requests a description of the topic. */
   public record Describe(int partition, ActorRef<Description> replyTo)
       implements Command, NodeMessage {}
@@ -236,8 +233,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     default void attached(ActorRef<Notice> user, TopicState state) {
       throw new AssertionError("a local topic runs on its own node, which is its only user");
     }
-
-    default void detached(ActorRef<Notice> user) {}
 
     void opened(TopicState state);
 
@@ -382,8 +377,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       host.closed(kept.state());
     } else if (command == Leave.INSTANCE) {
       isLeaving = true;
-    } else if (command instanceof Detached detached) {
-      host.detached(detached.user());
     } else if (isLeaving) {
       host.forward(command);
     } else if (command == Announce.INSTANCE || command == Wake.INSTANCE) {

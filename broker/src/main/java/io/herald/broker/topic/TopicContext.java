@@ -9,6 +9,7 @@ import io.herald.config.StoreSettings;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
+import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 
 /**
@@ -41,4 +42,10 @@ public record TopicContext(
     TopicListener listener,
     KnownChannels knownChannels,
     int loops,
-    long restoredMillis) {}
+    long restoredMillis) {
+
+  /** The zero-based event loop on which a topic's actors run. */
+  public int loopOf(TopicName topic) {
+    return Math.floorMod(topic.hashCode(), Math.max(1, loops));
+  }
+}

@@ -28,7 +28,7 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -265,7 +265,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         shared,
         name,
         spec,
-        SoleOwner.INSTANCE,
+        SoleLeader.INSTANCE,
         context -> new LocalHost(context, shared, name, topics));
   }
 
@@ -399,10 +399,10 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     shared.heap().unopened(unopened.size());
     Behavior<Topic.Command> topic =
         running.gateway(name, mayCreate, spec.orDefault(defaultPartitions), getContext().getSelf());
-    int loop = Math.floorMod(name.hashCode(), Math.max(1, shared.loops()));
     ActorRef<Topic.Command> actor =
         getContext()
-            .spawnAnonymous(topic, DispatcherSelector.fromConfig(EventLoops.dispatcher(loop)));
+            .spawnAnonymous(
+                topic, DispatcherSelector.fromConfig(EventLoops.dispatcher(shared.loopOf(name))));
     getContext().watchWith(actor, new Ended(name, actor));
     return new TopicEntry(actor);
   }

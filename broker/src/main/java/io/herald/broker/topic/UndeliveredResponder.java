@@ -42,10 +42,16 @@ public final class UndeliveredResponder {
   private static void lost(Object message) {
     if (message instanceof TopicPartition.Append append) {
       append.redirect();
+    } else if (message instanceof Channel.Check check) {
+      check.replyTo().tell(new Channel.Checked(0, false));
     } else {
-      String reason = "the topic has just been deleted or moved";
-      refuse(message, new BrokerException(Reason.NOT_AVAILABLE, reason));
+      reject(message, "the topic has just been deleted or moved");
     }
+  }
+
+  /** Replies to a request that no actor has seen, and that therefore had no effect. */
+  public static void reject(Object message, String reason) {
+    refuse(message, new BrokerException(Reason.NOT_AVAILABLE, reason));
   }
 
   /**

@@ -12,7 +12,7 @@ import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
-import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.partition.Restores;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -84,7 +84,7 @@ class BatchSourceTest {
             new ChannelSpec(world.id, new ChannelName("billing"), 0, 0, true, false, Restores.NONE),
             new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
             new AtomicLong(),
-            SoleOwner.INSTANCE,
+            SoleLeader.INSTANCE,
             partition.ref()));
   }
 }

@@ -27,7 +27,7 @@ import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.leadership.Ownership;
-import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.time.Duration;
 import java.util.SplittableRandom;
@@ -151,7 +151,7 @@ class ChannelCursorTest {
   }
 
   private Life start(long startOffset, long tail) {
-    return new Life(startOffset, tail, SoleOwner.INSTANCE);
+    return new Life(startOffset, tail, SoleLeader.INSTANCE);
   }
 
   @Test

@@ -18,7 +18,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
-import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.partition.Restores;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
@@ -58,7 +58,7 @@ class OpeningChannelTest {
                 new ChannelSpec(world.id, NAME, 0, 0, false, false, Restores.NONE),
                 new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                 new AtomicLong(),
-                SoleOwner.INSTANCE,
+                SoleLeader.INSTANCE,
                 world.kit.<TopicPartition.Command>createTestProbe().ref()));
   }
 

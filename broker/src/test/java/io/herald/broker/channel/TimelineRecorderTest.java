@@ -22,7 +22,7 @@ import io.herald.broker.request.ReplyTarget;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.PersistencePlugins;
-import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.timeline.TimelineEntry;
 import io.herald.protocol.name.ChannelName;
@@ -70,7 +70,7 @@ class TimelineRecorderTest {
                   spec,
                   new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                   new AtomicLong(),
-                  SoleOwner.INSTANCE,
+                  SoleLeader.INSTANCE,
                   kit.<TopicPartition.Command>createTestProbe().ref()));
       channel.tell(new Channel.ReadableTo(0, 0, List.of()));
 

@@ -21,31 +21,16 @@ class AppendWindowTest {
   private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
   private final TestInbox<AppendReply> publisher = TestInbox.create();
-  private final List<Integer> sent = new ArrayList<>(); // as messages, by the publisher's token
-  private final List<List<Long>> calls = new ArrayList<>(); // by the window's tokens
-  private boolean mayCall;
+  private final List<Integer> sent = new ArrayList<>(); // by the publisher's token
   private final List<Long> tokens = new ArrayList<>();
   private final AppendWindow window =
       new AppendWindow(
           new RemoteSettings(
-              Duration.ofSeconds(10),
-              Duration.ofSeconds(1),
-              Duration.ofMillis(500),
-              1000,
-              4,
-              Duration.ofSeconds(5)),
+              Duration.ofSeconds(10), Duration.ofMillis(500), 1000, 4, Duration.ofSeconds(5)),
           TestInbox.<AppendReply>create().getRef(),
-          new AppendWindow.Sender() {
-            @Override
-            public void send(Append append) {
-              tokens.add(append.token());
-              sent.add(append.bodyBytes());
-            }
-
-            @Override
-            public boolean call(List<Append> appends) {
-              return mayCall && calls.add(appends.stream().map(Append::token).toList());
-            }
+          append -> {
+            tokens.add(append.token());
+            sent.add(append.bodyBytes());
           });
 
   private void append(long token, int bytes, long now) {
@@ -150,102 +135,6 @@ class AppendWindowTest {
         .containsExactly(new Unconfirmed(1, "gone"), new TopicGone(2));
   }
 
-  private void endCall(boolean isSent, AppendReply... replies) {
-    window.callEnded(new AppendCalls.Ended(isSent, List.of(replies)));
-  }
-
-  @Test
-  void appendsThatArriveDuringACallFormTheNextCall() {
-    mayCall = true;
-    for (int n = 71; n <= 73; n++) {
-      append(n, 10, 0);
-    }
-    assertThat(calls).containsExactly(List.of(1L));
-    endCall(true, new Appended(1, 0, false));
-    assertThat(publisher.getAllReceived()).containsExactly(new Appended(71, 0, false));
-    assertThat(calls).containsExactly(List.of(1L), List.of(2L, 3L));
-    assertThat(sent).isEmpty();
-  }
-
-  @Test
-  void aCallNeverOvertakesAMessage() {
-    append(1, 10, 0);
-    mayCall = true;
-    append(2, 10, 0);
-    window.answered(new Appended(1, 0, false));
-    window.answered(new Appended(2, 0, false));
-    append(3, AppendWindow.CALL_BYTES_MAX + 1, 0);
-    assertThat(sent).containsExactly(1, 2, 3);
-    assertThat(calls).isEmpty();
-  }
-
-  @Test
-  void onlyAnUnsentCallIsRetriedAsMessages() {
-    mayCall = true;
-    append(1, 10, 0);
-    append(2, 10, 0);
-    endCall(false);
-    assertThat(sent).containsExactly(1, 2);
-    window.answered(new Appended(1, 0, false));
-    window.answered(new Appended(2, 0, false));
-    publisher.getAllReceived();
-    append(3, 10, 0);
-    window.failLost("too early");
-    endCall(true);
-    append(4, 10, 0);
-    window.failLost("no answer");
-    assertThat(sent).containsExactly(1, 2, 4);
-    assertThat(publisher.getAllReceived()).containsExactly(new Unconfirmed(3, "no answer"));
-  }
-
-  private void turnAwayTheSecond() {
-    append(1, 900, 0);
-    append(2, 900, 0);
-    window.silent("silent");
-    window.answered(new Appended(1, 0, false));
-    window.expire(0, "no answer");
-  }
-
-  /** The node was briefly unresponsive, and the publisher had already sent the third append. */
-  @Test
-  void nothingOvertakesAnAppendThatItsPublisherResends() {
-    turnAwayTheSecond();
-    append(3, 10, 0);
-    assertThat(publisher.getAllReceived())
-        .containsExactly(new TopicGone(2), new Appended(1, 0, false), new TopicGone(3));
-    append(2, 900, 0);
-    append(3, 10, 0);
-    assertThat(sent).containsExactly(1, 2, 3);
-  }
-
-  /** The HTTP publisher retries an append through another actor and continues with new ones. */
-  @Test
-  void aPublisherThatDoesNotResendIsForgotten() {
-    turnAwayTheSecond();
-    append(3, 10, 0);
-    assertThat(window.isIdle()).isFalse();
-    window.expire(0, "no answer");
-    assertThat(window.isIdle()).isTrue();
-    append(9, 10, 0);
-    assertThat(sent).containsExactly(1, 9);
-  }
-
-  /**
-   * The call may still arrive. Until then the window is not empty, so its deadlines are checked.
-   */
-  @Test
-  void nothingOvertakesAnAbandonedCall() {
-    mayCall = true;
-    append(1, 10, 0);
-    window.failInFlight("silent");
-    append(2, 10, 0);
-    assertThat(window.isEmpty()).isFalse();
-    assertThat(calls).hasSize(1);
-    endCall(false);
-    assertThat(calls).containsExactly(List.of(1L), List.of(2L));
-    assertThat(sent).isEmpty();
-  }
-
   @Test
   void referenceConfHasAllSettings() {
     ActorTestKit kit = ActorTestKit.create();
@@ -254,7 +143,6 @@ class AppendWindowTest {
           .isEqualTo(
               new RemoteSettings(
                   Duration.ofSeconds(10),
-                  Duration.ofSeconds(1),
                   Duration.ofMillis(500),
                   8 << 20,
                   128,

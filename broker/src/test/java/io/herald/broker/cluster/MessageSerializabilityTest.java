@@ -32,15 +32,14 @@ class MessageSerializabilityTest {
           Topic.Command.class,
           Topic.Description.class,
           Topic.Notice.class,
-          TopicGateway.Hosted.class,
           TopicGateway.Located.class,
           TopicPartition.Command.class,
-          TopicSharding.WhatRuns.class);
+          ShardHost.Envelope.class);
 
   /** Sent by an actor's parent, its children, or other actors that are always on the same node. */
   private static final Set<String> NODE_LOCAL =
       Set.of(
-          "AppendCalls$Ended",
+          "RemotePartition$Gone",
           "Channel$Ask",
           "Channel$Close",
           "Channel$CloseIfUnused",
@@ -66,7 +65,6 @@ class MessageSerializabilityTest {
           "TopicPartition$Resumed",
           "TopicPartition$Housekeeping",
           "Channel$Resumed",
-          "Topic$Detached",
           "Topic$Drain",
           "PartitionEntity$Leave",
           "Topic$Leave",

@@ -18,7 +18,9 @@ import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Transport;
+import io.herald.broker.topic.Topic;
 import io.herald.broker.wire.FrameSlice;
+import io.herald.broker.wire.NodeMessage;
 import io.herald.protocol.command.SessionPhase;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -146,6 +148,9 @@ final class RandomMessages {
       return random.nextBoolean() ? Optional.of(value(element, element)) : Optional.empty();
     } else if (type == BrokerException.class) {
       return message(type);
+    } else if (type == NodeMessage.class) { // the command in an envelope
+      Class<?> family = random.nextBoolean() ? Topic.Command.class : PartitionEntity.Command.class;
+      return message(any(types.stream().filter(family::isAssignableFrom).toList()));
     } else if (NESTED.contains(type)) {
       return message(
           any(

@@ -6,11 +6,9 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
-import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.channel.Channel;
-import io.herald.broker.cluster.RemotePartition.Silence;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
 import io.herald.broker.connection.ConnectionMessage.AppendReply.TopicGone;
@@ -25,24 +23,15 @@ import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.topic.Publisher;
 import io.herald.broker.topic.UndeliveredResponder;
-import io.herald.persistence.lease.NodeCalls;
-import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
-import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -78,13 +67,6 @@ class RemotePartitionTest {
 
   private void append(long token, List<byte[]> bodies) {
     append(token, bodies, PublishMetadata.UNKNOWN);
-  }
-
-  private void append(long token, String dedupKey) {
-    append(
-        token,
-        List.of("x".getBytes(US_ASCII)),
-        PublishMetadata.UNKNOWN.once(DedupKey.of(dedupKey)));
   }
 
   private void append(long token, List<byte[]> bodies, PublishMetadata metadata) {
@@ -124,136 +106,25 @@ class RemotePartitionTest {
   @Test
   void pendingAppendsFailWhenTheirNodeStopsUsingTheTopic() {
     TestProbe<TopicPartition.Command> silent = world.other.createTestProbe();
-    remote = world.remotePartition(silent.ref(), Optional.empty());
+    remote = world.remotePartition(silent.ref());
     append(7, List.of("hello".getBytes(US_ASCII)));
     silent.receiveMessage(TIMEOUT);
     world.other.stop(remote, TIMEOUT);
     assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(7);
   }
 
-  /** Connects the two nodes without sockets; the Raft and replication tests use real ones. */
-  private final class Calls implements NodeCalls {
-    final AtomicInteger made = new AtomicInteger();
-    final AppendCalls caller;
-    volatile long nanos;
-    volatile boolean isReachable = true;
-    volatile boolean losesAnswers;
-    private Handler owner;
-
-    Calls(ActorRef<TopicPartition.Command> partition) {
-      AppendCalls.start(world.owner.kit.system(), this, () -> nanos);
-      caller = AppendCalls.start(world.other.system(), this, () -> nanos);
-      remote = world.remotePartition(world.fromOther(partition), Optional.of(caller));
-    }
-
-    @Override
-    public void setHandler(Handler handler) {
-      owner = owner == null ? handler : owner;
-    }
-
-    @Override
-    public CompletionStage<byte[]> callOnce(String node, byte[] request, Duration limit) {
-      made.incrementAndGet();
-      return CompletableFuture.supplyAsync(
-          () -> {
-            try {
-              if (!isReachable) {
-                throw new NotSentException(new IOException("refused"));
-              }
-              byte[] answer = owner.answer(request);
-              if (losesAnswers) {
-                throw new IOException("reset");
-              }
-              return answer;
-            } catch (IOException failure) {
-              throw new CompletionException(failure);
-            }
-          });
-    }
-  }
-
-  @Test
-  void aSynchronousPublisherUsesCallsAndFallsBackToMessages() {
-    Calls calls = new Calls(world.owner.partition());
-    int called = AppendCalls.AT_ONCE + 1; // each has released its slot
-    for (int n = 0; n < called + 3; n++) {
-      calls.isReachable = n < called;
-      publish(n, n + 1);
-    }
-    assertThat(calls.made).hasValue(called + 1);
-    TestConsumer consumer = consumer().ready(100);
-    for (int n = 0; n < called + 3; n++) {
-      assertThat(consumer.next().body()).isEqualTo("m" + n);
-    }
-  }
-
-  @Test
-  void callsResumeAfterAnEmptyCallSucceeds() {
-    Calls calls = new Calls(world.owner.partition());
-    calls.isReachable = false;
-    publish(0, 1);
-    calls.isReachable = true;
-    calls.nanos = Duration.ofMinutes(1).toNanos();
-    Await.until(
-        "a call follows the failed one and the empty one",
-        () -> {
-          publish(1, 2);
-          return calls.made.get() > 2;
-        });
-  }
-
-  @Test
-  void aLostReplyIsReportedBeforeTheDeadlineAndNothingIsStoredTwice() {
-    new Calls(world.owner.partition()).losesAnswers = true;
-    append(7, List.of("first".getBytes(US_ASCII)));
-    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).reason())
-        .endsWith("was lost");
-    publish(8, 9);
-    TestConsumer consumer = consumer().ready(2);
-    assertThat(List.of(consumer.next().body(), consumer.next().body()))
-        .containsExactly("first", "m8");
-  }
-
-  /** If it were sent to the stopped partition, its outcome could be unknown. */
-  @Test
-  void appendsQueuedAfterACallAreReturnedWhenThePartitionStops() {
-    TestProbe<TopicPartition.Command> moving = world.owner.kit.createTestProbe();
-    Calls calls = new Calls(moving.ref());
-    append(1, List.of(new byte[1]));
-    append(2, List.of(new byte[1]));
-    var first = moving.expectMessageClass(TopicPartition.Append.class, TIMEOUT);
-    moving.stop();
-    publisher.expectMessage(TIMEOUT, new TopicGone(2));
-    publisher.expectNoMessage(Duration.ofMillis(600)); // longer than the wait for late replies
-    first.replyTo().tell(new Appended(first.token(), 0, false));
-    expectAppended(1);
-    assertThat(calls.made).hasValue(1);
-  }
-
   /**
    * A move therefore causes no error for the publisher, whose connection finds the new location.
    */
   @Test
-  void aCallToAStoppedPartitionIsReturned() {
+  void anAppendToAStoppedPartitionIsReturned() {
     world.owner.kit.spawn(UndeliveredResponder.create());
     TestProbe<TopicPartition.Command> stopped = world.owner.kit.createTestProbe();
-    Calls calls = new Calls(stopped.ref());
+    remote = world.remotePartition(world.fromOther(stopped.ref()));
     stopped.stop();
     world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), TIMEOUT);
-    Publisher.Layout one = Publisher.layOut(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
-    var append =
-        new TopicPartition.Append(
-            7, one.frames(), 1, 1, Deferrals.NONE, one.metadata(), publisher.ref());
-    TestInbox<AppendReply> early = TestInbox.create();
-    Await.until(
-        "lost letters are answered",
-        () -> {
-          stopped.ref().tell(append.withReplyTo(1, early.getRef()));
-          return early.hasMessages();
-        });
-    TestProbe<AppendCalls.Ended> ended = world.other.createTestProbe();
-    calls.caller.call(world.fromOther(stopped.ref()), List.of(append), ended.ref()::tell);
-    assertThat(ended.receiveMessage(TIMEOUT).replies()).containsExactly(new TopicGone(7));
+    append(7, List.of(new byte[1]));
+    publisher.expectMessage(TIMEOUT, new TopicGone(7));
   }
 
   @Test
@@ -332,42 +203,15 @@ class RemotePartitionTest {
   }
 
   @Test
-  void publishersGetAReplyWhenThePartitionsNodeIsCutOff() {
-    publish(0, 1);
-    world.cutOffOwner();
-    append(77, List.of("x".getBytes(US_ASCII)));
-    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(77);
-  }
-
-  @Test
-  void anUnresponsiveNodeGetsNoMorePublishesAndEarlierOnesHaveAnUnknownOutcome() {
-    publish(0, 1);
-    world.silenceOwner();
-    append(1, List.of("plain".getBytes(US_ASCII)));
-    append(2, "key");
-    assertThat(world.silences.receiveMessage(TIMEOUT)).isEqualTo(new Silence(remote, true));
-    assertThat(publisher.receiveMessage(TIMEOUT).token()).as("may be repeated").isEqualTo(2);
-    append(3, List.of("later".getBytes(US_ASCII)));
-    publisher.expectMessage(TIMEOUT, new TopicGone(3));
-    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(1);
-    append(4, List.of("after the cluster knows".getBytes(US_ASCII)));
-    publisher.expectMessage(TIMEOUT, new TopicGone(4));
-  }
-
-  @Test
-  void aConsumerIsNotifiedWhenThePartitionsNodeIsCutOff() {
+  void clientsAreNotifiedWhenThePartitionIsGivenUp() {
     TestConsumer consumer = consumer();
     world.cutOffOwner();
+    append(77, List.of("x".getBytes(US_ASCII)));
+    remote.tell(RemotePartition.Gone.INSTANCE);
+    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(77);
     ChannelMoved moved = consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     assertThat(moved.partition()).isZero();
     assertThat(moved.channel()).isEqualTo(consumer.channel());
-  }
-
-  @Test
-  void aConsumerDoesNotWaitForTheClusterToRemoveANode() {
-    TestConsumer consumer = consumer();
-    world.silenceOwner();
-    consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
   }
 
   @Test

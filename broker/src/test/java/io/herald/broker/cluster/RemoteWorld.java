@@ -1,41 +1,36 @@
 package io.herald.broker.cluster;
 
-import akka.actor.Address;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.javadsl.Adapter;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Down;
-import akka.cluster.typed.Join;
 import akka.remote.RemoteActorRefProvider;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.wire.RemoteWatch;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
-import java.util.Optional;
-import java.util.stream.StreamSupport;
+import java.time.Duration;
 
 /** A partition on one node, and a second node that joins it over TCP. Both run in this JVM. */
 final class RemoteWorld implements AutoCloseable {
-  private static final String NODE =
+  static final String NODE =
       """
       akka {
         loglevel = WARNING
+        remote { warn-about-direct-use = off, warn-unsafe-watch-outside-cluster = off }
         log-dead-letters = off
         log-dead-letters-during-shutdown = off
-        actor { provider = cluster, allow-java-serialization = off }
+        actor { provider = remote, allow-java-serialization = off }
         remote.artery {
           transport = tcp
           canonical { hostname = "127.0.0.1", port = 0 }
         }
-        cluster.jmx.enabled = off
         coordinated-shutdown {
           exit-jvm = off
           run-by-actor-system-terminate = off # a node that is closed here just ends
@@ -43,19 +38,17 @@ final class RemoteWorld implements AutoCloseable {
       }
       """;
 
+  private static final Duration WATCH_TIMEOUT = Await.scaled(Duration.ofSeconds(8));
+
   /** The node with the partition. */
   final PartitionWorld owner;
 
   /** The other node. */
   final ActorTestKit other;
 
-  /** The other node's reports on whether the partition's node is responsive. */
-  final TestProbe<RemotePartition.Silence> silences;
-
   private RemoteWorld(PartitionWorld owner, ActorTestKit other) {
     this.owner = owner;
     this.other = other;
-    this.silences = other.createTestProbe();
   }
 
   static RemoteWorld start(Path directory, String... flags) {
@@ -69,30 +62,18 @@ final class RemoteWorld implements AutoCloseable {
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE, node, flags);
     ActorTestKit other =
         ActorTestKit.create("partition", node.withFallback(ConfigFactory.load()).resolve());
-    Cluster first = Cluster.get(owner.kit.system());
-    first.manager().tell(Join.create(first.selfMember().address()));
-    Await.until("the first node is up", () -> members(first), count -> count == 1);
-    Cluster second = Cluster.get(other.system());
-    second.manager().tell(Join.create(first.selfMember().address()));
-    Await.until(
-        "both nodes are up", () -> Math.min(members(first), members(second)), count -> count == 2);
+    RemoteWatch.start(owner.kit.system(), WATCH_TIMEOUT);
+    RemoteWatch.start(other.system(), WATCH_TIMEOUT);
     return new RemoteWorld(owner, other);
-  }
-
-  private static long members(Cluster cluster) {
-    return StreamSupport.stream(cluster.state().getMembers().spliterator(), false)
-        .filter(member -> member.status().toString().equals("Up"))
-        .count();
   }
 
   /** The partition's proxy on the other node. */
   ActorRef<TopicPartition.Command> remotePartition() {
-    return remotePartition(fromOther(owner.partition()), Optional.empty());
+    return remotePartition(fromOther(owner.partition()));
   }
 
-  ActorRef<TopicPartition.Command> remotePartition(
-      ActorRef<TopicPartition.Command> partition, Optional<AppendCalls> calls) {
-    return other.spawn(RemotePartition.create(0, partition, calls, silences.ref()));
+  ActorRef<TopicPartition.Command> remotePartition(ActorRef<TopicPartition.Command> partition) {
+    return other.spawn(RemotePartition.create(0, partition));
   }
 
   /** The other node's reference to an actor on the owner's node. */
@@ -101,22 +82,13 @@ final class RemoteWorld implements AutoCloseable {
     return ActorRefResolver.get(other.system()).resolveActorRef(path);
   }
 
-  /** Silently disconnects the other node and removes it from the cluster. */
+  /** Silently disconnects the other node. */
   void cutOffOther() {
-    Address address = Cluster.get(other.system()).selfMember().address();
     shutTransport(other);
-    Cluster.get(owner.kit.system()).manager().tell(new Down(address));
   }
 
-  /** Silently disconnects the owner's node and removes it from the cluster. */
+  /** Silently disconnects the owner's node. */
   void cutOffOwner() {
-    Address address = Cluster.get(owner.kit.system()).selfMember().address();
-    shutTransport(owner.kit);
-    Cluster.get(other.system()).manager().tell(new Down(address));
-  }
-
-  /** Silently disconnects the owner's node and lets the cluster detect that. */
-  void silenceOwner() {
     shutTransport(owner.kit);
   }
 

@@ -8,14 +8,14 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Join;
 import akka.pattern.StatusReply;
 import akka.persistence.query.PersistenceQuery;
+import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.partition.DiskReserve;
+import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
@@ -48,22 +48,23 @@ import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.topic.UndeliveredResponder;
+import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
-import io.herald.persistence.leadership.Ownership;
-import io.herald.persistence.lease.Leases;
+import io.herald.persistence.leadership.Leadership;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.lease.PeerDisks;
-import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -72,7 +73,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
@@ -82,7 +83,10 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Topics and partitions as sharded entities in a single-node cluster with a real store. */
+/**
+ * Topics and partitions on a {@link ShardHost} with a real store, whose leadership the test
+ * controls.
+ */
 @Order(1)
 class ShardedTopicsTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -92,10 +96,10 @@ class ShardedTopicsTest {
   @TempDir private Path directory;
   private ActorTestKit kit;
   private TopicContext shared;
-  private TopicSharding sharding;
+  private Shards shards;
   private ActorRef<Topics.Command> topics;
   private final List<ConnectionMessage> expansions = new CopyOnWriteArrayList<>();
-  private final List<String> released = new CopyOnWriteArrayList<>(); // leases
+  private final ManualLeadership leadership = new ManualLeadership();
   private final AnnouncedTopics announced = new AnnouncedTopics();
   private volatile Optional<String> storeTrouble = Optional.empty();
 
@@ -104,16 +108,12 @@ class ShardedTopicsTest {
     Config config =
         ConfigFactory.parseString(
                 "akka { actor.testkit.typed.system-shutdown-default = 60s, loglevel = WARNING,"
-                    + " log-dead-letters = off, actor { provider = cluster,"
-                    + " allow-java-serialization = off }, cluster.jmx.enabled = off,"
-                    + " remote.artery.canonical { hostname = 127.0.0.1, port = 0 } }\n"
+                    + " log-dead-letters = off, actor.allow-java-serialization = off }\n"
                     + "herald.embedded-store { durability = process, dir = \""
                     + directory
                     + "\" }")
             .withFallback(ConfigFactory.load());
     kit = ActorTestKit.create("herald", config);
-    Cluster cluster = Cluster.get(kit.system());
-    cluster.manager().tell(Join.create(cluster.selfMember().address()));
     PersistencePlugins plugins =
         new PersistencePlugins(
             "herald.persistence.embedded-journal",
@@ -138,10 +138,10 @@ class ShardedTopicsTest {
             KnownChannels.NONE,
             1,
             0);
-    sharding =
-        TopicSharding.start(
-            kit.system(), shared, new AwayStore(released), Optional.empty(), () -> storeTrouble);
-    topics = kit.spawn(Topics.create(shared, Optional.of(sharding), 3, expansions::add), "topics");
+    shards = new Shards(kit.system(), shared, leadership, () -> storeTrouble);
+    shards.start((CurrentPersistenceIdsQuery) shared.history());
+    leadership.elect();
+    topics = kit.spawn(Topics.create(shared, Optional.of(shards), 3, expansions::add), "topics");
   }
 
   /** Stops like a real node, which first stops using the topics. */
@@ -150,7 +150,7 @@ class ShardedTopicsTest {
     TestProbe<Done> drained = kit.createTestProbe();
     topics.tell(new Topics.Drain(drained.ref()));
     drained.receiveMessage(TIMEOUT);
-    sharding.stopRegionsWhenEmpty();
+    assertThat(shards.stop()).succeedsWithin(TIMEOUT);
     kit.shutdownTestKit();
   }
 
@@ -199,13 +199,64 @@ class ShardedTopicsTest {
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
   }
 
-  /** Publishers would otherwise wait for both moves, since a partition needs its topic to start. */
   @Test
-  void aNodeHandsOffItsTopicsBeforeTheirPartitions() {
+  void aShardStopsWhenItResignsAndStartsWithoutClientsWhenItIsElected() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    TestProbe<Done> drained = kit.createTestProbe();
+    topics.tell(new Topics.Drain(drained.ref())); // no gateway asks for the partitions
+    drained.receiveMessage(TIMEOUT);
+
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    assertThat(shards.partitions()).isZero();
+    assertThat(announced.topics()).isEmpty();
+
+    leadership.elect();
+    Await.until("all partitions run again", () -> shards.partitions() == 3);
+    topics = kit.spawn(Topics.create(shared, Optional.of(shards), 3, expansions::add));
+  }
+
+  @Test
+  void aRequestWaitsForTheNextElectionAfterOwnershipIsLost() {
     expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
-    publish("before");
-    assertThat(sharding.handOver(TIMEOUT)).succeedsWithin(TIMEOUT);
-    assertThat(released).containsExactly("topic|orders", "partition|orders/0");
+    leadership.ownership.lose();
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    TestProbe<PartitionReply> replies = kit.createTestProbe();
+    shards.tell(ORDERS, new Topic.Ask(new CreateChannel(ARCHIVE, List.of()), replies.ref()));
+    replies.expectNoMessage();
+
+    leadership.elect();
+    replies.expectMessageClass(PartitionReply.Expected.class, TIMEOUT);
+    replies.expectMessageClass(PartitionReply.Answered.class, TIMEOUT);
+  }
+
+  @Test
+  void aPartitionRestartsInTheSameEpochAfterALateLeaseRenewal() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    leadership.ownership.valid(false);
+    assertThat(tryPublish("unconfirmed").isSuccess()).isFalse();
+    Await.until("the partition has stopped", () -> shards.partitions() == 0);
+
+    leadership.ownership.valid(true);
+    Await.until("the partition accepts messages", () -> tryPublish("again").isSuccess());
+  }
+
+  @Test
+  void repeatedFailuresBackOffUpToAFewSeconds() {
+    long now = Long.MAX_VALUE - 5; // System.nanoTime may overflow
+    var backoff = new ShardHost.Backoff(new SplittableRandom(1), now);
+    long before = 0;
+    for (int n = 0; n < 4; n++) {
+      long wait = backoff.failed(now).toMillis();
+      assertThat(wait).isGreaterThan(before);
+      before = wait;
+    }
+    for (int n = 0; n < 100; n++) {
+      assertThat(backoff.failed(now).toMillis()).isBetween(8_000L, 12_000L);
+    }
+    assertThat(backoff.failed(now + TIMEOUT.toNanos()).toMillis())
+        .as("after a long success")
+        .isLessThan(1_000);
   }
 
   @Test
@@ -213,11 +264,11 @@ class ShardedTopicsTest {
     expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     List<PartitionRef> before = shared.directory().find(ORDERS).partitions();
     TestProbe<Done> deleted = kit.createTestProbe();
-    sharding.tell(
+    shards.tell(
         ORDERS, 0, new PartitionEntity.Forward(1, new TopicPartition.Delete(deleted.ref())));
     deleted.expectMessage(TIMEOUT, Done.getInstance());
     TestProbe<TopicGateway.Located> gateway = kit.createTestProbe();
-    sharding.tell(ORDERS, 0, new PartitionEntity.Locate(gateway.ref()));
+    shards.tell(ORDERS, 0, new PartitionEntity.Locate(gateway.ref()));
     TopicGateway.Located found = gateway.expectMessageClass(TopicGateway.Located.class, TIMEOUT);
     assertThat(found.partition()).isEqualTo(before.get(0).actor());
   }
@@ -316,7 +367,7 @@ class ShardedTopicsTest {
     kit.spawn(UndeliveredResponder.create());
     TestProbe<PartitionReply> replyTo = kit.createTestProbe();
     TopicPartition.Ask ask = new TopicPartition.Ask(new EmptyChannel(ARCHIVE), replyTo.ref());
-    sharding.tell(ORDERS, 0, new PartitionEntity.Forward(1, ask));
+    shards.tell(ORDERS, 0, new PartitionEntity.Forward(1, ask));
     PartitionReply.Refused refused =
         replyTo.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
     assertThat(refused.reason().reason()).isEqualTo(Reason.NOT_AVAILABLE);
@@ -341,65 +392,57 @@ class ShardedTopicsTest {
   /** Otherwise the caller would time out before receiving the reason. */
   @Test
   void aTopicThatCannotStartWithoutItsStoreReportsTheReason() {
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
     storeTrouble = Optional.of("Cassandra does not answer");
     StatusReply<Done> reply =
-        ask(replyTo -> new Topics.CreateTopic(AwayStore.TOPIC, TopicSpec.of(1), replyTo));
+        ask(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     expectReason(reply, Reason.OUTCOME_UNKNOWN); // it will exist once Cassandra is back
     assertThat(reply.getError()).hasMessageContaining("Cassandra does not answer");
   }
 
-  /** The topic's node has just died, so the partitions' nodes describe the topic. */
-  @Test
-  void publishersUseResponsivePartitionsEvenWithoutTheTopic() {
-    ActorRef<TopicPartition.Command> zero = kit.<TopicPartition.Command>createTestProbe().ref();
-    ActorRef<TopicPartition.Command> one = kit.<TopicPartition.Command>createTestProbe().ref();
-    TopicGateway.Hosted hosted =
-        new TopicGateway.Hosted(7, TopicSpec.of(2), new TopicGateway.Located(0, zero));
-    sharding.opened(AwayStore.TOPIC, hosted);
-    TestProbe<Topics.Command> users = kit.createTestProbe();
-    ActorRef<Object> gateway =
-        kit.spawn(
-                TopicGateway.create(AwayStore.TOPIC, true, TopicSpec.of(1), sharding, users.ref()))
-            .unsafeUpcast();
-    assertThat(usable(users)).containsExactly(zero);
-    gateway.tell(new TopicGateway.Located(1, one));
-    assertThat(usable(users)).containsExactly(zero, one);
-    gateway.tell(new RemotePartition.Silence(zero, true));
-    assertThat(usable(users)).containsExactly(one);
-    gateway.tell(new RemotePartition.Silence(one, true));
-    assertThat(usable(users)).as("there is nothing better").containsExactly(zero, one);
-    gateway.tell(new RemotePartition.Silence(zero, false));
-    assertThat(usable(users)).containsExactly(zero);
-    sharding.closed(AwayStore.TOPIC, hosted);
-    kit.stop(gateway);
-  }
+  /** One shard that has no leader unless the test elects this node. */
+  private static final class ManualLeadership implements Leadership {
+    private Listener listener;
+    private RevocableOwnership ownership;
+    private long epoch;
 
-  private static List<ActorRef<TopicPartition.Command>> usable(TestProbe<Topics.Command> users) {
-    return users.expectMessageClass(Topics.Opened.class, TIMEOUT).topic().partitions().stream()
-        .map(PartitionRef::actor)
-        .toList();
-  }
+    void elect() {
+      ownership = new RevocableOwnership(++epoch);
+      listener.elected(0, ownership);
+    }
 
-  /** Simulates an unavailable store by granting no lease for one topic. */
-  private record AwayStore(List<String> released) implements Leases {
-    static final TopicName TOPIC = new TopicName("away");
-
-    @Override
-    public CompletionStage<Ownership> acquire(String key) {
-      return key.contains(TOPIC.value())
-          ? new CompletableFuture<>()
-          : SoleOwner.INSTANCE.acquire(key);
+    CompletionStage<Done> resign() {
+      return listener.resigned(0);
     }
 
     @Override
-    public CompletionStage<Done> release(String key, Ownership ownership) {
-      released.add(key);
-      return SoleOwner.INSTANCE.release(key, ownership);
+    public int shards() {
+      return 1;
     }
 
     @Override
-    public CompletionStage<Done> forget(String key) {
-      return SoleOwner.INSTANCE.forget(key);
+    public int shardOf(TopicOrPartition key) {
+      return 0;
+    }
+
+    @Override
+    public Optional<Leader> leader(int shard) {
+      return Optional.empty();
+    }
+
+    @Override
+    public void listen(Listener only) {
+      listener = only;
+    }
+
+    @Override
+    public CompletionStage<Done> transfer(int shard, Endpoint to) {
+      return resign();
+    }
+
+    @Override
+    public CompletionStage<Done> leave() {
+      return resign();
     }
   }
 
@@ -416,11 +459,13 @@ class ShardedTopicsTest {
   }
 
   private void publish(String body) {
+    assertThat(tryPublish(body).isSuccess()).isTrue();
+  }
+
+  private StatusReply<Published> tryPublish(String body) {
     List<byte[]> bodies = List.of(body.getBytes(java.nio.charset.StandardCharsets.UTF_8));
     Publisher.Layout layout = Publisher.layOut(bodies, 0, PublishMetadata.UNKNOWN);
-    StatusReply<Published> reply =
-        ask(replyTo -> new Topics.Publish(ORDERS, "", PartitionChoice.ANY, layout, replyTo));
-    assertThat(reply.isSuccess()).isTrue();
+    return ask(replyTo -> new Topics.Publish(ORDERS, "", PartitionChoice.ANY, layout, replyTo));
   }
 
   private void expectDone(Function<ActorRef<StatusReply<Done>>, Topics.Command> command) {

@@ -7,11 +7,11 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.stream.javadsl.Source;
-import com.typesafe.config.ConfigFactory;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -19,6 +19,7 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -40,13 +41,7 @@ class TopicLoaderTest {
     }
   }
 
-  private final ActorTestKit kit =
-      ActorTestKit.create(
-          "herald",
-          ConfigFactory.parseString(
-                  "akka { loglevel = WARNING, actor.provider = cluster, cluster.jmx.enabled = off,"
-                      + " remote.artery.canonical { hostname = 127.0.0.1, port = 0 } }")
-              .withFallback(ConfigFactory.load()));
+  private final ActorTestKit kit = ActorTestKit.create();
 
   @AfterEach
   void stop() {
@@ -62,13 +57,28 @@ class TopicLoaderTest {
     return Source.from(ids);
   }
 
+  private ActorRef<TopicLoader.Command> loader(
+      ToIntFunction<TopicOrPartition> shardOf, TestProbe<Beginning> probe) {
+    return kit.spawn(
+        TopicLoader.create(
+            TopicLoaderTest::stored,
+            shardOf,
+            (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo))));
+  }
+
+  @Test
+  void aPartitionOfAnElectedShardStartsEvenIfItsTopicIsInAnotherShard() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    var partition = new TopicOrPartition("t7", 0);
+    loader(key -> key.equals(partition) ? 1 : 0, probe).tell(new TopicLoader.Leads(1, true));
+    assertThat(probe.receiveMessage(TIMEOUT).topic().value()).isEqualTo("t7");
+    probe.expectNoMessage();
+  }
+
   @Test
   void concurrentStartsAreLimitedAndAllTopicsEventuallyStart() {
     TestProbe<Beginning> probe = kit.createTestProbe();
-    kit.spawn(
-        TopicLoader.create(
-            TopicLoaderTest::stored,
-            (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo))));
+    loader(key -> 0, probe).tell(new TopicLoader.Leads(0, true));
     Deque<Beginning> underWay =
         new ArrayDeque<>(probe.receiveSeveralMessages(TopicLoader.AT_ONCE, TIMEOUT));
     Set<TopicName> begun = new HashSet<>();

@@ -8,7 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.persistence.cursor.DeferredSpan;
-import io.herald.persistence.lease.SoleOwner;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -62,7 +62,7 @@ class PartitionLogTest {
         context,
         world.shared,
         world.id,
-        SoleOwner.INSTANCE,
+        SoleLeader.INSTANCE,
         new DedupWindow(0, 0),
         EventKeeper.replies(context, ManifestReplied::new));
   }

@@ -38,8 +38,8 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.persistence.leadership.Ownership;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.lease.PeerDisks;
-import io.herald.persistence.lease.SoleOwner;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.topic.TopicConfig;
@@ -78,7 +78,7 @@ public final class PartitionWorld implements AutoCloseable {
   public final TestProbe<StatusReply<Done>> admin;
   private final TestProbe<Topic.Command> topic;
   private ActorRef<TopicPartition.Command> partition;
-  private Ownership ownership = SoleOwner.INSTANCE;
+  private Ownership ownership = SoleLeader.INSTANCE;
   private long lastToken;
   private boolean isOrdered;
 

@@ -15,6 +15,7 @@ import akka.actor.typed.TypedActorContext;
 import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.Patterns;
+import io.herald.config.Endpoint;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -64,6 +65,12 @@ public final class NodeActors implements Extension {
   /** Looks up the actor with this name on the node whose cluster address is {@code node}. */
   public static <M> ActorRef<M> on(ActorSystem<?> system, String node, String name) {
     return ActorRefResolver.get(system).resolveActorRef(node + "/system/" + name);
+  }
+
+  /** The Akka address of the node with this cluster address; {@code self} is this node's. */
+  public static Address address(Address self, Endpoint node) {
+    String host = node.host().indexOf(':') < 0 ? node.host() : "[" + node.host() + "]";
+    return new Address(self.protocol(), self.system(), host, node.port());
   }
 
   /** A node's {@code host:port}, as in {@code --cluster-address}; empty if it has none. */

@@ -3,6 +3,7 @@ package io.herald.persistence.lease;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.RecordSerializer;
+import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.serialization.GoldenFile;
 import io.herald.testkit.Volume;
 import java.io.IOException;
@@ -134,9 +135,9 @@ class OwnedEventsTest {
   }
 
   @Test
-  void eventsOfASoleOwnerAreNotStamped() {
+  void eventsOfASoleLeaderAreNotStamped() {
     OwnedEvents<String, List<String>> events = new OwnedEvents<>(OwnedEventsTest::added);
-    events.ownedBy(SoleOwner.INSTANCE);
+    events.ownedBy(SoleLeader.INSTANCE);
     assertThat(events.toWrite(List.of("a"))).containsExactly("a");
     assertThat(events.manifest("a")).isEmpty();
     rows.add(new Row(1, 0, "", "a"));

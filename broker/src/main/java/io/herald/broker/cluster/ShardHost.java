@@ -1,0 +1,477 @@
+package io.herald.broker.cluster;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.ChildFailed;
+import akka.actor.typed.PostStop;
+import akka.actor.typed.Props;
+import akka.actor.typed.Signal;
+import akka.actor.typed.Terminated;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.broker.keeper.LeaseLostException;
+import io.herald.broker.stats.LogLimit;
+import io.herald.broker.wire.NodeMessage;
+import io.herald.config.Endpoint;
+import io.herald.lookup.actor.NodeActors;
+import io.herald.persistence.leadership.Leadership;
+import io.herald.persistence.leadership.Ownership;
+import io.herald.persistence.leadership.TopicOrPartition;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the topics and partitions (the entities) of the shards that this node leads, and routes
+ * commands for all others to their leader's node. Messages do not pass through this actor.
+ *
+ * <pre>
+ * following ──elected──► leading ──resigned──► stopping ──all entities stopped──► following
+ * </pre>
+ *
+ * <p>An entity starts with its first command, and is restarted from the store if it fails. Commands
+ * wait, for a limited time, while their shard has no leader or their entity cannot run. Delivery is
+ * at most once, so senders retry.
+ */
+final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command> {
+  static final String NAME = "herald-shards";
+
+  private static final Logger LOG = LoggerFactory.getLogger(ShardHost.class);
+
+  /** Maximum number of waiting commands on this node; any more are rejected. */
+  private static final int WAITING_MAX = 20_000;
+
+  /** Outlasts a failover, but is shorter than the timeouts of requests, which get the reason. */
+  private static final Duration WAIT_MAX = Duration.ofSeconds(15);
+
+  /** The limit while this node knows why it cannot use the store. */
+  private static final Duration WAIT_MAX_WITHOUT_STORE = Duration.ofSeconds(3);
+
+  /** Time for entities to flush their state; longer than any normal write. */
+  private static final Duration STOPPING_MAX = Duration.ofSeconds(15);
+
+  /** Limits forwarding while the nodes disagree about a leader. */
+  private static final int HOPS_MAX = 3;
+
+  private static final Duration TICK = Duration.ofMillis(250);
+
+  /** Creates entities, and knows their commands. */
+  interface Entities {
+    Behavior<Object> create(TopicOrPartition key, Ownership ownership);
+
+    Props props(TopicOrPartition key);
+
+    /** The command that makes an entity flush its state and stop. */
+    Object stopCommand(TopicOrPartition key);
+
+    /** Replies to a command that will not be delivered. */
+    void reject(NodeMessage command, String reason);
+
+    /** Why this node cannot use the store; empty if it can. */
+    Optional<String> storeTrouble();
+  }
+
+  sealed interface Command {}
+
+  /**
+   * A command for an entity on any node.
+   *
+   * @param hops how often it has been sent to another node
+   */
+  record Envelope(TopicOrPartition key, NodeMessage command, int hops)
+      implements Command, NodeMessage {}
+
+  record Elected(int shard, Ownership ownership) implements Command {}
+
+  record Resigned(int shard, CompletableFuture<Done> stopped) implements Command {}
+
+  record LeaderChanged(int shard) implements Command {}
+
+  /** Stops all entities for good, because the node is shutting down. */
+  record Stop(CompletableFuture<Done> stopped) implements Command {}
+
+  /** An entity is about to stop by itself; later commands are for its successor. */
+  record Passivate(TopicOrPartition key) implements Command {}
+
+  private record MayStart(Entity entity) implements Command {}
+
+  private record Restart(Entity entity) implements Command {}
+
+  private enum Tick implements Command {
+    INSTANCE
+  }
+
+  private record Waiting(Envelope envelope, long sinceNanos) {}
+
+  /** A shard that this node leads, or whose entities it is still stopping. */
+  private static final class Shard {
+    final int number;
+    final Ownership ownership;
+    final Map<TopicOrPartition, Entity> entities = new HashMap<>();
+    final CompletableFuture<Done> stopped = new CompletableFuture<>();
+    boolean isStopping;
+    long stoppingSinceNanos;
+
+    Shard(int number, Ownership ownership) {
+      this.number = number;
+      this.ownership = ownership;
+    }
+  }
+
+  private static final class Entity {
+    final Shard shard;
+    final TopicOrPartition key;
+    final Queue<Waiting> waiting = new ArrayDeque<>(1);
+    ActorRef<Object> actor; // null until it may start, and after it has failed
+    boolean isPassivating;
+    Backoff backoff; // null unless it has failed
+
+    Entity(Shard shard, TopicOrPartition key) {
+      this.shard = shard;
+      this.key = key;
+    }
+  }
+
+  private final TimerScheduler<Command> timers;
+  private final Leadership leadership;
+  private final Entities factory;
+  private final Map<Integer, Shard> shards = new HashMap<>();
+  private final Map<ActorRef<?>, Entity> byActor = new HashMap<>();
+
+  /** Commands for shards whose leader is unknown, or is not ready; by shard. */
+  private final Map<Integer, Queue<Waiting>> unrouted = new HashMap<>();
+
+  private final LogLimit restartLog = new LogLimit(Duration.ofSeconds(10));
+  private int waitingCount;
+  private boolean isShuttingDown;
+
+  private ShardHost(
+      ActorContext<Command> context,
+      TimerScheduler<Command> timers,
+      Leadership leadership,
+      Entities factory) {
+    super(context);
+    context.setLoggerName(ShardHost.class);
+    this.timers = timers;
+    this.leadership = leadership;
+    this.factory = factory;
+  }
+
+  static Behavior<Command> create(Leadership leadership, Entities factory) {
+    return Behaviors.setup(
+        context ->
+            Behaviors.withTimers(timers -> new ShardHost(context, timers, leadership, factory)));
+  }
+
+  @Override
+  public Behavior<Command> onMessage(Command command) {
+    if (command instanceof Envelope envelope) {
+      route(new Waiting(envelope, System.nanoTime()));
+    } else if (command instanceof MayStart may) {
+      onMayStart(may.entity());
+    } else if (command instanceof Restart restart) {
+      awaitWrites(restart.entity());
+    } else if (command instanceof Passivate passivate) {
+      onPassivate(passivate.key());
+    } else if (command instanceof Elected elected) {
+      onElected(elected);
+    } else if (command instanceof Resigned resigned) {
+      whenDone(stop(shards.get(resigned.shard())), resigned.stopped());
+    } else if (command instanceof LeaderChanged changed) {
+      reroute(unrouted.remove(changed.shard()));
+    } else if (command instanceof Stop stop) {
+      onStop(stop);
+    } else if (command == Tick.INSTANCE) {
+      onTick();
+    } else {
+      throw new AssertionError("unhandled " + command);
+    }
+    return this;
+  }
+
+  @Override
+  public Behavior<Command> onSignal(Signal signal) {
+    if (signal instanceof Terminated terminated) {
+      Entity entity = byActor.remove(terminated.getRef());
+      onTerminated(entity, signal instanceof ChildFailed failed ? failed.cause() : null);
+    } else if (signal == PostStop.instance()) {
+      shards.values().forEach(shard -> shard.stopped.complete(Done.getInstance()));
+    }
+    return this;
+  }
+
+  // ---- routing
+
+  private void route(Waiting command) {
+    Envelope envelope = command.envelope();
+    int number = leadership.shardOf(envelope.key());
+    Shard shard = shards.get(number);
+    if (shard != null && !shard.isStopping) {
+      deliver(shard, command);
+      return;
+    }
+    Optional<String> leader =
+        leadership
+            .leader(number)
+            .map(known -> address(known.node()))
+            .filter(node -> !node.equals(getContext().getSystem().address().toString()));
+    if (leader.isPresent() && envelope.hops() < HOPS_MAX) {
+      NodeActors.on(getContext().getSystem(), leader.get(), NAME)
+          .tell(new Envelope(envelope.key(), envelope.command(), envelope.hops() + 1));
+    } else {
+      var resendable = new Envelope(envelope.key(), envelope.command(), 0);
+      hold(
+          unrouted.computeIfAbsent(number, key -> new ArrayDeque<>()),
+          new Waiting(resendable, command.sinceNanos()));
+    }
+  }
+
+  private String address(Endpoint node) {
+    return NodeActors.address(getContext().getSystem().address(), node).toString();
+  }
+
+  private void deliver(Shard shard, Waiting command) {
+    TopicOrPartition key = command.envelope().key();
+    Entity entity = shard.entities.get(key);
+    if (entity == null) {
+      entity = new Entity(shard, key);
+      shard.entities.put(key, entity);
+      awaitWrites(entity);
+    }
+    if (entity.actor == null || entity.isPassivating) {
+      hold(entity.waiting, command);
+    } else {
+      entity.actor.tell(command.envelope().command());
+    }
+  }
+
+  private void hold(Queue<Waiting> queue, Waiting command) {
+    if (waitingCount >= WAITING_MAX) {
+      reject(command, "too many requests are waiting for a leader");
+      return;
+    }
+    queue.add(command);
+    waitingCount++;
+    startTicking();
+  }
+
+  /** Routes waiting commands again; {@code queue} may be null. */
+  private void reroute(Queue<Waiting> queue) {
+    if (queue != null) {
+      List<Waiting> commands = List.copyOf(queue);
+      queue.clear();
+      waitingCount -= commands.size();
+      commands.forEach(this::route);
+    }
+  }
+
+  private void reject(Waiting command, String reason) {
+    factory.reject(command.envelope().command(), command.envelope().key() + ": " + reason);
+  }
+
+  // ---- entities
+
+  private void awaitWrites(Entity entity) {
+    ActorRef<Command> self = getContext().getSelf();
+    var unused =
+        entity.shard.ownership.awaitWrites().thenRun(() -> self.tell(new MayStart(entity)));
+  }
+
+  private void onMayStart(Entity entity) {
+    Shard shard = entity.shard;
+    if (shard.isStopping) {
+      return;
+    } else if (!shard.ownership.isValid()) { // a late lease renewal can make it valid again
+      getContext().scheduleOnce(TICK, getContext().getSelf(), new Restart(entity));
+      return;
+    }
+    Behavior<Object> behavior =
+        LeaseLostException.expectedBy(factory.create(entity.key, shard.ownership));
+    entity.actor = getContext().spawnAnonymous(behavior, factory.props(entity.key));
+    getContext().watch(entity.actor);
+    byActor.put(entity.actor, entity);
+    if (entity.backoff != null) {
+      entity.backoff.begun(System.nanoTime());
+    }
+    reroute(entity.waiting);
+  }
+
+  private void onPassivate(TopicOrPartition key) {
+    Shard shard = shards.get(leadership.shardOf(key));
+    Entity entity = shard == null ? null : shard.entities.get(key);
+    if (entity != null && entity.actor != null) {
+      entity.isPassivating = true;
+    }
+  }
+
+  /** Handles the end of an entity's actor; {@code failure} is null if it stopped normally. */
+  private void onTerminated(Entity entity, Throwable failure) {
+    Shard shard = entity.shard;
+    entity.actor = null;
+    entity.isPassivating = false;
+    if (failure == null || shard.isStopping) {
+      shard.entities.remove(entity.key);
+      reroute(entity.waiting);
+      finishStopping(shard);
+      return;
+    }
+    long now = System.nanoTime();
+    String ending = failure instanceof LeaseLostException ? restartLog.suffix(now) : null;
+    if (ending != null) { // Akka has logged any other failure
+      LOG.warn(
+          "{}: stopped because this node may no longer lead shard {}; it restarts from the store on"
+              + " the shard's leader, and in-flight messages are redelivered{}",
+          entity.key,
+          shard.number,
+          ending);
+    }
+    if (entity.backoff == null) {
+      entity.backoff = new Backoff(new SplittableRandom(), now);
+    }
+    Duration wait = entity.backoff.failed(now);
+    getContext().scheduleOnce(wait, getContext().getSelf(), new Restart(entity));
+  }
+
+  // ---- shards
+
+  private void onElected(Elected elected) {
+    if (!isShuttingDown) {
+      var shard = new Shard(elected.shard(), elected.ownership());
+      shards.put(shard.number, shard);
+      reroute(unrouted.remove(shard.number));
+    }
+  }
+
+  private void onStop(Stop stop) {
+    isShuttingDown = true;
+    CompletableFuture<?>[] all =
+        List.copyOf(shards.values()).stream().map(this::stop).toArray(CompletableFuture<?>[]::new);
+    whenDone(CompletableFuture.allOf(all), stop.stopped());
+  }
+
+  private static void whenDone(CompletableFuture<?> stage, CompletableFuture<Done> done) {
+    var unused = stage.thenRun(() -> done.complete(Done.getInstance()));
+  }
+
+  /** Stops the entities of a shard, which is null if they have stopped already. */
+  private CompletableFuture<Done> stop(Shard shard) {
+    if (shard == null) {
+      return CompletableFuture.completedFuture(Done.getInstance());
+    }
+    if (!shard.isStopping) {
+      shard.isStopping = true;
+      shard.stoppingSinceNanos = System.nanoTime();
+      for (Entity entity : List.copyOf(shard.entities.values())) {
+        reroute(entity.waiting);
+        if (entity.actor == null) {
+          shard.entities.remove(entity.key);
+        } else if (shard.ownership.isValid()) {
+          entity.actor.tell(factory.stopCommand(entity.key));
+        } else {
+          getContext().stop(entity.actor);
+        }
+      }
+      startTicking();
+      finishStopping(shard);
+    }
+    return shard.stopped;
+  }
+
+  private void finishStopping(Shard shard) {
+    if (shard.isStopping && shard.entities.isEmpty()) {
+      shards.remove(shard.number);
+      shard.stopped.complete(Done.getInstance());
+    }
+  }
+
+  // ---- timeouts
+
+  private void startTicking() {
+    if (!timers.isTimerActive(Tick.INSTANCE)) {
+      timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK);
+    }
+  }
+
+  private void onTick() {
+    long now = System.nanoTime();
+    List<Queue<Waiting>> queues = new ArrayList<>(unrouted.values());
+    boolean isAnyStopping = false;
+    for (Shard shard : shards.values()) {
+      isAnyStopping |= shard.isStopping;
+      // Without ownership, nothing that an entity could still store would count.
+      boolean isOverdue =
+          shard.isStopping
+              && (!shard.ownership.isValid()
+                  || now - shard.stoppingSinceNanos > STOPPING_MAX.toNanos());
+      for (Entity entity : shard.entities.values()) {
+        if (isOverdue) {
+          getContext().stop(entity.actor);
+        } else if (!entity.waiting.isEmpty()) {
+          queues.add(entity.waiting);
+        }
+      }
+    }
+    if (waitingCount > 0) {
+      expire(queues, now);
+    } else if (!isAnyStopping) {
+      timers.cancel(Tick.INSTANCE);
+    }
+  }
+
+  private void expire(List<Queue<Waiting>> queues, long now) {
+    Optional<String> trouble = factory.storeTrouble();
+    long limit = (trouble.isPresent() ? WAIT_MAX_WITHOUT_STORE : WAIT_MAX).toNanos();
+    for (Queue<Waiting> queue : queues) {
+      while (!queue.isEmpty() && now - queue.element().sinceNanos() > limit) {
+        waitingCount--;
+        reject(queue.remove(), trouble.orElse("it is not running on any reachable node"));
+      }
+    }
+  }
+
+  /**
+   * Calculates restart delays: doubled after each failure up to a few seconds, plus up to half at
+   * random, so that many restarts do not coincide. Starts over after a long enough success.
+   */
+  static final class Backoff {
+    private static final long FIRST_MILLIS = 500;
+    private static final long LONGEST_MILLIS = 8_000;
+    private static final long RESET_AFTER_NANOS = Duration.ofSeconds(20).toNanos();
+
+    private final SplittableRandom random;
+    private long nextMillis = FIRST_MILLIS;
+    private long begunAt;
+
+    Backoff(SplittableRandom random, long now) {
+      this.random = random;
+      this.begunAt = now;
+    }
+
+    /** Notes the start of an attempt, by {@link System#nanoTime}. */
+    void begun(long now) {
+      begunAt = now;
+    }
+
+    /** Notes a failure and returns the delay before the next attempt. */
+    Duration failed(long now) {
+      if (now - begunAt >= RESET_AFTER_NANOS) {
+        nextMillis = FIRST_MILLIS;
+      }
+      long millis = nextMillis + random.nextLong(nextMillis / 2);
+      nextMillis = Math.min(LONGEST_MILLIS, nextMillis * 2);
+      return Duration.ofMillis(millis);
+    }
+  }
+}
