@@ -171,7 +171,7 @@ public final class ClusterView {
 
   /** Like {@link #reachable}, as Akka addresses; {@code own} is this node's. */
   public List<Address> others(Address own) {
-    return reachable.stream().map(node -> address(own, node)).toList();
+    return reachable.stream().map(node -> NodeActors.address(own, node)).toList();
   }
 
   /** Whether this node is currently the only one in the cluster. */
@@ -216,12 +216,6 @@ public final class ClusterView {
   static String endpoint(String address) {
     int at = address.indexOf('@');
     return at < 0 ? "" : address.substring(at + 1);
-  }
-
-  /** Another node's address in that node's own notation; Akka writes IPv6 addresses in brackets. */
-  private static Address address(Address self, Endpoint node) {
-    String host = node.host().indexOf(':') < 0 ? node.host() : "[" + node.host() + "]";
-    return new Address(self.protocol(), self.system(), host, node.port());
   }
 
   /**
