@@ -6,6 +6,8 @@ import akka.actor.ActorRef;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.PoisonPill;
 import akka.actor.setup.ActorSystemSetup;
+import akka.actor.setup.Setup;
+import akka.actor.typed.ActorSystem;
 import akka.remote.RemoteActorRefProvider;
 import akka.remote.artery.ArteryTransport;
 import akka.remote.artery.tcp.SSLEngineProvider;
@@ -14,14 +16,16 @@ import akka.stream.impl.FanIn;
 import akka.stream.impl.io.TLSActor;
 import akka.stream.javadsl.Source;
 import io.herald.broker.stats.LogLimit;
+import io.herald.config.Endpoint;
 import io.netty.util.NetUtil;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
@@ -29,6 +33,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SNIMatcher;
@@ -53,7 +58,7 @@ import scala.Option;
  * handshake. With stale DNS, Artery would otherwise stay connected to the wrong node, which drops
  * its messages. After a rejection, Artery resolves the name again.
  */
-final class ClusterTls implements SSLEngineProvider {
+final class ClusterTls extends Setup implements SSLEngineProvider {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterTls.class);
   private static final String OWN_HOST = "akka.remote.artery.canonical.hostname";
 
@@ -74,6 +79,11 @@ final class ClusterTls implements SSLEngineProvider {
 
   private static final Duration ABORT_INTERVAL = Duration.ofMillis(100);
 
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+
+  /** How many checks in a row must find a connection's node unreachable before it is aborted. */
+  private static final int FAILED_CHECKS_MAX = 4;
+
   /** The memory that Akka allocates for a connection as soon as it is open. */
   private static final int CONNECTION_BYTES = 256 << 10;
 
@@ -91,7 +101,7 @@ final class ClusterTls implements SSLEngineProvider {
       Runtime.getRuntime().maxMemory() / HEAP_SHARE / CONNECTION_BYTES;
 
   // Guarded by this.
-  private final Set<ActorRef> outgoing = Collections.newSetFromMap(new WeakHashMap<>());
+  private final Map<ActorRef, Outgoing> outgoing = new WeakHashMap<>();
   private CompletionStage<?> transportEnd; // null before the first outgoing connection
 
   private ClusterTls(ClusterKeys keys, Duration handshakeLimit) {
@@ -105,7 +115,52 @@ final class ClusterTls implements SSLEngineProvider {
 
   static ActorSystemSetup setup(ClusterKeys keys, Duration handshakeLimit) {
     ClusterTls tls = new ClusterTls(keys, handshakeLimit);
-    return ActorSystemSetup.create(SSLEngineProviderSetup.create(system -> tls));
+    return ActorSystemSetup.create(SSLEngineProviderSetup.create(system -> tls), tls);
+  }
+
+  /**
+   * Aborts established connections to nodes that stay unreachable, so that Artery reconnects. TCP
+   * doubles its retransmission timeout up to two minutes, so the old connection could stay silent
+   * for that long after the network has healed. Does nothing if the node has no cluster port.
+   */
+  static void reconnectUnless(ActorSystem<?> system, Supplier<Set<Endpoint>> reachable) {
+    Optional<ClusterTls> tls = system.settings().setup().get(ClusterTls.class);
+    if (tls.isPresent()) {
+      var unused =
+          system
+              .scheduler()
+              .scheduleWithFixedDelay(
+                  CHECK_INTERVAL,
+                  CHECK_INTERVAL,
+                  () -> tls.get().abortStale(reachable.get()),
+                  system.executionContext());
+    }
+  }
+
+  private synchronized void abortStale(Set<Endpoint> reachable) {
+    var abort = new FanIn.OnError(TLSActor.UserIn(), new IOException("the node is unreachable"));
+    outgoing.forEach(
+        (connection, state) -> {
+          if (state.hasBecomeStale(reachable)) {
+            connection.tell(abort, ActorRef.noSender());
+          }
+        });
+  }
+
+  /** A connection to another node. */
+  private static final class Outgoing {
+    private final Endpoint node;
+    private volatile boolean isEstablished; // a handshake may be slow without being stuck
+    private long failedChecks;
+
+    Outgoing(Endpoint node) {
+      this.node = node;
+    }
+
+    boolean hasBecomeStale(Set<Endpoint> reachable) {
+      failedChecks = isEstablished && !reachable.contains(node) ? failedChecks + 1 : 0;
+      return failedChecks == FAILED_CHECKS_MAX;
+    }
   }
 
   @Override
@@ -193,8 +248,9 @@ final class ClusterTls implements SSLEngineProvider {
     SSLParameters parameters = engine.getSSLParameters();
     parameters.setServerNames(serverNames(hostname));
     engine.setSSLParameters(parameters);
-    endWithTransport(connection());
-    return engine;
+    Outgoing state = new Outgoing(Endpoint.parse(hostname + ":" + port));
+    endWithTransport(connection(), state);
+    return new ReportingSslEngine(engine, failure -> state.isEstablished = failure.isEmpty());
   }
 
   /**
@@ -202,8 +258,8 @@ final class ClusterTls implements SSLEngineProvider {
    * outgoing stream may already have completed normally because the incoming one did. Its
    * connection would then stay open, and the ActorSystem would never terminate.
    */
-  private synchronized void endWithTransport(ActorContext connection) {
-    outgoing.add(connection.self());
+  private synchronized void endWithTransport(ActorContext connection, Outgoing state) {
+    outgoing.put(connection.self(), state);
     if (transportEnd == null) {
       var system = (ExtendedActorSystem) connection.system();
       var transport = (ArteryTransport) ((RemoteActorRefProvider) system.provider()).transport();
@@ -225,7 +281,7 @@ final class ClusterTls implements SSLEngineProvider {
 
   private synchronized void abortOutgoing() {
     var abort = new FanIn.OnError(TLSActor.UserIn(), ArteryTransport.ShutdownSignal$.MODULE$);
-    outgoing.forEach(connection -> connection.tell(abort, ActorRef.noSender()));
+    outgoing.keySet().forEach(connection -> connection.tell(abort, ActorRef.noSender()));
   }
 
   /**

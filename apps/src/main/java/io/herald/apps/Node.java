@@ -98,10 +98,6 @@ final class Node {
   /** The extra shutdown time in a cluster, where the store hands over its shards and leases. */
   private static final Duration LEAVING = Duration.ofSeconds(12);
 
-  private static final String REMOVED =
-      "an operator removed this node from the cluster while it was unreachable (herald cluster"
-          + " forget or remove). Restart it if it should join again";
-
   /** Warn if the limits allow fewer clients than this. */
   private static final int CONNECTIONS_EXPECTED = 1000;
 
@@ -148,7 +144,10 @@ final class Node {
       store.beforeJoining(system);
       http = new HttpEndpoints(system, settings, tls, callers);
       cluster = ClusterView.join(system, settings);
-      joinOthers();
+      ClusterTls.reconnectUnless(system, cluster::reachable);
+      if (settings.store().store().isShared()) {
+        syncLookupRegistry(); // a node whose settings differ must not lead a shard
+      }
       LookupRegistry lookup = cluster.lookup();
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
@@ -182,14 +181,6 @@ final class Node {
     return ClusterConfig.isAlone(settings)
         ? Optional.empty()
         : Optional.of(ClusterKeys.of(settings.cluster()));
-  }
-
-  /** With a shared store, a node must be known to fit in before it can lead a shard. */
-  private void joinOthers() throws Exception {
-    var unused = cluster.whenRemoved().thenRun(() -> shutdown.fail(REMOVED));
-    if (settings.store().store().isShared()) {
-      syncLookupRegistry();
-    }
   }
 
   private LocalBroker newBroker(LookupRegistry lookup) throws Exception {

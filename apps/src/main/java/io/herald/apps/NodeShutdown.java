@@ -116,8 +116,7 @@ final class NodeShutdown {
     return drained;
   }
 
-  /** Asks the node to stop with a failure status, unless it is stopping already. */
-  void fail(String reason) {
+  private void fail(String reason) {
     if (!requested) {
       ended.completeExceptionally(new IllegalStateException(reason));
     }

@@ -47,8 +47,17 @@ final class ClusterNode implements AutoCloseable {
     cluster = Cluster.get(system);
   }
 
+  /** Leaves the cluster through Akka, because no heartbeat actor announces the shutdown. */
   private Config config(Settings settings) {
-    return ConfigFactory.parseString("akka.actor.provider = cluster")
+    return ConfigFactory.parseString(
+            """
+        akka.actor.provider = cluster
+        akka.coordinated-shutdown.phases {
+          cluster-leave.enabled = on
+          cluster-exiting { enabled = on, timeout = 4s }
+          cluster-exiting-done { enabled = on, timeout = 4s }
+        }
+        """)
         .withFallback(NodeConfig.of(settings, loops, ConfigFactory.empty()));
   }
 

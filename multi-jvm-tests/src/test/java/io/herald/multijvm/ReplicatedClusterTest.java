@@ -270,25 +270,9 @@ class ReplicatedClusterTest {
     }
   }
 
-  /**
-   * On a busy machine, a node may be declared dead; it then reports this and restarts
-   * automatically.
-   */
   private static void await(BrokerProcess node, Await.Probe<Boolean, Exception> condition)
       throws Exception {
-    Await.until(
-        node::logTail,
-        LIMIT,
-        () -> {
-          try {
-            return condition.get();
-          } catch (IOException failure) {
-            if (!node.isAlive() || node.logged("herald: stopping unexpectedly").isEmpty()) {
-              throw new AssertionError(node.logTail(), failure);
-            }
-            return false;
-          }
-        });
+    Await.until(node::logTail, LIMIT, condition);
   }
 
   private int nodesThatListTheTopic() throws Exception {

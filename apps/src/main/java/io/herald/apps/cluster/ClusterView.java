@@ -55,7 +55,6 @@ public final class ClusterView {
   private final NodeId self;
   private final ActorRef<Peers.Command> peers;
   private final CompletableFuture<Done> learned = new CompletableFuture<>();
-  private final CompletableFuture<Done> removed = new CompletableFuture<>();
   private volatile Supplier<NodeProfile> profile = () -> NodeProfile.UNKNOWN;
   private volatile List<Peers.Listed> others = List.of();
   private volatile Set<Endpoint> reachable = Set.of();
@@ -72,9 +71,7 @@ public final class ClusterView {
             : LookupRegistry.startStandalone(system, rules);
     this.self = NodeId.of(system);
     Optional<LookupGossip> gossip =
-        isStoreShared
-            ? Optional.of(new LookupGossip(system, () -> removed.complete(Done.getInstance())))
-            : Optional.empty();
+        isStoreShared ? Optional.of(new LookupGossip(system)) : Optional.empty();
     this.peers =
         NodeActors.start(
             system,
@@ -149,14 +146,6 @@ public final class ClusterView {
     return tried.isEmpty()
         ? Optional.empty()
         : Optional.of(Peers.noResponseFrom(tried, settings.cluster()));
-  }
-
-  /**
-   * With a shared store, completes if this node turns out to be alive after an operator has removed
-   * it. It cannot talk to the other nodes until it restarts.
-   */
-  public CompletionStage<Done> whenRemoved() {
-    return removed;
   }
 
   /** Starts announcing this node's profile, which is read for each heartbeat. */

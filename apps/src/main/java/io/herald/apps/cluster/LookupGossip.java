@@ -2,17 +2,11 @@ package io.herald.apps.cluster;
 
 import akka.actor.Address;
 import akka.actor.AddressFromURIString;
-import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
-import akka.actor.typed.Props;
-import akka.actor.typed.eventstream.EventStream;
-import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.Cluster;
 import akka.cluster.ClusterEvent.CurrentClusterState;
 import akka.cluster.Member;
 import akka.cluster.MemberStatus;
-import akka.remote.artery.ThisActorSystemQuarantinedEvent;
-import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.NodeId;
 import java.util.Collection;
 import java.util.List;
@@ -27,8 +21,8 @@ import java.util.stream.StreamSupport;
  * cluster exchange the registry through {@link Peers}, so a second Akka cluster is harmless.
  *
  * <p>There is no downing provider. A member is downed only if it has announced that it stops, has
- * been replaced by its next incarnation, or was removed by an operator. Not thread-safe; owned by
- * {@link Peers}.
+ * been replaced by its next incarnation, or was removed by an operator. If it is alive after all,
+ * it continues outside the Akka cluster. Not thread-safe; owned by {@link Peers}.
  */
 final class LookupGossip {
   private static final Set<MemberStatus> GOSSIPING =
@@ -38,32 +32,15 @@ final class LookupGossip {
   private List<String> contacts = List.of();
   private boolean hasBootstrapped;
 
-  /**
-   * Does not join yet.
-   *
-   * @param onRemoved runs if other nodes have removed this one. Artery then drops its messages
-   *     until it restarts. It also runs when the actor system terminates
-   */
-  LookupGossip(ActorSystem<?> system, Runnable onRemoved) {
+  /** Does not join yet. */
+  LookupGossip(ActorSystem<?> system) {
     cluster = Cluster.get(system);
-    cluster.registerOnMemberRemoved(onRemoved);
-    ActorRef<ThisActorSystemQuarantinedEvent> listener =
-        system.systemActorOf(
-            Behaviors.receiveMessage(
-                quarantined -> {
-                  onRemoved.run();
-                  return Behaviors.same();
-                }),
-            "herald-quarantine",
-            Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
-    system
-        .eventStream()
-        .tell(new EventStream.Subscribe<>(ThisActorSystemQuarantinedEvent.class, listener));
   }
 
   /** Whether this node belongs to an Akka cluster, which others can then join through it. */
   boolean hasJoined() {
-    return hasBootstrapped || !cluster.selfMember().status().equals(MemberStatus.removed());
+    return !cluster.isTerminated()
+        && (hasBootstrapped || !cluster.selfMember().status().equals(MemberStatus.removed()));
   }
 
   /**
@@ -74,7 +51,7 @@ final class LookupGossip {
    * @param mayBootstrap whether the seeds have responded or are known to be down
    */
   void join(Collection<Peers.Greeting> peers, boolean mayBootstrap) {
-    if (hasJoined()) {
+    if (hasJoined() || cluster.isTerminated()) {
       return;
     }
     String self = cluster.selfAddress().toString();
@@ -98,10 +75,12 @@ final class LookupGossip {
   /** Whether Distributed Data currently sends changes to this node. */
   boolean reaches(NodeId node) {
     CurrentClusterState state = cluster.state();
-    return members(state, node::equals)
-        .anyMatch(
-            member ->
-                GOSSIPING.contains(member.status()) && !state.getUnreachable().contains(member));
+    return !cluster.isTerminated()
+        && members(state, node::equals)
+            .anyMatch(
+                member ->
+                    GOSSIPING.contains(member.status())
+                        && !state.getUnreachable().contains(member));
   }
 
   /** Downs members that are gone, because an unreachable member keeps restarted nodes out. */

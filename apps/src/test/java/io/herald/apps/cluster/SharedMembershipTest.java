@@ -25,6 +25,7 @@ import io.herald.testkit.FreePort;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.StreamSupport;
@@ -76,11 +77,10 @@ class SharedMembershipTest {
     restarted.stop();
     awaitOneAkkaCluster(survivor);
     assertThat(survivor.view.answer().members()).hasSize(1);
-    assertThat(survivor.isRemoved()).isFalse();
   }
 
   @Test
-  void aNodeThatIsCutOffStopsOnlyIfAnOperatorRemovedIt() throws IOException {
+  void aNodeThatIsCutOffReturnsEvenIfAnOperatorRemovedIt() throws IOException {
     TestedNode one = new TestedNode(0);
     TestedNode two = new TestedNode(1);
     awaitOneAkkaCluster(one, two);
@@ -89,7 +89,7 @@ class SharedMembershipTest {
     two.register("orders");
     two.link(Unthrottled$.MODULE$);
     awaitListed("orders", two, one, two);
-    assertThat(one.isRemoved() || two.isRemoved()).isFalse();
+    awaitOneAkkaCluster(one, two);
 
     two.link(Blackhole$.MODULE$);
     Await.until(
@@ -98,8 +98,14 @@ class SharedMembershipTest {
         RemovalResult.DONE::equals);
     awaitOneAkkaCluster(one);
     two.link(Unthrottled$.MODULE$);
-    Await.until("the node notices its removal", two::isRemoved);
-    assertThat(one.isRemoved()).isFalse();
+    Await.until("both are in contact", () -> one.view.hasSuccessor() && two.view.hasSuccessor());
+    Await.pass(Duration.ofSeconds(6)); // by default, Akka quarantines a removed member after 5 s
+    Cluster.get(two.system).down(two.system.address()); // as if gossip had reported its removal
+    Await.until("it is outside any Akka cluster", () -> Cluster.get(two.system).isTerminated());
+    two.register("invoices");
+    awaitListed("invoices", two, one, two);
+    assertThat(two.view.lookup().createTopic(new TopicName("created")).toCompletableFuture().join())
+        .isTrue();
   }
 
   private static void awaitOneAkkaCluster(TestedNode... nodes) {
@@ -153,10 +159,6 @@ class SharedMembershipTest {
 
     void register(String topic) {
       view.lookup().registerOwn(Registration.of(new TopicName(topic)));
-    }
-
-    boolean isRemoved() {
-      return view.whenRemoved().toCompletableFuture().isDone();
     }
 
     /** The number of members of its Akka cluster; -1 unless all of them are up. */

@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
+import akka.cluster.typed.Cluster;
 import io.herald.config.NodeClock;
 import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
@@ -181,6 +182,11 @@ public final class LookupRegistry implements Directory {
     return shared.rules().everyNodeServes();
   }
 
+  /** The replicator stops if this node is removed from its Akka cluster. */
+  private boolean hasReplicator() {
+    return isStoreShared() && !Cluster.get(system).isTerminated();
+  }
+
   @Override
   public Optional<TopicResponse> lookup(String topic) {
     return view().lookup(topic, NodeClock.instant());
@@ -229,7 +235,7 @@ public final class LookupRegistry implements Directory {
    * and never fails.
    */
   public CompletionStage<Done> refresh(String topic) {
-    return !isStoreShared()
+    return !hasReplicator()
         ? CompletableFuture.completedFuture(Done.getInstance())
         : readGossiped(RegistryParts.index(topic))
             .thenCompose(read -> apply(List.of()))
@@ -391,7 +397,7 @@ public final class LookupRegistry implements Directory {
    * Sends a topic's part to the Akka cluster. Nodes that do not confirm in time receive it later.
    */
   private CompletionStage<?> spread(String topic) {
-    return !isStoreShared()
+    return !hasReplicator()
         ? CompletableFuture.completedFuture(Done.getInstance())
         : AskPattern.<Replicator.Command, Replicator.UpdateResponse<ReplicatedPart>>ask(
             DistributedData.get(system).replicator(),
