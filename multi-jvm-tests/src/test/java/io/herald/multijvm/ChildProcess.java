@@ -43,7 +43,7 @@ public final class ChildProcess {
   }
 
   /** The first of these programs that is on the PATH. */
-  static Optional<Path> find(String... names) {
+  public static Optional<Path> find(String... names) {
     return Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
         .flatMap(folder -> Stream.of(names).map(name -> Path.of(folder, name)))
         .filter(Files::isExecutable)

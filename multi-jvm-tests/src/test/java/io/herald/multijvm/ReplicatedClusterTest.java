@@ -110,9 +110,6 @@ class ReplicatedClusterTest {
   private void start(int node) {
     LaunchOptions options =
         options(node)
-            .with("--tcp-address", FreePort.address()) // stable across automatic restarts
-            .with("--http-address", FreePort.address())
-            .with("--lookup-http-address", FreePort.address())
             .withHerald("--store", "replicated")
             .withHerald("--cluster-address", seeds.get(node));
     for (String seed : seeds) {
@@ -278,16 +275,8 @@ class ReplicatedClusterTest {
   private int nodesThatListTheTopic() throws Exception {
     int count = 0;
     for (int node = 0; node < NODES; node++) {
-      try {
-        count +=
-            new HttpProbe(nodes[node].http())
-                .get("/stats?format=json")
-                .json()
-                .path("topics")
-                .size();
-      } catch (IOException restarting) {
-        return -1;
-      }
+      JsonNode stats = new HttpProbe(nodes[node].http()).get("/stats?format=json").json();
+      count += stats.path("topics").size();
     }
     return count;
   }

@@ -2,7 +2,6 @@ package io.herald.multijvm.faults;
 
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
-import io.herald.multijvm.faults.history.Invariant;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -22,7 +21,6 @@ record CutAndHeal(ClusterShape shape) implements Fault {
   @Override
   public void strike(Stage stage) throws Exception {
     List<ClusterNode> nodes = stage.cluster().nodes();
-    int starts = stage.cluster().starts();
     List<SteadyPublisher> publishers = new ArrayList<>();
     stage.during(
         "all cut off from each other",
@@ -44,9 +42,6 @@ record CutAndHeal(ClusterShape shape) implements Fault {
             publisher.check(stage);
           }
         });
-    if (stage.cluster().starts() != starts) {
-      stage.history().found(Invariant.I9_RECOVERED, "a node ended because it saw no other");
-    }
     stage.go(1500, 3500);
   }
 }

@@ -101,9 +101,16 @@ class FaultsTest {
   }
 
   @Nested
-  class SeveralNodesThatShare extends OneRoundEach {
-    SeveralNodesThatShare() {
-      super(shape -> shape.nodeCount() > 1 && shape.isShared());
+  class OnCassandra extends OneRoundEach {
+    OnCassandra() {
+      super(shape -> shape.nodeCount() > 1 && shape.hasCassandra());
+    }
+  }
+
+  @Nested
+  class Replicated extends OneRoundEach {
+    Replicated() {
+      super(ClusterShape::isReplicated);
     }
   }
 

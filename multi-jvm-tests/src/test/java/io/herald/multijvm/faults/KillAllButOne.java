@@ -2,18 +2,17 @@ package io.herald.multijvm.faults;
 
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
-import io.herald.multijvm.faults.history.Invariant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
 /**
- * Kills nodes one by one until a single node is left. It must keep serving for longer than the
- * cluster takes to remove lost members, counted from the failover if Cassandra is used. With
- * independent nodes, all are then killed, a different one starts alone, and the rest follow.
+ * Kills nodes one by one until a single node is left. It must keep serving, after the failover if
+ * Cassandra is used. With independent nodes, all are then killed, a different one starts alone, and
+ * the rest follow.
  */
 record KillAllButOne(ClusterShape shape) implements Fault {
-  private static final int REMOVED_MILLIS = 9_000;
+  private static final int ALONE_MILLIS = 9_000;
 
   @Override
   public String name() {
@@ -25,24 +24,20 @@ record KillAllButOne(ClusterShape shape) implements Fault {
     List<ClusterNode> order = new ArrayList<>(stage.cluster().nodes());
     Collections.shuffle(order, stage.random());
     ClusterNode survivor = order.remove(0);
-    int starts = survivor.starts();
     stage.during(
         "kill -9 of all but " + survivor,
         () -> {
           if (shape.hasCassandra()) {
             kill(order, stage);
-            stage.cluster().awaitRemoved();
-            stage.go(REMOVED_MILLIS, REMOVED_MILLIS + 1000);
+            new Availability(stage).expectThrough(List.of(survivor), "after kill -9 of the others");
+            stage.go(ALONE_MILLIS, ALONE_MILLIS + 1000); // until it has taken all shards
           }
           try (SteadyPublisher publisher = SteadyPublisher.start(survivor)) {
             if (!shape.hasCassandra()) {
               kill(order, stage);
             }
-            stage.go(REMOVED_MILLIS, REMOVED_MILLIS + 1000);
+            stage.go(ALONE_MILLIS, ALONE_MILLIS + 1000);
             publisher.check(stage);
-          }
-          if (!survivor.isRunning() || survivor.starts() != starts) {
-            stage.history().found(Invariant.I9_RECOVERED, survivor + " ended with the others");
           }
           if (!shape.hasCassandra()) {
             stage.cluster().killAll();

@@ -17,6 +17,9 @@ record KillOne(ClusterShape shape) implements Fault {
         "kill -9 " + node,
         () -> {
           node.kill9();
+          if (shape.isReplicated()) {
+            new Availability(stage).expectThrough(stage.cluster().running(), "after kill -9");
+          }
           stage.go(0, 1500);
           stage.cluster().recover();
         });

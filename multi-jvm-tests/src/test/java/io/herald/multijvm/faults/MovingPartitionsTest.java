@@ -77,7 +77,7 @@ class MovingPartitionsTest {
       for (ClusterNode victim : List.of(first, others.get(random.nextInt(others.size())))) {
         ordered.killing();
         victim.kill9();
-        cluster.awaitRemoved();
+        cluster.awaitUp();
         cluster.recover();
       }
       ordered.assertInOrder();

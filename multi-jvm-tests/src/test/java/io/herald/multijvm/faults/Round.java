@@ -2,6 +2,7 @@ package io.herald.multijvm.faults;
 
 import static io.herald.multijvm.faults.history.Invariant.I10_ORDERLY;
 import static io.herald.multijvm.faults.history.Invariant.I13_COPIED;
+import static io.herald.multijvm.faults.history.Invariant.I14_UNINTERRUPTED;
 
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.FencingWatch;
@@ -94,6 +95,9 @@ final class Round {
       List<String> failures = node.loggedFailures();
       if (!failures.isEmpty()) {
         history.found(I10_ORDERLY, node + " logged " + failures);
+      }
+      for (String log : cluster.shape().isOnPowerDisk() ? List.<String>of() : node.ownRestarts()) {
+        history.found(I14_UNINTERRUPTED, node + " exited or restarted by itself: " + log);
       }
     }
   }

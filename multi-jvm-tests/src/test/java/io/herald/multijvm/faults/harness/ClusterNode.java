@@ -14,6 +14,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 
@@ -35,6 +37,7 @@ public final class ClusterNode implements AutoCloseable {
   private volatile boolean isPaused;
   private volatile boolean isLeaving;
   private final List<BrokerProcess> lives = new CopyOnWriteArrayList<>();
+  private final Set<BrokerProcess> stoppedByTest = ConcurrentHashMap.newKeySet();
 
   ClusterNode(
       int index,
@@ -81,6 +84,10 @@ public final class ClusterNode implements AutoCloseable {
     return new HttpProbe(addresses.lookupHttp());
   }
 
+  public HttpProbe console() {
+    return new HttpProbe(process.console());
+  }
+
   /** The proxy between clients and this node. */
   public FaultProxy proxy() {
     return proxy.orElseThrow(() -> new IllegalStateException(this + " has no proxy"));
@@ -112,20 +119,11 @@ public final class ClusterNode implements AutoCloseable {
 
   /** The number of members that it sees as up and reachable, including itself. */
   public int membersUp() throws InterruptedException {
-    return members("up", true);
-  }
-
-  /** The number of former members that it reports as lost. */
-  public int lost() throws InterruptedException {
-    return members("lost", false);
-  }
-
-  private int members(String status, boolean isReachable) throws InterruptedException {
     try {
       int count = 0;
       for (JsonNode member : lookup().get("/cluster").json().path("members")) {
-        boolean isMeant = member.path("status").asText().equalsIgnoreCase(status);
-        count += isMeant && member.path("reachable").asBoolean() == isReachable ? 1 : 0;
+        boolean isUp = member.path("status").asText().equalsIgnoreCase("up");
+        count += isUp && member.path("reachable").asBoolean() ? 1 : 0;
       }
       return count;
     } catch (IOException notYet) {
@@ -151,6 +149,7 @@ public final class ClusterNode implements AutoCloseable {
   /** Drains the node as an operator would, and waits for it to exit. */
   public void drain() throws Exception {
     isLeaving = true;
+    stoppedByTest.add(process);
     lookup().post("/cluster/drain");
     awaitPeace();
   }
@@ -167,8 +166,22 @@ public final class ClusterNode implements AutoCloseable {
     return lives.size();
   }
 
+  /** The log tails of its processes that exited or started again without being told to. */
+  public List<String> ownRestarts() {
+    return lives.stream()
+        .filter(
+            life ->
+                (!life.isAlive() && !stoppedByTest.contains(life))
+                    || life.log().lines().filter(line -> line.startsWith("READY")).count() > 1)
+        .map(BrokerProcess::logTail)
+        .toList();
+  }
+
   /** SIGKILL. */
   public void kill9() {
+    if (process.isAlive()) {
+      stoppedByTest.add(process);
+    }
     process.kill9();
     isPaused = false;
   }
@@ -187,6 +200,7 @@ public final class ClusterNode implements AutoCloseable {
   /** Sends SIGTERM without waiting. */
   public void terminate() {
     isLeaving = true;
+    stoppedByTest.add(process);
     process.signalTerminate();
   }
 

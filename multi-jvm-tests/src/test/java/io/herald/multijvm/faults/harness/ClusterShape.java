@@ -194,7 +194,7 @@ public record ClusterShape(
   /** Why this machine cannot run such a cluster; empty if it can. */
   public Optional<String> obstacle() {
     if (isInNamespaces && !Namespaces.arePossible()) {
-      return Optional.of("only root may make network namespaces");
+      return Optional.of("network namespaces require root, iproute2 and nftables");
     }
     if (hasOwnClocks) {
       return OwnClock.obstacle();

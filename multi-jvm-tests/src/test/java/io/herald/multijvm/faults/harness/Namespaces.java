@@ -9,8 +9,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * A network namespace for each node, connected by a bridge in a separate namespace. Blackhole
- * routes isolate nodes from each other, while clients in the test's own namespace still reach all
- * of them.
+ * routes and nftables rules isolate nodes from each other, while clients in the test's own
+ * namespace still reach all of them.
  *
  * <pre>
  *   node0 ── veth ──┐
@@ -24,6 +24,8 @@ public final class Namespaces implements AutoCloseable {
   private static final int TCP_PORT = 4150;
   private static final int CLUSTER_PORT = 25_520;
 
+  private static final String FILTER =
+      "add table ip faults; add chain ip faults in { type filter hook input priority 0; }";
   private static final AtomicInteger CREATED = new AtomicInteger();
 
   private final int number = CREATED.incrementAndGet(); // clusters may be tested in parallel
@@ -37,10 +39,11 @@ public final class Namespaces implements AutoCloseable {
     this.nodeCount = nodeCount;
   }
 
-  /** True if this process may create network namespaces, which requires root. */
+  /** True if this process may create namespaces with firewalls, which requires root and nft. */
   public static boolean arePossible() {
     String probe = "hfprobe" + ProcessHandle.current().pid();
-    return ip("netns", "add", probe) == 0 && ip("netns", "del", probe) == 0;
+    boolean hasFirewall = ip("netns", "add", probe) == 0 && ip(nft(probe, FILTER)) == 0;
+    return ip("netns", "del", probe) == 0 && hasFirewall;
   }
 
   /** Creates the namespaces for this many nodes. */
@@ -73,6 +76,7 @@ public final class Namespaces implements AutoCloseable {
       must("-n", name, "link", "set", "lo", "up");
       must("-n", name, "addr", "add", host(i) + "/24", "dev", "eth0");
       must("-n", name, "link", "set", "eth0", "up");
+      must(nft(name, FILTER));
     }
   }
 
@@ -115,10 +119,46 @@ public final class Namespaces implements AutoCloseable {
     must("-n", name(from), "route", "add", "blackhole", host(to) + "/32");
   }
 
+  /** Silently drops a percentage of the packets from one node to another. */
+  public void drop(int from, int to, int percent) throws IOException {
+    filter(to, sample(from, percent) + " drop");
+  }
+
+  /** Responds to a percentage of the packets from one node to another with a TCP reset. */
+  public void reset(int from, int to, int percent) throws IOException {
+    filter(to, sample(from, percent) + " reject with tcp reset");
+  }
+
+  private String sample(int from, int percent) {
+    String all = "ip saddr " + host(from) + " ip protocol tcp";
+    return percent == 100 ? all : all + " numgen random mod 100 < " + percent;
+  }
+
+  /**
+   * Silently drops all packets to a node's port.
+   *
+   * @param isOutgoingToo whether the node also cannot use this port of other nodes
+   */
+  public void blockPort(int node, int port, boolean isOutgoingToo) throws IOException {
+    filter(node, "tcp dport " + port + " drop");
+    if (isOutgoingToo) {
+      filter(node, "tcp sport " + port + " drop");
+    }
+  }
+
+  private void filter(int node, String rule) throws IOException {
+    must(nft(name(node), "add rule ip faults in " + rule));
+  }
+
+  private static String[] nft(String namespace, String commands) {
+    return new String[] {"netns", "exec", namespace, "nft", commands};
+  }
+
   /** Restores full connectivity. */
-  public void heal() {
+  public void heal() throws IOException {
     for (int i = 0; i < nodeCount; i++) {
       ip("-n", name(i), "route", "flush", "type", "blackhole");
+      must(nft(name(i), "flush chain ip faults in"));
     }
   }
 

@@ -27,6 +27,7 @@ record NodeAddresses(
         .with("--http-address", text(http))
         .with("--lookup-tcp-address", text(lookupTcp))
         .with("--lookup-http-address", text(lookupHttp))
+        .with("--console-address", tcp.getAddress().getHostAddress() + ":0")
         .with("--broadcast-address", tcp.getAddress().getHostAddress())
         .withHerald("--cluster-secret", "only for these nodes")
         .withHerald("--cluster-address", text(cluster));

@@ -33,9 +33,8 @@ public final class TestCluster implements AutoCloseable {
   private static final List<String> LONG_TIMEOUTS =
       List.of("--cluster-join-timeout=10m", "--drain-timeout=30s");
 
-  /** Transient startup failures. The second is caused by a stalled machine. */
-  private static final Pattern PASSING =
-      Pattern.compile("the cluster removed this node|cannot enqueue after timer shutdown");
+  /** A transient startup failure that is caused by a stalled machine. */
+  private static final Pattern PASSING = Pattern.compile("cannot enqueue after timer shutdown");
 
   private final ClusterShape shape;
   private final Path directory;
@@ -113,7 +112,7 @@ public final class TestCluster implements AutoCloseable {
     for (NodeAddresses seed : shape.isJoined() ? all : List.<NodeAddresses>of()) {
       options = options.withHerald("--cluster-seed", NodeAddresses.text(seed.cluster()));
     }
-    for (String flag : shape.isShared() ? LONG_TIMEOUTS : List.<String>of()) {
+    for (String flag : shape.hasCassandra() ? LONG_TIMEOUTS : List.<String>of()) {
       options = options.with(flag);
     }
     for (String flag : shape.flags()) {
@@ -165,6 +164,11 @@ public final class TestCluster implements AutoCloseable {
   /** The nodes that are running and not paused. */
   public List<ClusterNode> running() {
     return nodes.stream().filter(ClusterNode::isRunning).toList();
+  }
+
+  /** All nodes except one. */
+  public List<ClusterNode> others(ClusterNode except) {
+    return nodes.stream().filter(node -> !node.equals(except)).toList();
   }
 
   /** A random node. */
@@ -257,22 +261,6 @@ public final class TestCluster implements AutoCloseable {
       }
     }
     return differences;
-  }
-
-  /** Waits until the running nodes have removed the stopped ones and report them as lost. */
-  public void awaitRemoved() throws Exception {
-    List<ClusterNode> left = running();
-    Await.until(
-        () -> "the others are removed: " + state(),
-        UP_LIMIT,
-        () -> {
-          for (ClusterNode node : left) {
-            if (node.lost() != nodes.size() - left.size()) {
-              return false;
-            }
-          }
-          return true;
-        });
   }
 
   /** Restarts exited nodes, as a supervisor would, until all nodes are up and have joined. */

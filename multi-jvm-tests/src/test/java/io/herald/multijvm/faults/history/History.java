@@ -218,17 +218,6 @@ public final class History implements AutoCloseable {
     return acknowledged.get();
   }
 
-  /**
-   * The number of messages sent after {@code from}, in epoch milliseconds, that this node has
-   * acknowledged.
-   */
-  public long acknowledgedBy(int node, long from) {
-    return sends.stream()
-        .filter(send -> send.node() == node && send.isAcknowledged() && send.invokedAt() > from)
-        .mapToLong(Send::count)
-        .sum();
-  }
-
   /** True if every acknowledged message has reached every channel that must receive it. */
   public boolean isAllReceived() {
     return sends.stream().filter(Send::isAcknowledged).allMatch(this::isReceivedEverywhere);

@@ -14,7 +14,7 @@ public enum Invariant {
   I7_BALANCED,
   /** No sequence number has two writers, and epochs increase. */
   I8_FENCED,
-  /** Publishing and consuming resume soon after a fault. */
+  /** Publishing and consuming continue through a majority, and resume soon after a fault. */
   I9_RECOVERED,
   /** Only documented errors on the wire, bounded memory. */
   I10_ORDERLY,
@@ -23,5 +23,7 @@ public enum Invariant {
   /** A publish is stored at most once, whole or not at all. */
   I12_ATOMIC,
   /** Replicas eventually hold the same data. */
-  I13_COPIED
+  I13_COPIED,
+  /** No node exits or restarts by itself, unless its disk fails. */
+  I14_UNINTERRUPTED
 }

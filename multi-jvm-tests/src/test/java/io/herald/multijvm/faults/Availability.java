@@ -1,0 +1,203 @@
+package io.herald.multijvm.faults;
+
+import static io.herald.multijvm.faults.history.Invariant.I9_RECOVERED;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.multijvm.HttpProbe;
+import io.herald.multijvm.faults.harness.ClusterNode;
+import io.herald.testkit.Await;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.ReceivedMessage;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+
+/**
+ * I9 for nodes that share a store: checks which nodes serve clients during and after a fault. It
+ * uses separate topics, at least one in each Raft group. All limits scale with the machine's load.
+ */
+record Availability(Stage stage) {
+  /** How soon the remaining nodes must serve all topics. */
+  private static final Duration FAILOVER_LIMIT = Duration.ofSeconds(30);
+
+  /** How soon a node must serve again after the network has healed. */
+  private static final Duration HEALING_LIMIT = Duration.ofSeconds(10);
+
+  private static final Duration ATTEMPT_LIMIT = Duration.ofSeconds(2);
+  private static final int READY_COUNT = 100;
+  private static final Pattern REASON = Pattern.compile("leader|majority|quorum");
+
+  /** One attempt; returns what is wrong, or empty if nothing is. */
+  private interface Check {
+    Optional<String> problem() throws IOException, InterruptedException;
+  }
+
+  /** Each of these nodes must publish, deliver and look up every topic. */
+  void expectThrough(List<ClusterNode> nodes, String when) throws Exception {
+    expect(nodes + " serve " + when, FAILOVER_LIMIT, allTopics(nodes));
+  }
+
+  /** Call this immediately after the network has healed. */
+  void expectHealed() throws Exception {
+    expect("all serve after healing", HEALING_LIMIT, allTopics(stage.cluster().running()));
+  }
+
+  /** Each topic must be available through at least one of these nodes. */
+  void expectThroughAny(List<ClusterNode> nodes, String when) throws Exception {
+    List<Check> checks = new ArrayList<>();
+    for (String topic : topics()) {
+      checks.add(
+          () -> {
+            Optional<String> problem = Optional.empty();
+            for (ClusterNode node : nodes) {
+              problem = attempt(() -> roundTrip(node, topic));
+              if (problem.isEmpty()) {
+                break;
+              }
+            }
+            return problem;
+          });
+    }
+    expect("one of " + nodes + " serves " + when, FAILOVER_LIMIT, checks);
+  }
+
+  /** A node without a quorum must keep its ports open, and reject publishes with the reason. */
+  void expectRefusal(ClusterNode node) throws Exception {
+    List<Check> checks = new ArrayList<>();
+    checks.add(() -> refusal(node.http().get("/ready")));
+    for (String topic : topics()) {
+      checks.add(() -> refusal(node.http().post("/pub?topic=" + topic, "rejected")));
+    }
+    expect(node + " rejects publishes with the reason", FAILOVER_LIMIT, checks);
+    expect(node + " keeps its ports open", FAILOVER_LIMIT, List.of(() -> closedPort(node)));
+  }
+
+  /** Consecutive hash codes map to consecutive shards. */
+  private List<String> topics() {
+    return IntStream.range(0, Math.max(3, stage.cluster().nodes().size()))
+        .mapToObj(number -> "available-" + number)
+        .toList();
+  }
+
+  private List<Check> allTopics(List<ClusterNode> nodes) {
+    List<Check> checks = new ArrayList<>();
+    for (ClusterNode node : nodes) {
+      for (String topic : topics()) {
+        checks.add(() -> roundTrip(node, topic));
+        checks.add(() -> lookUp(node, topic, nodes));
+      }
+    }
+    return checks;
+  }
+
+  /** Repeats all checks in parallel until each has passed once, and prints how long that took. */
+  private void expect(String what, Duration limit, List<Check> checks) throws Exception {
+    long begin = System.nanoTime();
+    List<Callable<Optional<String>>> tasks = new ArrayList<>();
+    checks.forEach(check -> tasks.add(() -> lastProblem(check, limit)));
+    ExecutorService threads = Executors.newCachedThreadPool();
+    try {
+      for (Future<Optional<String>> result : threads.invokeAll(tasks)) {
+        result
+            .get()
+            .ifPresent(text -> stage.history().found(I9_RECOVERED, "not " + what + ": " + text));
+      }
+    } finally {
+      threads.shutdown();
+    }
+    String took = what + ": " + Duration.ofNanos(System.nanoTime() - begin).toMillis() + " ms";
+    stage.history().note(took);
+    System.out.println(took);
+  }
+
+  private static Optional<String> lastProblem(Check check, Duration limit)
+      throws InterruptedException {
+    AtomicReference<Optional<String>> last = new AtomicReference<>();
+    var unused =
+        Await.isMetWithin(
+            limit,
+            () -> {
+              last.set(attempt(check));
+              return last.get().isEmpty();
+            });
+    return last.get();
+  }
+
+  private static Optional<String> attempt(Check check) throws InterruptedException {
+    try {
+      return check.problem();
+    } catch (IOException failure) {
+      return Optional.of(failure.toString());
+    }
+  }
+
+  /** Each node has a separate channel, so that its consumer gets all messages. */
+  private static Optional<String> roundTrip(ClusterNode node, String topic) {
+    String body = UUID.randomUUID().toString();
+    String step = "SUB";
+    try (NsqConnection connection = NsqConnection.open(node.tcp()).readTimeout(ATTEMPT_LIMIT)) {
+      connection.sub(topic, node.toString());
+      step = "PUB";
+      connection.pub(topic, body);
+      step = "delivery";
+      connection.rdy(READY_COUNT);
+      ReceivedMessage message;
+      do {
+        message = connection.delivery();
+        connection.fin(message.id());
+      } while (!message.text().equals(body));
+      return Optional.empty();
+    } catch (IOException failure) {
+      return Optional.of(step + " of " + topic + " through " + node + ": " + failure);
+    }
+  }
+
+  private static Optional<String> lookUp(ClusterNode node, String topic, List<ClusterNode> serving)
+      throws IOException, InterruptedException {
+    HttpProbe.Response answer = node.lookup().get("/lookup?topic=" + topic);
+    for (JsonNode producer : answer.json().path("producers")) {
+      var address =
+          new InetSocketAddress(
+              producer.get("broadcast_address").asText(), producer.get("tcp_port").asInt());
+      if (serving.stream().map(ClusterNode::tcp).anyMatch(address::equals)) {
+        return Optional.empty();
+      }
+    }
+    return Optional.of("lookup of " + topic + " through " + node + ": " + answer.text());
+  }
+
+  private static Optional<String> refusal(HttpProbe.Response answer) {
+    return answer.status() == 503 && REASON.matcher(answer.text()).find()
+        ? Optional.empty()
+        : Optional.of(answer.response().uri() + ": " + answer.status() + " " + answer.text());
+  }
+
+  private static Optional<String> closedPort(ClusterNode node)
+      throws IOException, InterruptedException {
+    try (NsqConnection connection = NsqConnection.open(node.tcp())) {
+      var unused = connection.identify("{}");
+    }
+    for (HttpProbe.Response answer :
+        List.of(
+            node.http().get("/stats"),
+            node.lookup().get("/cluster"),
+            node.console().get("/"),
+            node.console().get("/api/nodes"))) {
+      if (answer.status() != 200) {
+        return Optional.of(answer.response().uri() + ": " + answer.status());
+      }
+    }
+    return Optional.empty();
+  }
+}
