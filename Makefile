@@ -1,4 +1,4 @@
-.PHONY: fast lint check run bench house path pictures site notice reference
+.PHONY: fast lint check run bench house path pictures site notice reference ratis
 
 # Fast tests: those without actors, sockets or waiting. Runs only in modules with uncommitted changes,
 # if they have such tests; make fast IN= runs all modules.
@@ -16,6 +16,11 @@ lint:
 
 check:
 	./mvnw --batch-mode verify
+
+# The test suites of Ratis, against Herald's transport; needs an idle machine
+ratis:
+	./mvnw -q -Plaunch -pl persistence -am -Dtest='RatisSuitesTest*' -Dsurefire.failIfNoSpecifiedTests=false \
+	  -Dherald.ratis-suites=true test
 
 run:
 	./herald start

@@ -88,7 +88,7 @@
     <re2j.version>1.8</re2j.version>
     <zstd-jni.version>1.5.7-9</zstd-jni.version>
     <nimbus-jose-jwt.version>10.11.1</nimbus-jose-jwt.version>
-    <ratis.version>3.2.2</ratis.version>
+    <ratis.version>3.3.0</ratis.version>
     <lit-html.version>3.2.1</lit-html.version>
     <uplot.version>1.6.30</uplot.version>
     <prometheus.version>1.10.0</prometheus.version>

@@ -73,11 +73,13 @@ final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
   }
 
   /**
-   * Whether a warning is routine: a late request from a former leader, or a request to a group that
-   * is starting or stopping.
+   * Whether a warning is routine: a late request from a former leader, a request to a group that is
+   * starting or stopping, or one to a node that is down, which Herald reports itself.
    */
   private static boolean isRoutine(String text, IThrowableProxy cause) {
     return text.contains("Failed to recognize")
+        || text.contains("Failed to appendEntries")
+        || text.contains("Failed to installSnapshot")
         || (cause != null && cause.getClassName().endsWith(".ServerNotReadyException"));
   }
 

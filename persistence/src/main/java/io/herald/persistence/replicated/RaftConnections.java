@@ -33,7 +33,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
@@ -92,7 +91,6 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   private static final int FAILED = 1;
   private static final int WRONG_NODE = 2;
   private static final long PAUSE_NANOS = Duration.ofMillis(20).toNanos();
-  private static final int PROBES = 3;
 
   /** The request type. Sent as its ordinal, so append new types at the end. */
   enum Kind {
@@ -107,7 +105,6 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     READ_INDEX,
     REQUEST,
     MEMBERS,
-    SUCCESSION,
     /** A call made through {@link NodeCalls}. */
     BROKER;
 
@@ -138,7 +135,6 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
   /** Nodes whose address last resolved to a different node, each with an explanatory message. */
   private final Map<Endpoint, String> misdirected = new ConcurrentHashMap<>();
 
-  private final Map<Endpoint, Integer> probesLeft = new ConcurrentHashMap<>();
   private volatile CompletableFuture<Void> accepting = CompletableFuture.completedFuture(null);
   private volatile long messageBytesMax = MESSAGE_BYTES;
   private volatile Handler broker =
@@ -288,16 +284,6 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     return refusing.contains(node);
   }
 
-  /** Tries to connect now and returns whether the connection was refused. */
-  boolean refuses(Endpoint node) {
-    try {
-      reach(node, null).close();
-      return false;
-    } catch (IOException failure) {
-      return failure instanceof ConnectException;
-    }
-  }
-
   private Connection connect(Endpoint node, Call call) throws IOException {
     Connection connection = reach(node, call);
     try {
@@ -335,11 +321,8 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
    * Starts serving calls.
    *
    * @param entriesBytes the maximum size of the Raft log entries in a request
-   * @param ended notified of nodes that have closed a connection and refuse new ones, which happens
-   *     as soon as their process exits; may block
    */
-  void listen(Endpoint address, long entriesBytes, Service service, Consumer<Endpoint> ended)
-      throws IOException {
+  void listen(Endpoint address, long entriesBytes, Service service) throws IOException {
     messageBytesMax = MESSAGE_BYTES + entriesBytes;
     Endpoint raft = RaftMember.raftAddress(address);
     listener = ServerSocketChannel.open();
@@ -349,10 +332,10 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       listener.close();
       throw new IOException("cannot listen on " + raft + " for Raft: " + e.getMessage(), e);
     }
-    accepting = CompletableFuture.runAsync(() -> accept(service, ended), threads);
+    accepting = CompletableFuture.runAsync(() -> accept(service), threads);
   }
 
-  private void accept(Service service, Consumer<Endpoint> ended) {
+  private void accept(Service service) {
     while (listener.isOpen()) {
       try {
         var connection = new Connection(listener.accept(), HANDSHAKE_LIMIT);
@@ -364,7 +347,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         if (incoming.size() > CONNECTIONS_MAX) {
           connection.close();
         } else {
-          threads.execute(() -> serve(connection, service).filter(this::hasEnded).ifPresent(ended));
+          threads.execute(() -> serve(connection, service));
         }
       } catch (IOException
           | RuntimeException
@@ -375,9 +358,8 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     }
   }
 
-  /** Serves requests until the connection closes. Returns the caller if it identified itself. */
-  private Optional<Endpoint> serve(Connection connection, Service service) {
-    Optional<Endpoint> caller = Optional.empty();
+  /** Serves requests until the connection closes. */
+  private void serve(Connection connection, Service service) {
     try {
       Socket plain = connection.channel.socket();
       connection.use(tls.isEmpty() ? plain : tls.get().accept(plain));
@@ -386,9 +368,8 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
       if (!hello[1].equals(self.toString())) {
         var unused = connection.read(messageBytesMax); // unread data would reset the connection
         connection.write(WRONG_NODE, StringValue.of(self.toString()));
-        return Optional.empty();
+        return;
       }
-      caller = Optional.of(Endpoint.parse(hello[0]));
       handshakes.remove(connection);
       while (true) {
         connection.endAfter(
@@ -405,34 +386,9 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         connection.write(outcome, answer);
       }
     } catch (IOException | RuntimeException e) {
-      LOG.trace("A connection from {} was closed", caller, e);
-      return caller;
+      LOG.trace("An incoming connection was closed", e);
     } finally {
       connection.close();
-    }
-  }
-
-  /**
-   * Probes whether a node's process has exited. An exiting process may close its port shortly after
-   * its connections, so a single thread keeps probing, and each closed connection extends the probe
-   * period.
-   */
-  private boolean hasEnded(Endpoint node) {
-    if (!listener.isOpen() || probesLeft.put(node, PROBES) != null) {
-      return false;
-    }
-    boolean isProbing = true;
-    try {
-      while (isProbing && !refuses(node)) {
-        LockSupport.parkNanos(PAUSE_NANOS);
-        isProbing =
-            probesLeft.computeIfPresent(node, (same, left) -> left > 1 ? left - 1 : null) != null;
-      }
-      return isProbing;
-    } finally {
-      if (isProbing) { // otherwise the entry may belong to the next thread
-        probesLeft.remove(node);
-      }
     }
   }
 

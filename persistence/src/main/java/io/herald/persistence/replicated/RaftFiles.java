@@ -22,8 +22,12 @@ import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.server.storage.RaftStorageDirectory;
+import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.StateMachine;
+import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.apache.ratis.util.ProtoUtils;
 
@@ -52,12 +56,28 @@ final class RaftFiles implements StateMachine.DataApi {
 
   private final Path directory;
   private final Names names;
+  private final FileInfo placeholder;
   private Optional<Path> open =
       Optional.empty(); // segment whose directory entry is durable; writer thread only
 
   RaftFiles(Path group, Names names) {
     this.directory = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
     this.names = names;
+    this.placeholder =
+        new FileInfo(directory.resolve(VOTE), null) {
+          @Override
+          public long getFileSize() {
+            return 0;
+          }
+        };
+  }
+
+  /**
+   * Describes a snapshot that has no files. The default appender fails unless it can open at least
+   * one, so this names a file that always exists. Nothing is read from it.
+   */
+  SnapshotInfo snapshot(TermIndex last) {
+    return new FileListSnapshotInfo(List.of(placeholder), last);
   }
 
   /**

@@ -21,13 +21,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.FollowerInfoProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftClientReplyProto;
@@ -40,7 +38,6 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.SetConfigurationRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
-import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftClientRequest;
@@ -60,8 +57,6 @@ import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
-import org.apache.ratis.server.protocol.TermIndex;
-import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.IOUtils;
 import org.apache.ratis.util.ProtoUtils;
@@ -89,7 +84,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   private final Endpoint listen;
   private final RaftConnections connections;
   private final Supplier<MessageLite> status;
-  private final Consumer<Endpoint> ended;
+  private final Map<RaftGroupMemberId, LogAppender> appenders = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, Endpoint> nodes = new ConcurrentHashMap<>();
   private final Map<Division, Semaphore> turns = Collections.synchronizedMap(new WeakHashMap<>());
   private final Map<List<?>, CompletableFuture<ReadIndexReplyProto>> nextReads =
@@ -101,17 +96,11 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
    * The transport is inactive until Ratis starts it.
    *
    * @param status supplies the response for {@link StatusExchange}
-   * @param ended see {@link RaftConnections#listen}
    */
-  RaftTransport(
-      Endpoint listen,
-      RaftConnections connections,
-      Supplier<MessageLite> status,
-      Consumer<Endpoint> ended) {
+  RaftTransport(Endpoint listen, RaftConnections connections, Supplier<MessageLite> status) {
     this.listen = listen;
     this.connections = connections;
     this.status = status;
-    this.ended = ended;
   }
 
   /** Loaded by Ratis by class name. Looks up the transport in {@link #parameters}. */
@@ -146,13 +135,17 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
 
   @Override
   public LogAppender newLogAppender(Division own, LeaderState leader, FollowerInfo follower) {
-    return new Appender(this, own, leader, follower);
+    LogAppender appender = ServerFactory.super.newLogAppender(own, leader, follower);
+    appenders.values().removeIf(old -> !old.getServer().getInfo().isAlive());
+    appenders.put(
+        RaftGroupMemberId.valueOf(follower.getId(), own.getMemberId().getGroupId()), appender);
+    return appender;
   }
 
   @Override
   public void start() throws IOException {
     var entries = RaftServerConfigKeys.Log.Appender.bufferByteLimit(server.getProperties());
-    connections.listen(listen, entries.getSize(), this::answer, ended);
+    connections.listen(listen, entries.getSize(), this::answer);
   }
 
   @Override
@@ -188,22 +181,33 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return node;
   }
 
+  /** Uses a long timeout to tolerate a slow disk or network, as long as the follower is alive. */
   @Override
   public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
       throws IOException {
-    return appendEntries(request, () -> true);
+    LogAppender appender = appender(request.getServerRequest());
+    BooleanSupplier isAlive = () -> AppenderCalls.keepAlive(appender, this::heartbeat);
+    try {
+      Endpoint node = node(request.getServerRequest());
+      return AppendEntriesReplyProto.parseFrom(
+          connections.call(node, Kind.ENTRIES, request, LONG_TIMEOUT, isAlive));
+    } catch (IOException e) {
+      AppenderCalls.checkJoining(appender);
+      throw new IOException(e); // a subclass such as SocketTimeoutException would end the appender
+    }
   }
 
-  /** Uses a long timeout to tolerate a slow disk or network, as long as the follower is alive. */
-  AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request, BooleanSupplier isAlive)
-      throws IOException {
-    Endpoint node = node(request.getServerRequest());
-    return AppendEntriesReplyProto.parseFrom(
-        connections.call(node, Kind.ENTRIES, request, LONG_TIMEOUT, isAlive));
+  private LogAppender appender(RaftRpcRequestProto to) throws IOException {
+    LogAppender appender =
+        appenders.get(RaftGroupMemberId.valueOf(RaftPeerId.valueOf(to.getReplyId()), group(to)));
+    if (appender == null) {
+      throw new IOException("the group has stopped on this node");
+    }
+    return appender;
   }
 
   /** Sends a request without entries that bypasses the group's request queue. */
-  AppendEntriesReplyProto heartbeat(AppendEntriesRequestProto request) throws IOException {
+  private AppendEntriesReplyProto heartbeat(AppendEntriesRequestProto request) throws IOException {
     return AppendEntriesReplyProto.parseFrom(
         call(request.getServerRequest(), Kind.HEARTBEAT, request));
   }
@@ -215,6 +219,19 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
 
   @Override
   public InstallSnapshotReplyProto installSnapshot(InstallSnapshotRequestProto request)
+      throws IOException {
+    LogAppender appender = appender(request.getServerRequest());
+    try {
+      return RaftServerConfigKeys.Log.Appender.installSnapshotEnabled(server.getProperties())
+          ? sendSnapshot(request)
+          : AppenderCalls.notifyOfSnapshot(appender, this::sendSnapshot);
+    } catch (IOException e) {
+      AppenderCalls.checkJoining(appender);
+      throw new IOException(e); // see appendEntries
+    }
+  }
+
+  private InstallSnapshotReplyProto sendSnapshot(InstallSnapshotRequestProto request)
       throws IOException {
     return InstallSnapshotReplyProto.parseFrom(
         call(request.getServerRequest(), Kind.SNAPSHOT, request));
@@ -311,108 +328,6 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return ClientProtoUtils.toRaftClientReply(RaftClientReplyProto.parseFrom(answer));
   }
 
-  /**
-   * Starts an election without waiting for the timeout, if a majority confirms that the group's
-   * leader has exited. All members call this, but only the one with the longest log becomes a
-   * candidate, which avoids a split vote. A false positive only costs time, because it is still a
-   * normal Raft election.
-   */
-  void triggerElection(RaftGroupId group, Endpoint gone) throws IOException {
-    Division own = server.getDivision(group);
-    RaftPeerId leader = own.getInfo().getLeaderId();
-    if (leader != null && gone.equals(nodes.get(leader))) {
-      triggerElection(own, leader, () -> true);
-    }
-  }
-
-  /**
-   * Starts an election if the leader has been silent for the maximum election timeout. Ratis may
-   * take twice as long to notice, and a follower whose replication was paused ({@link Appender})
-   * cannot win if it times out first. Leases would expire in the meantime.
-   */
-  void triggerElectionIfSilent(RaftGroupId group) throws IOException {
-    Division own = server.getDivision(group);
-    RaftPeerId leader = own.getInfo().getLeaderId();
-    BooleanSupplier isSilent = () -> silentMillis(own) >= own.properties().maxRpcTimeoutMs();
-    if (leader != null && isSilent.getAsBoolean()) {
-      triggerElection(own, leader, isSilent);
-    }
-  }
-
-  /** The time since this follower last heard from its leader; 0 while it is handling a request. */
-  private static long silentMillis(Division own) {
-    if (!own.getInfo().isFollower()) {
-      return 0;
-    }
-    FollowerInfoProto follower = own.getInfo().getRoleInfoProto().getFollowerInfo();
-    return follower.getOutstandingOp() > 0 ? 0 : follower.getLeaderInfo().getLastRpcElapsedTimeMs();
-  }
-
-  /** {@code isGone} is evaluated last, because the other members may take seconds to respond. */
-  private void triggerElection(Division own, RaftPeerId leader, BooleanSupplier isGone)
-      throws IOException {
-    TermIndex last = lastEntry(own);
-    if (last == null) {
-      return;
-    }
-    var request = StartLeaderElectionRequestProto.newBuilder().setLeaderLastEntry(last.toProto());
-    RaftGroupMemberId former = RaftGroupMemberId.valueOf(leader, own.getMemberId().getGroupId());
-    Collection<RaftPeer> members = own.getRaftConf().getCurrentPeers();
-    int votes = 1;
-    for (RaftPeer member : members) {
-      RaftPeerId id = member.getId();
-      if (id.equals(own.getId()) || id.equals(leader)) {
-        continue;
-      }
-      request.setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(former, id));
-      try {
-        byte[] theirs = call(request.getServerRequest(), Kind.SUCCESSION, request.build());
-        int order = TermIndex.valueOf(TermIndexProto.parseFrom(theirs)).compareTo(last);
-        if (order > 0 || (order == 0 && id.toString().compareTo(own.getId().toString()) > 0)) {
-          return;
-        }
-        votes++;
-      } catch (IOException e) {
-        LOG.debug("{} did not confirm that the leader has exited", id, e);
-      }
-    }
-    if (2 * votes > members.size() && isGone.getAsBoolean()) {
-      request.setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(former, own.getId()));
-      var unused = stand(request.build());
-    }
-  }
-
-  /**
-   * Responds to {@link #triggerElection} with this node's last log entry, if it also considers the
-   * leader dead.
-   */
-  private MessageLite confirmLeaderGone(StartLeaderElectionRequestProto request)
-      throws IOException {
-    Division own = division(request.getServerRequest());
-    Endpoint leader = nodes.get(RaftPeerId.valueOf(request.getServerRequest().getRequestorId()));
-    TermIndex last = lastEntry(own); // call this first, because it may block
-    boolean hearsNoLeader =
-        own.getInfo().getLeaderId() == null
-            || silentMillis(own) >= own.properties().minRpcTimeoutMs();
-    if (!hearsNoLeader && (leader == null || !connections.refuses(leader))) {
-      throw new IOException("this node still has a leader");
-    }
-    return last == null ? TermIndexProto.getDefaultInstance() : last.toProto();
-  }
-
-  private TermIndex lastEntry(Division own) throws IOException {
-    return runSerialized(own, () -> completedFuture(lastEntryInTurn(own)));
-  }
-
-  /**
-   * Returns null if this replica has no data. The Raft log is empty immediately after a catch-up.
-   */
-  private static TermIndex lastEntryInTurn(Division own) {
-    TermIndex last = own.getRaftLog().getLastEntryTermIndex();
-    SnapshotInfo copied = own.getStateMachine().getLatestSnapshot();
-    return last == null && copied != null ? copied.getTermIndex() : last;
-  }
-
   private MessageLite answer(Kind kind, byte[] request) throws IOException {
     return switch (kind) {
       case HELLO, STATUS -> status.get();
@@ -420,7 +335,6 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
       case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
       case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));
       case ELECTION -> stand(StartLeaderElectionRequestProto.parseFrom(request));
-      case SUCCESSION -> confirmLeaderGone(StartLeaderElectionRequestProto.parseFrom(request));
       case READ_INDEX -> readIndex(ReadIndexRequestProto.parseFrom(request));
       case REQUEST -> submit(RaftClientRequestProto.parseFrom(request));
       case BROKER -> connections.handleBrokerCall(request);
@@ -431,7 +345,9 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   private MessageLite append(AppendEntriesRequestProto request, Kind kind) throws IOException {
     Division own = division(request.getServerRequest());
     Blocking<CompletableFuture<AppendEntriesReplyProto>> append =
-        () -> ((RaftServerAsynchronousProtocol) own).appendEntriesAsync(request);
+        () ->
+            ((RaftServerAsynchronousProtocol) own)
+                .appendEntriesAsync(AppenderCalls.withVerifiedCommit(request));
     AppendEntriesReplyProto reply =
         kind == Kind.ENTRIES ? runSerialized(own, append) : await(append.run(), RESPONSE_TIMEOUT);
     if (reply.getMatchIndex() > own.getRaftLog().getFlushIndex()) {
@@ -443,8 +359,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
   private MessageLite vote(RequestVoteRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
     RequestVoteReplyProto vote =
-        runSerialized(
-            own, () -> completedFuture(VoteHandler.answer(own, lastEntryInTurn(own), request)));
+        runSerialized(own, () -> completedFuture(VoteHandler.answer(own, request)));
     if (vote.getServerReply().getSuccess() && !request.getPreVote()) {
       try {
         new RaftFiles(

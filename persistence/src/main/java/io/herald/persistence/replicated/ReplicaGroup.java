@@ -60,6 +60,7 @@ final class ReplicaGroup {
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final long TRANSFER_MILLIS = 3000;
   private static final int IN_SYNC_CHECKS = 10;
+  private static final long IN_SYNC_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
   /** Longer than the timeout of a request to a slow follower. */
@@ -112,7 +113,7 @@ final class ReplicaGroup {
     this.number = number;
     this.id = id;
     this.entryBytesMax = entryBytesMax;
-    this.answeredMillis = failureAfter.toMillis() / 3; // twice the heartbeat interval
+    this.answeredMillis = failureAfter.toMillis() / 2; // more than two heartbeat intervals
     // The first group renews all nodes' leases, which must not expire because of one slow disk.
     this.holdUpMillisMax =
         number == 0
@@ -288,8 +289,8 @@ final class ReplicaGroup {
   }
 
   /**
-   * Whether a follower has all committed entries, or will have them once its replication resumes
-   * ({@link Appender}). A transfer blocks writes until it does.
+   * Whether a follower has all committed entries, or gets them within a moment. A transfer blocks
+   * writes until it does.
    */
   private boolean isInSync(RaftMember follower) throws IOException {
     RaftServer.Division own = server.getDivision(id);
@@ -300,7 +301,7 @@ final class ReplicaGroup {
       if (LocalReplica.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed) {
         return true;
       }
-      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(Appender.REST_MILLIS));
+      LockSupport.parkNanos(IN_SYNC_PAUSE_NANOS);
     }
     return false;
   }

@@ -22,7 +22,7 @@ import org.apache.ratis.util.TimeDuration;
  * @param members the cluster addresses of all replica nodes. Raft uses each port plus one, and
  *     likewise for {@code listen}
  * @param directory for the Raft logs
- * @param failureAfter how long a leader may be silent before the others elect a new one
+ * @param failureAfter the time within which a silent leader is usually replaced
  * @param changeBytesMax the largest store change
  * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes; each
  *     group's log is one to two times this size, or as large as a store that is being copied
@@ -51,6 +51,9 @@ public record ReplicaSettings(
 
   private static final long USUAL_SILENCE_MILLIS = 3000;
 
+  /** The pause before a failed request to a follower is repeated. */
+  private static final long RETRY_MILLIS = 100;
+
   public ReplicaSettings {
     members = List.copyOf(members);
   }
@@ -65,11 +68,13 @@ public record ReplicaSettings(
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
     RaftServerConfigKeys.setStorageDir(properties, List.of(directory.toFile()));
     long silence = failureAfter.toMillis();
-    // A new leader must be elected before the other nodes' leases expire, because leases are
-    // renewed through Raft and last as long as `silence`. See
-    // RaftTransport.triggerElectionIfSilent.
-    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence / 3));
-    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence / 2));
+    // Heartbeats are sent after half of the minimum, and a leader steps down after the maximum. A
+    // follower notices a silent leader after one to two timeouts. See decision 37.
+    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence * 2 / 5));
+    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence * 2 / 3));
+    // A leader that has lost its quorum may have the longest log, so it must run again soon.
+    RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, millis(silence));
+    RaftServerConfigKeys.Rpc.setSleepTime(properties, millis(RETRY_MILLIS));
     long first = usualSilenceMillis(); // a node that is starting has no leader yet
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(first / 3));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(first / 2));

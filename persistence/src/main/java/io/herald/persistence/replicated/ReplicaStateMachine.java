@@ -52,7 +52,6 @@ import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
-import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.AwaitToRun;
 import org.apache.ratis.util.LifeCycle;
@@ -748,9 +747,8 @@ final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Stops any catch-up and the thread that evicts the Raft log from memory. Ratis (3.2.2 and 3.3.0)
-   * closes the log next, and would wait for that thread while holding a lock that the thread may be
-   * waiting for.
+   * Stops any catch-up and the thread that evicts the Raft log from memory. Ratis closes the log
+   * next, and would wait for that thread while holding a lock that the thread may be waiting for.
    */
   @Override
   public void close() {
@@ -783,7 +781,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
   @Override
   public SnapshotInfo getLatestSnapshot() {
     TermIndex known = durable;
-    return known == null ? null : new FileListSnapshotInfo(List.of(), known);
+    return known == null ? null : files.snapshot(known);
   }
 
   /** On a new leader, Ratis calls this before the leader accepts writes. */

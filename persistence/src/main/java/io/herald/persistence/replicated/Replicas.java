@@ -32,8 +32,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -42,7 +40,6 @@ import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage;
-import org.apache.ratis.util.function.CheckedConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -76,14 +73,8 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
   private static final long REPAIR_MILLIS = 500;
 
-  /**
-   * The number of times that calls and leaders are checked per {@link
-   * ReplicaSettings#failureAfter}.
-   */
+  /** The number of times that slow calls are checked per {@link ReplicaSettings#failureAfter}. */
   private static final int TICKS_PER_FAILURE = 12;
-
-  private static final int SUCCESSION_ATTEMPTS = 4;
-  private static final long SUCCESSION_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final ReplicaSettings settings;
   private final RaftConnections connections;
@@ -100,16 +91,13 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private final ScheduledExecutorService syncing = thread("herald-replica-sync");
   private final ScheduledExecutorService comparing = thread("herald-replica-compare");
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
-  private final ScheduledExecutorService electing = thread("herald-replica-elect");
   private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
-  private volatile Consumer<Endpoint> onPeerExit = node -> {};
   private volatile DiskIdentity identity;
   private volatile String obstacle = "Waiting for the other nodes";
   private int joins; // sync thread only, like the next two
   private long firstLedNanos; // when the first group got a leader
   private long balancingSince; // 0 until balancing starts
   private int endedChecks; // watcher thread only: checks since Ratis closed a group
-  private long leadersCheckedNanos; // election thread only
   private volatile Optional<String> stopReason =
       Optional.empty(); // why this node stopped replicating
   private EmbeddedStore store;
@@ -128,8 +116,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     this.connections =
         new RaftConnections(settings.self(), settings.tls(), Duration.ofMillis(tickMillis()));
     this.transport =
-        new RaftTransport(
-            settings.listen(), connections, () -> StatusExchange.answer(status()), this::onEnded);
+        new RaftTransport(settings.listen(), connections, () -> StatusExchange.answer(status()));
     this.statuses = new StatusExchange(connections);
     this.monitor =
         new ReplicaMonitor(
@@ -180,7 +167,6 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, this::watch);
-    repeat(electing, 0, tickMillis(), this::replaceSilentLeaders);
     repeat(monitoring, 0, ReplicaMonitor.INTERVAL_MILLIS, monitor::measure);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
   }
@@ -628,45 +614,6 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     }
   }
 
-  /**
-   * Registers a listener for nodes whose process appears to have exited. The listener may block.
-   * False positives are possible: a node that has stopped replicating looks the same, as does a
-   * firewall that refuses connections.
-   */
-  public void onPeerExit(Consumer<Endpoint> listener) {
-    onPeerExit = listener;
-  }
-
-  /** Triggers elections immediately instead of waiting for the election timeout. */
-  private void onEnded(Endpoint node) {
-    onPeerExit.accept(node);
-    for (int attempt = 0; attempt < SUCCESSION_ATTEMPTS; attempt++) {
-      startElection(group -> transport.triggerElection(group, node));
-      LockSupport.parkNanos(SUCCESSION_PAUSE_NANOS); // the last entries may still be arriving
-    }
-  }
-
-  /** Skips a round after a process pause, because the leader's requests may simply be queued. */
-  private void replaceSilentLeaders() {
-    long before = leadersCheckedNanos;
-    leadersCheckedNanos = System.nanoTime();
-    if (TimeUnit.NANOSECONDS.toMillis(leadersCheckedNanos - before) <= 2 * tickMillis()) {
-      startElection(transport::triggerElectionIfSilent);
-    }
-  }
-
-  private void startElection(CheckedConsumer<RaftGroupId, IOException> attempt) {
-    for (LocalReplica group : groups) {
-      try {
-        if (group.machine().isPresent()) {
-          attempt.accept(group.group().id());
-        }
-      } catch (IOException | RuntimeException e) {
-        LOG.debug("Cannot start an election in Raft group {}", group.number(), e);
-      }
-    }
-  }
-
   private void leaderHasChanged() {
     if (started.isDone() && members.haveLeaders()) {
       led.complete(Done.getInstance());
@@ -868,7 +815,6 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   @Override
   public void close() throws IOException {
     syncing.shutdown();
-    electing.shutdown();
     monitoring.shutdown();
     comparing.shutdownNow();
     watching.shutdownNow();

@@ -13,12 +13,13 @@ import org.apache.ratis.server.RaftServer.Division;
 import org.apache.ratis.server.protocol.RaftServerProtocol;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.util.LifeCycle;
 
 /**
  * Lets a replica vote even if its configuration is out of date. Raft requires this (Ongaro's
  * dissertation, section 4.1); otherwise a group may never elect a leader again after an interrupted
- * membership change. Ratis 3.2.2 rejects the request in two cases:
+ * membership change. Ratis rejects the request in two cases:
  *
  * <ul>
  *   <li>The voter is joining, and no leader has confirmed its membership yet. When a group grows
@@ -31,14 +32,10 @@ import org.apache.ratis.util.LifeCycle;
 final class VoteHandler {
   private VoteHandler() {}
 
-  /**
-   * Handles a vote request. No other request may change the group's term or log concurrently.
-   *
-   * @param last this replica's last entry; null if it has none. Such a replica may have been a
-   *     member before, and must catch up before its vote counts again
-   */
-  static RequestVoteReplyProto answer(Division own, TermIndex last, RequestVoteRequestProto request)
+  /** Handles a vote request. No other request may change the group's term or log concurrently. */
+  static RequestVoteReplyProto answer(Division own, RequestVoteRequestProto request)
       throws IOException {
+    TermIndex last = lastEntry(own);
     var ratis = (RaftServerProtocol) own;
     boolean isNewTerm = request.getCandidateTerm() > own.getInfo().getCurrentTerm();
     if (last == null || own.getInfo().isLeader() || !(isNewTerm || request.getPreVote())) {
@@ -60,6 +57,16 @@ final class VoteHandler {
     var forItself =
         request.getServerRequest().toBuilder().setRequestorId(own.getId().toByteString());
     return ratis.requestVote(request.toBuilder().setServerRequest(forItself).build());
+  }
+
+  /**
+   * Null if this replica has no data. It may have been a member before, and must catch up before
+   * its vote counts again. The Raft log is empty immediately after a catch-up.
+   */
+  private static TermIndex lastEntry(Division own) {
+    TermIndex last = own.getRaftLog().getLastEntryTermIndex();
+    SnapshotInfo copied = own.getStateMachine().getLatestSnapshot();
+    return last == null && copied != null ? copied.getTermIndex() : last;
   }
 
   private static boolean isListed(Collection<RaftPeer> peers, RaftPeerId id) {

@@ -23,7 +23,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.KeyManagerFactory;
@@ -39,7 +38,6 @@ class RaftConnectionsTest {
   private final Endpoint first = address();
   private final Endpoint second = address();
   private final List<AutoCloseable> opened = new ArrayList<>();
-  private final List<Endpoint> ended = new CopyOnWriteArrayList<>();
 
   @AfterEach
   void close() throws Exception {
@@ -94,8 +92,7 @@ class RaftConnectionsTest {
     var handled = new AtomicInteger();
     var other = new RaftConnections(Endpoint.parse("pod-2:4550"), Optional.empty(), TICK);
     opened.add(other);
-    other.listen(
-        second, 0, (kind, request) -> StringValue.of("" + handled.incrementAndGet()), ended::add);
+    other.listen(second, 0, (kind, request) -> StringValue.of("" + handled.incrementAndGet()));
 
     String reason = second + " resolves to 127.0.0.1, but the node at that address is pod-2:4550";
     assertThatThrownBy(() -> call(caller, "x".repeat(3 << 20))).hasMessage(reason);
@@ -111,14 +108,13 @@ class RaftConnectionsTest {
   }
 
   @Test
-  void aNodeDetectsThatItsCallerHasExited() throws Exception {
+  void aNodeRemembersThatAnotherRefusesConnections() throws Exception {
     RaftConnections caller = start(first);
-    RaftConnections called = start(second);
+    assertThatThrownBy(() -> call(caller, "one")).isInstanceOf(IOException.class);
+    assertThat(caller.isRefusing(second)).isTrue();
+    start(second);
     assertThat(call(caller, "one")).isEqualTo("one");
-    assertThat(called.isRefusing(first)).isFalse();
-    caller.close();
-    Await.until("it is reported", () -> ended.contains(first));
-    assertThat(called.isRefusing(first)).isTrue();
+    assertThat(caller.isRefusing(second)).isFalse();
   }
 
   /** The request exceeds the socket buffers, so the caller blocks in a write. */
@@ -150,7 +146,7 @@ class RaftConnectionsTest {
     Await.until("the call ends", call::isCompletedExceptionally);
   }
 
-  /** A suspended leader accepts connections. Leases would expire before the handshake times out. */
+  /** A suspended leader accepts connections. */
   @Test
   void aCallCanBeAbortedDuringItsHandshake() throws Exception {
     RaftConnections caller = start(first, Optional.of(tls(new AtomicInteger())));
@@ -239,8 +235,7 @@ class RaftConnectionsTest {
             throw new IOException("nothing was said");
           }
           return StringValue.parseFrom(request);
-        },
-        ended::add);
+        });
     return node;
   }
 

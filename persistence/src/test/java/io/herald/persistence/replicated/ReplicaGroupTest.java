@@ -73,7 +73,7 @@ class ReplicaGroupTest {
             "getCommitInfos", List.of());
     group.start(
         stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
-        new RaftTransport(behind.node(), null, null, null));
+        new RaftTransport(behind.node(), null, null));
     assertThat(group.transferLeadershipTo(behind)).isFalse();
   }
 
@@ -84,7 +84,7 @@ class ReplicaGroupTest {
   void anUnreachableSuccessorCountsAsARejection() {
     var to = RaftRpcRequestProto.newBuilder().setReplyId(RaftPeerId.valueOf("gone").toByteString());
     var request = StartLeaderElectionRequestProto.newBuilder().setServerRequest(to).build();
-    var reply = new RaftTransport(null, null, null, null).startLeaderElection(request);
+    var reply = new RaftTransport(null, null, null).startLeaderElection(request);
     assertThat(reply.getServerReply().getSuccess()).isFalse();
   }
 

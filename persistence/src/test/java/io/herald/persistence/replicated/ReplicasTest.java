@@ -20,7 +20,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -340,38 +339,6 @@ class ReplicasTest extends ThreeMachines {
           .allMatch(any -> any.startsWith(copy));
       awaitAllOrNothing(machines[lacking], "one", "two");
     }
-  }
-
-  /** The election timeout is set to hours. */
-  @Test
-  void aLeaderThatExitsIsReplacedBeforeTheElectionTimeout() throws Exception {
-    Await.until(() -> "all have started", LIMIT, this::restartsWithLongTimeout);
-    int leader = home(ID);
-    store(leader, 1, "one");
-    for (Machine machine : machines) {
-      awaitEvents(machine, "one");
-    }
-
-    stop(leader);
-    int next = (leader + 1) % machines.length;
-    store(next, 2, "two");
-    awaitEvents(machines[next], "one", "two");
-  }
-
-  /** False after a split vote, because the next election would come after hours. */
-  private boolean restartsWithLongTimeout() throws Exception {
-    stopAll();
-    for (int i = 0; i < machines.length; i++) {
-      Path data = directory.resolve("node" + i);
-      machines[i] =
-          new Machine(
-              data, members.get(i), members, changeBytesMax, Machine.LOG_BYTES, Duration.ofDays(1));
-    }
-    return Await.isMetWithin(
-        LIMIT.dividedBy(4),
-        () ->
-            Stream.of(machines)
-                .allMatch(any -> any.replicas().whenComplete().toCompletableFuture().isDone()));
   }
 
   @Test

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -69,6 +70,8 @@ abstract class ThreeMachines {
 
   /** Starts a machine whose disk stalls, and returns when its catch-up has begun. */
   void startAndStall(int i) throws IOException {
+    // A leader without a snapshot would send its whole log instead.
+    Stream.of(machines).filter(Objects::nonNull).forEach(other -> other.replicas().makeDurable());
     machines[i] =
         Machine.stalled(directory.resolve("node" + i), members.get(i), members, changeBytesMax);
     Await.until(() -> "it catches up", LIMIT, () -> isCatchingUp(i));
