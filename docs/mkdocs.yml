@@ -63,6 +63,7 @@ nav:
       - docs/reference/protocol.md
       - docs/reference/storage-format.md
       - docs/reference/limits.md
+      - docs/reference/library-workarounds.md
       - docs/differences-from-nsqd.md
       - docs/performance.md
       - docs/reliability.md

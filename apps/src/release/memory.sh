@@ -139,11 +139,11 @@ seq -f %099g 10000 >"$work/lines"
 # A cached file is charged to the cgroup that reads it first, so the smallest nodes get private copies.
 # With shared files, a replicated node appeared to fit in 256 MiB.
 home=$(dirname "$(readlink -f "$herald")")
-lib=$home/lib java=$home/java
-[ -d "$lib" ] || lib=$home/apps/target/herald/lib
+lib=$home/lib jvm=$home/jvm java=$home/java
+[ -d "$lib" ] || lib=$home/apps/target/herald/lib jvm=$home/apps/src/package/jvm
 [ -d "$java" ] || java=${JAVA_HOME:-$(readlink -f "$(command -v java)" | sed 's|/bin/java$||')}
 mkdir "$work/own"
-cp -R "$home/herald" "$lib" "$work/own"
+cp -R "$home/herald" "$jvm" "$lib" "$work/own"
 cp -RL "$java" "$work/own/java" 2>/dev/null || true # Debian's has a link to sources that are not installed
 test -x "$work/own/java/bin/java"
 "$work/own/herald" version >/dev/null

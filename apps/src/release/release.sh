@@ -111,7 +111,7 @@ make_debian_package() {
   "$1/herald" completion fish >"$share/fish/vendor_completions.d/herald.fish"
   manual "$1/herald" | gzip -n9 >"$share/man/man1/herald.1.gz"
   mkdir "$root/usr/lib/herald" "$share/doc/herald"
-  cp -R "$1/herald" "$1/java" "$1/lib" "$root/usr/lib/herald"
+  cp -R "$1/herald" "$1/java" "$1/jvm" "$1/lib" "$root/usr/lib/herald"
   for name in herald $TOOLS; do
     ln -s ../lib/herald/herald "$root/usr/bin/$name"
   done

@@ -46,8 +46,6 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           Map.entry("io.netty.util.internal.MacAddressUtil", Level.ERROR),
           // Independent nodes use Akka remoting without Akka Cluster, which Akka warns about.
           Map.entry("akka.remote.RemoteActorRefProvider", Level.ERROR),
-          // Warns about RefusedOrders once per message type.
-          Map.entry("akka.serialization", Level.ERROR),
           // Warns about connections that ClusterTls closes.
           Map.entry("akka.stream.impl.io.TLSActor", Level.ERROR),
           // Warns every 2 s during startup that other nodes are not ready. TopicGateway logs when

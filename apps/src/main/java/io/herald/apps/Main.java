@@ -22,13 +22,8 @@ public final class Main {
     // a new thread for every async step. An HTTP publish took ten times the CPU time.
     int threads = Math.max(2, Runtime.getRuntime().availableProcessors());
     preset("java.util.concurrent.ForkJoinPool.common.parallelism", Integer.toString(threads));
-    LogProvider.install();
     // Otherwise Netty loads Flight Recorder to register events that are not recorded by default.
     preset("io.netty.jfr.enabled", "false");
-    if (System.getProperty("os.name").equals("Linux")) {
-      // Otherwise the JDK scans all jars for a selector provider.
-      preset("java.nio.channels.spi.SelectorProvider", "sun.nio.ch.EPollSelectorProvider");
-    }
     // Lets requests set the Host header when the JDK rejects the host name (see HttpUrl).
     System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
     // The JDK aborts the handshake if the SNI host name contains an underscore, as Docker names do.

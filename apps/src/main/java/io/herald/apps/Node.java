@@ -41,12 +41,8 @@ import io.herald.persistence.journal.DataDirectory;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.GoDuration;
-import java.io.IOException;
-import java.net.URL;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Enumeration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -60,7 +56,6 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.jar.JarFile;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -131,7 +126,7 @@ final class Node {
     directory = DataDirectory.open(settings.node().dataPath());
     NodeClock.resume(settings.node().clockFile(), LOG::warn);
     store = NodeStore.of(settings, directory, keys);
-    loops = new EventLoops(settings.broker().loops(), settings.broker().transport());
+    loops = EventLoops.of(settings.broker());
     ActorSystemSetup tlsBetweenNodes = keys.map(ClusterTls::setup).orElse(ActorSystemSetup.empty());
     try {
       system = actorSystem(settings, loops, store.addTo(tlsBetweenNodes), store.config());
@@ -154,20 +149,17 @@ final class Node {
       broker = newBroker(lookup);
       settingsSync =
           TopicSettingsSync.start(system, broker, () -> cluster.others(system.address()));
-      WarmUp warmUp = WarmUp.begin(broker, tls);
       backlog = new Backlog(system, broker, shutdown::request);
       cluster.announce(this::profile); // lets other nodes see the catch-up progress
       recover(lookup);
       tcp = listenTcp();
       http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
-      warmUp.startHttp(settings.http(), http.http());
       lookupTcp = listenLookup("--lookup-tcp-address", system, settings, lookup, http.lookup());
       AkkaStartupLog.restorePorts();
       ProducerInfo self = self();
       announce(self);
       statsd = statsd(self);
       shutdown.drainWith(this::drain);
-      warmUp.finish();
     } catch (Exception failure) {
       Optional<Throwable> cause = shutdown.cause(); // later failures are only consequences
       stop();
@@ -282,9 +274,7 @@ final class Node {
           ActorSystem.create(
               Behaviors.<Void>empty(),
               "herald",
-              setup.and(
-                  BootstrapSetup.create(NodeConfig.of(settings, loops, store))
-                      .withClassloader(new ResourceHidingLoader())));
+              setup.and(BootstrapSetup.create(NodeConfig.of(settings, loops, store))));
       for (int loop = 0; loop < loops.count(); loop++) { // each reports whether its loop is alive
         Props onLoop = DispatcherSelector.fromConfig(EventLoops.dispatcher(loop));
         NodeActors.start(system, Behaviors.empty(), "herald-loop-" + loop, onLoop);
@@ -535,24 +525,6 @@ final class Node {
     store.close();
     tls.ifPresent(ServerTls::close);
     directory.close();
-  }
-
-  /**
-   * Hides resources that Akka would needlessly read from every library at startup: manifests, for a
-   * version check that the build already makes, and defaults, which {@link NodeConfig} has already
-   * merged into the configuration.
-   */
-  private static final class ResourceHidingLoader extends ClassLoader {
-    private static final Set<String> HIDDEN = Set.of(JarFile.MANIFEST_NAME, "reference.conf");
-
-    ResourceHidingLoader() {
-      super(Node.class.getClassLoader());
-    }
-
-    @Override
-    public Enumeration<URL> getResources(String name) throws IOException {
-      return HIDDEN.contains(name) ? Collections.emptyEnumeration() : super.getResources(name);
-    }
   }
 
   /** Registers this node's topics and channels in the lookup registry and with nsqlookupds. */

@@ -2,18 +2,14 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.broker.loop.EventLoops;
-import io.herald.config.LibraryDefaults;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsLoader;
-import io.herald.persistence.RecordSerializer;
 import io.herald.protocol.text.Printable;
 import io.herald.tools.StopSignals;
-import io.netty.channel.epoll.Epoll;
 import io.netty.channel.unix.Socket;
+import io.netty.channel.uring.IoUring;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.UnknownHostException;
@@ -21,7 +17,6 @@ import java.nio.ByteBuffer;
 import java.nio.channels.UnresolvedAddressException;
 import java.security.Security;
 import java.time.Duration;
-import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -55,13 +50,6 @@ final class StartCommand implements Callable<Integer> {
 
   private static final int CAUSE_CHARACTERS_MAX = 500;
 
-  /**
-   * Classes that Netty's native library uses while it loads, and that load native libraries
-   * themselves. Two threads doing this concurrently would deadlock.
-   */
-  private static final List<String> NEEDED_BY_NETTY =
-      List.of("java.net.InetAddress", "sun.nio.ch.FileChannelImpl");
-
   private static final Duration DNS_RETRY = Duration.ofSeconds(2);
 
   private static final String DNS_TTL = "networkaddress.cache.ttl";
@@ -94,7 +82,6 @@ final class StartCommand implements Callable<Integer> {
   /** Runs a server with these settings and returns the exit code. */
   int run(Program program, List<String> flags) throws InterruptedException {
     limitDnsCache();
-    initializeInBackground();
     if (program == Program.HERALD && flags.contains(TestNode.FLAG)) {
       try (TestNode node = TestNode.prepare()) {
         test = Optional.of(node);
@@ -181,36 +168,6 @@ final class StartCommand implements Callable<Integer> {
     return stoppedUnexpectedly ? FAILED : STOPPED;
   }
 
-  /**
-   * Initializes slow classes in the background on a second CPU: the JDK scans all jars to find the
-   * time zone, and Jackson sets up date formats.
-   */
-  private static void initializeInBackground() {
-    NEEDED_BY_NETTY.forEach(StartCommand::initialize);
-    Runnable defaults =
-        () -> {
-          var unused = List.of(LibraryDefaults.read(), ZoneId.systemDefault());
-        };
-    Runnable libraries =
-        () -> {
-          EventLoops.load();
-          var unused = List.of(new RecordSerializer(), new ObjectMapper());
-        };
-    daemon("start-ahead", defaults).start();
-    // While one thread starts SLF4J, the others get a substitute, which ignores --log-level.
-    var unused = LoggerFactory.getILoggerFactory();
-    daemon("start-ahead", libraries).start();
-  }
-
-  private static void initialize(String name) {
-    try {
-      var unused = Class.forName(name);
-    } catch (ClassNotFoundException otherJava) {
-      LoggerFactory.getLogger(StartCommand.class)
-          .debug("background initialization failed", otherJava);
-    }
-  }
-
   private static Thread daemon(String name, Runnable task) {
     Thread thread = new Thread(task, name);
     thread.setDaemon(true);
@@ -284,7 +241,8 @@ final class StartCommand implements Callable<Integer> {
       byte[] words = state.getBytes(UTF_8);
       ByteBuffer message = ByteBuffer.allocateDirect(words.length).put(words);
       try {
-        Epoll.ensureAvailability(); // loads the library that has these sockets
+        // Loads the native library that has these sockets, even if the kernel blocks io_uring.
+        var unused = IoUring.isAvailable();
         Socket socket = Socket.newSocketDomainDgram();
         try {
           socket.sendToDomainSocket(message, 0, words.length, path.getBytes(UTF_8));

@@ -35,7 +35,6 @@ final class TestNode implements AutoCloseable {
   }
 
   static TestNode prepare() {
-    System.setProperty(WarmUp.ENABLED_PROPERTY, "false");
     try {
       return new TestNode(Files.createTempDirectory("herald-test"));
     } catch (IOException e) {

@@ -115,7 +115,7 @@ public final class TrainingRun {
     HeraldCommand.run(Main.NODE, System.out, System.err, "tail", address, "-n", "1", "tools");
   }
 
-  static void request(Endpoint http, String line, String body) throws IOException {
+  private static void request(Endpoint http, String line, String body) throws IOException {
     try (Socket socket = new Socket()) {
       socket.connect(http.socketAddress(), (int) TIMEOUT.toMillis());
       socket.setSoTimeout((int) TIMEOUT.toMillis());
@@ -130,7 +130,7 @@ public final class TrainingRun {
   /**
    * Uses IDENTIFY, PUB, SUB, RDY and FIN once; throws IOException if the node rejects one of them.
    */
-  static void publishAndConsume(Endpoint tcp, TopicName topic) throws IOException {
+  private static void publishAndConsume(Endpoint tcp, TopicName topic) throws IOException {
     try (Socket socket = identified(tcp, "{\"feature_negotiation\":true}")) {
       DataInputStream in = new DataInputStream(socket.getInputStream());
       send(socket, "PUB " + topic + "\n\0\0\0\5hello");
@@ -144,7 +144,7 @@ public final class TrainingRun {
   }
 
   /** A connection that has completed IDENTIFY. */
-  static Socket identified(Endpoint tcp, String identity) throws IOException {
+  private static Socket identified(Endpoint tcp, String identity) throws IOException {
     Socket socket = new Socket();
     socket.connect(tcp.socketAddress(), (int) TIMEOUT.toMillis());
     socket.setSoTimeout((int) TIMEOUT.toMillis());

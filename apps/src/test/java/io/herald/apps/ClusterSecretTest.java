@@ -3,17 +3,6 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.Done;
-import akka.actor.ActorPath;
-import akka.actor.ActorRef;
-import akka.actor.ExtendedActorSystem;
-import akka.actor.InternalActorRef;
-import akka.actor.Kill;
-import akka.actor.PoisonPill;
-import akka.actor.typed.Behavior;
-import akka.actor.typed.Props;
-import akka.actor.typed.javadsl.Adapter;
-import akka.actor.typed.javadsl.Behaviors;
 import io.herald.apps.cluster.AkkaStartupLog;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
@@ -24,7 +13,6 @@ import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -128,46 +116,6 @@ class ClusterSecretTest {
     for (Socket intruder : intruders) {
       expectEnd(intruder);
     }
-  }
-
-  /** Peers with the secret are trusted, but have no need for these operations. */
-  @Test
-  void noNodeStopsActorsOfAnotherOne() throws Exception {
-    ActorPath path = ActorPath.fromString(seed.address() + "/system/victim");
-    var unused = seed.system().systemActorOf(Behaviors.ignore(), "victim", Props.empty());
-    try (ClusterNode node = ClusterNode.start(SECRET)) {
-      expectMember(node);
-      var victim = node.system().classicSystem().actorSelection(path);
-      ActorRef found = victim.resolveOne(LIMIT).toCompletableFuture().get();
-      found.tell(PoisonPill.getInstance(), ActorRef.noSender());
-      victim.tell(Kill.getInstance(), ActorRef.noSender());
-      ((InternalActorRef) found).stop();
-      awaitEarlierOrders(node);
-      assertThat(victim.resolveOne(LIMIT)).succeedsWithin(LIMIT).isEqualTo(found);
-    }
-  }
-
-  /**
-   * Commands to actors arrive in order, so a reply to the last one proves that all have arrived.
-   */
-  private void awaitEarlierOrders(ClusterNode node) {
-    ActorRef missing =
-        ((ExtendedActorSystem) node.system().classicSystem())
-            .provider()
-            .resolveActorRef(seed.address() + "/system/missing");
-    CompletableFuture<Done> answered = new CompletableFuture<>();
-    Behavior<Done> watcher =
-        Behaviors.setup(
-            context -> {
-              context.watchWith(Adapter.toTyped(missing), Done.getInstance());
-              return Behaviors.receiveMessage(
-                  end -> {
-                    answered.complete(end);
-                    return Behaviors.stopped();
-                  });
-            });
-    var unused = node.system().systemActorOf(watcher, "watcher", Props.empty());
-    assertThat(answered).succeedsWithin(LIMIT);
   }
 
   private static void expectEnd(Socket socket) throws IOException {

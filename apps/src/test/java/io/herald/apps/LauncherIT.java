@@ -176,6 +176,8 @@ class LauncherIT {
     Path nsqd = Files.createSymbolicLink(directory.resolve("nsqd"), herald.getFileName());
     Files.createSymbolicLink(
         directory.resolve("lib"), LAUNCHER.resolveSibling("apps/target/herald/lib"));
+    Files.createSymbolicLink(
+        directory.resolve("jvm"), LAUNCHER.resolveSibling("apps/src/package/jvm"));
     List<String> ports = new ArrayList<>();
     for (String server : List.of("tcp", "http", "lookup-tcp", "lookup-http", "console")) {
       ports.add("--" + server + "-address=127.0.0.1:0");

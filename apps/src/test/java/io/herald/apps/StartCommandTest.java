@@ -9,10 +9,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.config.HeraldVersion;
 import io.herald.testkit.Await;
 import io.herald.testkit.JavaCommand;
-import io.netty.channel.epoll.Epoll;
 import io.netty.channel.unix.DomainDatagramSocketAddress;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.channel.unix.Socket;
+import io.netty.channel.uring.IoUring;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -94,7 +94,7 @@ class StartCommandTest {
    * that systemd received.
    */
   private List<String> toldSystemd(int starts, String... flags) throws Exception {
-    Epoll.ensureAvailability();
+    var unused = IoUring.isAvailable(); // loads the native library
     String path = directory.resolve("notify").toString();
     Socket systemd = Socket.newSocketDomainDgram();
     try {

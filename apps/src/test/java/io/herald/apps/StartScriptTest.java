@@ -26,6 +26,7 @@ class StartScriptTest {
   private static final String JAVA =
       """
 #!/bin/sh
+[ "$1" != -fullversion ] || exec echo 'openjdk full version "17.0.1+12"'
 for each in "$@"; do
   case $each in -XX:ArchiveClassesAtExit=*) echo made >"${each#*=}"; echo made >>"$0.log" ;; esac
 done
@@ -56,7 +57,8 @@ echo "$@"
     Path java = Files.createDirectories(directory.resolve("java/bin")).resolve("java");
     Files.writeString(java, JAVA);
     assertThat(java.toFile().setExecutable(true)).isTrue();
-    Files.writeString(directory.resolve("java/release"), "JAVA_VERSION=\"17.0.1\"\n");
+    Path apps = Files.createDirectories(directory.resolve("apps"));
+    Files.createSymbolicLink(apps.resolve("src"), SOURCES.resolve("apps/src"));
   }
 
   private void install() throws IOException {
@@ -91,21 +93,26 @@ echo "$@"
   }
 
   @Test
-  void onlyAReplicatedNodeInlinesLess() throws Exception {
+  void eachKindOfCommandGetsItsArgumentFiles() throws Exception {
     install();
-    Files.writeString(directory.resolve("three.conf"), "herald.store = replicated\n");
-    Files.writeString(directory.resolve("one.conf"), "# herald.store = replicated\n");
-    assertThat(inlinesLess("start")).isFalse();
-    assertThat(inlinesLess("start --store=replicated")).isTrue();
-    assertThat(inlinesLess("start -store replicated")).isTrue();
-    assertThat(inlinesLess("start --config three.conf")).isTrue();
-    assertThat(inlinesLess("start --config=one.conf")).isFalse();
-    assertThat(inlinesLess("start --config=three.conf --store=embedded")).isFalse();
+    assertThat(argumentFiles("start")).contains("common.options", "long-running.options");
+    assertThat(argumentFiles("pipe"))
+        .contains("long-running.options")
+        .doesNotContain("node.options");
+    assertThat(argumentFiles("start --test")).contains("common.options", "short-lived.options");
+    assertThat(argumentFiles("topic list")).contains("short-lived.options");
   }
 
-  private boolean inlinesLess(String line) throws Exception {
+  private List<String> argumentFiles(String line) throws Exception {
     assertThat(run(script, line.split(" ", -1))).containsExactly(line);
-    return Files.readString(directory.resolve("java/bin/java.options")).contains("FreqInlineSize");
+    List<String> names =
+        Stream.of(Files.readString(directory.resolve("java/bin/java.options")).split(" ", -1))
+            .filter(option -> option.startsWith("@"))
+            .map(option -> Path.of(option).getFileName().toString())
+            .toList();
+    assertThat(names)
+        .allMatch(name -> Files.exists(SOURCES.resolve("apps/src/package/jvm/" + name)));
+    return names;
   }
 
   /** Files written by pipes still follow the user's umask. */

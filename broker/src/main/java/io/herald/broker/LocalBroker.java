@@ -306,11 +306,6 @@ public final class LocalBroker implements Broker {
     return TcpListener.bind(system, loops, address, context);
   }
 
-  /** Opens topics and a port for the warm-up; see {@link WarmUpBroker}. */
-  public CompletionStage<WarmUpBroker> startWarmUp(Optional<ServerTls> tls) {
-    return WarmUpBroker.start(system, loops, shared, tls);
-  }
-
   public int partitions() {
     return shards.map(Shards::partitions).orElseGet(directory::partitions);
   }

@@ -53,6 +53,7 @@ public record BrokerSettings(
     int dedupKeysMax,
     int loops,
     SocketApi transport,
+    boolean busyPoll,
     Duration drainTimeout) {
   private static final int PORT_MAX = 65_535;
   private static final int NODE_ID_MAX = 1023;
@@ -265,6 +266,13 @@ public record BrokerSettings(
               "Socket API for the event loops. io_uring uses the least CPU, but many"
                   + " containers block it; nio works everywhere; auto = io_uring if available,"
                   + " otherwise nio.");
+
+  static final Setting<Boolean> BUSY_POLL =
+      Setting.of("busy-poll", SWITCH, true)
+          .describedAs(
+              "Let an event loop poll its sockets instead of sleeping while clients respond within"
+                  + " microseconds. This lowers the latency of local synchronous clients, but the"
+                  + " loop then uses a whole core. An idle node never polls.");
 
   static final Setting<Duration> DRAIN_TIMEOUT =
       Setting.of("drain-timeout", DURATION, Duration.ofSeconds(8))

@@ -131,8 +131,8 @@ public final class ClientMemory {
 
   /**
    * Whether a connection must be closed, because more input has arrived than it has requested. One
-   * read can return many TLS records, and when a client hangs up, io_uring and epoll read
-   * everything it has sent.
+   * read can return many TLS records, and when a client hangs up, io_uring reads everything it has
+   * sent.
    *
    * @param waitingBytes the input that was already waiting
    * @param newBytes the input that has just arrived

@@ -8,8 +8,6 @@ public enum SocketApi {
   AUTO,
   /** Linux io_uring: one system call for all sends and receives of an event loop iteration. */
   IO_URING,
-  /** Native Linux epoll, bypassing the JDK. Slower, because Herald reads on demand. */
-  EPOLL,
   /** JDK selectors; available on every platform. */
   NIO;
 

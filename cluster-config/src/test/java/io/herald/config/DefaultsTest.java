@@ -102,6 +102,7 @@ class DefaultsTest {
     assertThat(broker.loops())
         .isEqualTo(Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
     assertThat(broker.transport()).isEqualTo(SocketApi.AUTO);
+    assertThat(broker.busyPoll()).isTrue();
     assertThat(broker.drainTimeout()).isEqualTo(Duration.ofSeconds(8));
   }
 

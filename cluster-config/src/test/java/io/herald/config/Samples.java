@@ -70,6 +70,7 @@ final class Samples {
       dedup-keys-max    66
       loops               3
       transport           io_uring
+      busy-poll           false
       drain-timeout       7s
       store               embedded
       durability          process

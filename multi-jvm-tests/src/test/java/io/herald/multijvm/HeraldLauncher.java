@@ -49,7 +49,6 @@ final class HeraldLauncher {
     command.addAll(JavaCommand.forHerald());
     command.add("-Xmx" + options.maxHeapMebibytes() + "m");
     command.add("-XX:+UseG1GC");
-    command.add("-XX:+ExitOnOutOfMemoryError");
     command.addAll(List.of("--add-opens", "java.base/java.nio=ALL-UNNAMED"));
     command.add("-Duser.language=fa"); // a locale with other digits must change nothing
     command.addAll(options.javaOptions());

@@ -11,8 +11,12 @@ import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.Wi
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.AccessTarget;
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.domain.JavaStaticInitializer;
 import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
@@ -22,11 +26,18 @@ import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.herald.protocol.text.RegexSet;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 
 /** Enforces the allowed dependencies; see the diagram in ARCHITECTURE.md. */
 @AnalyzeClasses(packages = "io.herald", importOptions = DoNotIncludeTests.class)
@@ -198,6 +209,37 @@ class ModuleRulesTest {
     return !isConstant
         && (target.equals("Pattern.compile")
             || (target.equals("Pattern.matches") && arguments > 1));
+  }
+
+  /** Ratis has its own rule, which confines all of its types to one package. */
+  @ArchTest
+  static void everyUseOfLibraryInternalsIsDocumented(JavaClasses classes) throws IOException {
+    String documented = Files.readString(Path.of("../docs/reference/library-workarounds.md"));
+    Map<String, Set<String>> undocumented = new TreeMap<>();
+    for (JavaClass type : classes) {
+      String file = type.getName().replaceAll(".*\\.|\\$.*", "");
+      for (JavaAccess<?> access : type.getAccessesFromSelf()) {
+        if (isInternal(access.getTarget()) && !documented.contains("`" + file + "`")) {
+          undocumented
+              .computeIfAbsent(file, any -> new TreeSet<>())
+              .add(access.getTarget().getFullName());
+        }
+      }
+    }
+    assertThat(undocumented).as("missing from library-workarounds.md").isEmpty();
+  }
+
+  private static final Pattern INTERNAL =
+      Pattern.compile(
+          "(akka|io\\.netty|com\\.datastax|ch\\.qos)\\.(.*\\.)?(impl|internal|sysmsg)\\..*"
+              + "|akka\\.actor\\.ActorCell.*|akka\\..*\\.Internal\\w+.*"
+              + "|io\\.netty\\.channel\\.(Channel\\$Unsafe|unix\\.Socket)|sun\\..*");
+
+  private static boolean isInternal(AccessTarget target) {
+    String annotation = "akka.annotation.InternalApi";
+    return INTERNAL.matcher(target.getOwner().getName()).matches()
+        || target.getOwner().isAnnotatedWith(annotation)
+        || target.isAnnotatedWith(annotation);
   }
 
   /** The first package may depend on no Herald packages other than the listed ones. */

@@ -11,14 +11,13 @@ import java.util.regex.Pattern;
 /** Builds the command line of a Java program that a test starts in a separate process. */
 public final class JavaCommand {
   /**
-   * Options for a process that exits within minutes, before optimizing compilation pays off.
-   * Skipping the warm-up saves a third of a node's startup time. Large pages (Linux only) and a
-   * class archive that is not relocated each save another tenth.
+   * Options for a process that exits within minutes, before optimizing compilation pays off. Large
+   * pages (Linux only) and a class archive that is not relocated each save a tenth of the startup
+   * time.
    */
   public static final List<String> SHORT_LIVED =
       List.of(
           "-XX:TieredStopAtLevel=1",
-          "-Dherald.warm-up=false",
           "-XX:+IgnoreUnrecognizedVMOptions",
           "-XX:+UnlockDiagnosticVMOptions",
           "-XX:ArchiveRelocationMode=0",
@@ -39,9 +38,16 @@ public final class JavaCommand {
     return of(OWN_HOME);
   }
 
-  /** The java command from {@link #HERALD_HOME}, for a node or a Herald tool. */
+  /**
+   * The java command from {@link #HERALD_HOME}, for a node or a Herald tool, with the argument
+   * files that the launcher uses for short-lived commands.
+   */
   public static List<String> forHerald() {
-    return of(HERALD_HOME);
+    List<String> command = of(HERALD_HOME);
+    command.add(argumentFile("common"));
+    command.add(argumentFile("short-lived"));
+    command.add("-Dio.netty.leakDetection.level=simple");
+    return command;
   }
 
   /** The feature version of the JDK in a directory, such as 17; 0 if unknown. */
@@ -54,6 +60,17 @@ public final class JavaCommand {
     }
   }
 
+  /** The option that reads one of the launcher's argument files from the enclosing checkout. */
+  private static String argumentFile(String name) {
+    for (Path above = Path.of("").toAbsolutePath(); above != null; above = above.getParent()) {
+      Path file = above.resolve("apps/src/package/jvm/" + name + ".options");
+      if (Files.exists(file)) {
+        return "@" + file;
+      }
+    }
+    throw new IllegalStateException("the working directory is not in a checkout of Herald");
+  }
+
   private static List<String> of(Path home) {
     List<String> command = new ArrayList<>();
     command.add(home.resolve("bin/java").toString());
@@ -61,7 +78,7 @@ public final class JavaCommand {
     if (featureVersion(home) >= 24) {
       // These versions print warnings about libraries, which would break tests that check the
       // output.
-      command.add("--sun-misc-unsafe-memory-access=allow");
+      command.add(argumentFile("java-24"));
       command.add("--enable-native-access=ALL-UNNAMED");
     }
     return command;

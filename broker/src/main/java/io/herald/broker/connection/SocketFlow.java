@@ -324,7 +324,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   /**
    * Receives Netty callbacks, which may enter the stage only through its mailbox. Input can arrive
    * before the stage runs or without being requested: one read can return several TLS records, and
-   * when a client hangs up, io_uring and epoll read everything that it sent.
+   * when a client hangs up, io_uring reads everything that it sent.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // the result of closing does not matter
   private final class Bridge extends ChannelInboundHandlerAdapter {

@@ -2,7 +2,7 @@ package io.herald.broker.loop;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.broker.loop.LoopGroup.SocketClasses;
+import io.herald.config.BrokerSettings;
 import io.herald.config.SocketApi;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
@@ -49,14 +49,18 @@ public final class EventLoops {
   private final ChannelGroup servers;
 
   /**
-   * Starts the loops.
+   * Starts loops that do not busy-poll.
    *
    * @param count the number of loops; 0 = half the cores, at least 1
    * @throws IllegalStateException if the socket API is not available on this machine
    */
   public EventLoops(int count, SocketApi api) {
+    this(count, api, false);
+  }
+
+  private EventLoops(int count, SocketApi api, boolean busyPolls) {
     int wanted = count > 0 ? count : Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
-    group = LoopGroup.start(api, wanted);
+    group = LoopGroup.start(api, wanted, busyPolls);
     group.forEach(executor -> loops.add((EventLoop) executor));
     servers = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
     for (int index = 0; index < loops.size(); index++) {
@@ -66,15 +70,12 @@ public final class EventLoops {
   }
 
   /**
-   * Preloads the native library that most machines need, so that the first loops need not wait for
-   * it.
+   * Starts the loops of a node.
+   *
+   * @throws IllegalStateException if the socket API is not available on this machine
    */
-  public static void load() {
-    try {
-      SocketClasses.of(SocketApi.IO_URING);
-    } catch (LinkageError unavailable) {
-      // The loops will use another API.
-    }
+  public static EventLoops of(BrokerSettings settings) {
+    return new EventLoops(settings.loops(), settings.transport(), settings.busyPoll());
   }
 
   private String name(int index) {

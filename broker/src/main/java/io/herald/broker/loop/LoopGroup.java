@@ -10,10 +10,6 @@ import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.SingleThreadIoEventLoop;
-import io.netty.channel.epoll.Epoll;
-import io.netty.channel.epoll.EpollIoHandler;
-import io.netty.channel.epoll.EpollServerDomainSocketChannel;
-import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerDomainSocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
@@ -53,12 +49,12 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
 
   private final SocketClasses sockets;
 
-  private LoopGroup(SocketClasses sockets, int count) {
+  private LoopGroup(SocketClasses sockets, int count, boolean busyPolls) {
     super(
         count,
         new DefaultThreadFactory("herald-loop", false, Thread.NORM_PRIORITY),
         sockets.handlers(),
-        TASK_MILLIS_MAX);
+        busyPolls);
     this.sockets = sockets;
   }
 
@@ -67,15 +63,15 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
    *
    * @throws IllegalStateException if {@code wanted} does not work on this machine
    */
-  static LoopGroup start(SocketApi wanted, int count) {
+  static LoopGroup start(SocketApi wanted, int count, boolean busyPolls) {
     if (wanted != SocketApi.AUTO) {
-      return tried(wanted, count);
+      return tried(wanted, count, busyPolls);
     }
     try {
-      return tried(SocketApi.IO_URING, count);
+      return tried(SocketApi.IO_URING, count, busyPolls);
     } catch (IllegalStateException unavailable) {
       LOG.debug("Event loops use nio", unavailable);
-      return tried(SocketApi.NIO, count);
+      return tried(SocketApi.NIO, count, busyPolls);
     }
   }
 
@@ -84,10 +80,10 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
    * containers and sandboxes.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // the result of stopping failed loops is irrelevant
-  private static LoopGroup tried(SocketApi api, int count) {
+  private static LoopGroup tried(SocketApi api, int count, boolean busyPolls) {
     LoopGroup group = null;
     try {
-      group = new LoopGroup(SocketClasses.of(api), count);
+      group = new LoopGroup(SocketClasses.of(api), count, busyPolls);
       if (api != SocketApi.NIO) {
         group.receiveOneByte();
       }
@@ -139,28 +135,30 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
 
   @Override
   protected IoEventLoop newChild(
-      Executor executor, IoHandlerFactory ioHandlerFactory, Object... taskQuantumMillis) {
-    return new Loop(this, executor, ioHandlerFactory, (Long) taskQuantumMillis[0]);
+      Executor executor, IoHandlerFactory ioHandlerFactory, Object... arguments) {
+    return new Loop(this, executor, ioHandlerFactory, (Boolean) arguments[0]);
   }
 
-  /** Busy-polls before sleeping, as long as its {@link PollBudget} allows. */
+  /** Busy-polls before sleeping, if enabled, as long as its {@link PollBudget} allows. */
   private static final class Loop extends SingleThreadIoEventLoop {
     private final PollBudget budget = new PollBudget();
+    private final boolean busyPolls;
     private boolean isPolling;
 
-    Loop(LoopGroup group, Executor executor, IoHandlerFactory sockets, long taskMillis) {
+    Loop(LoopGroup group, Executor executor, IoHandlerFactory sockets, boolean busyPolls) {
       super(
           group,
           executor,
           sockets,
           Integer.MAX_VALUE,
           RejectedExecutionHandlers.reject(),
-          taskMillis);
+          TASK_MILLIS_MAX);
+      this.busyPolls = busyPolls;
     }
 
     @Override
     protected int runIo() {
-      if (hasTasks()) {
+      if (!busyPolls || hasTasks()) {
         return super.runIo();
       }
       int events = 0;
@@ -209,7 +207,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
    *
    * @param api never {@code AUTO}
    */
-  record SocketClasses(
+  private record SocketClasses(
       SocketApi api,
       IoHandlerFactory handlers,
       Class<? extends ServerChannel> tcp,
@@ -233,14 +231,6 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     static SocketClasses of(SocketApi api) {
       return switch (api) {
         case IO_URING -> ioUring();
-        case EPOLL -> {
-          Epoll.ensureAvailability();
-          yield new SocketClasses(
-              api,
-              EpollIoHandler.newFactory(),
-              EpollServerSocketChannel.class,
-              EpollServerDomainSocketChannel.class);
-        }
         case NIO ->
             new SocketClasses(
                 api,
@@ -273,7 +263,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
 
     /**
-     * Converts an address, because the native Netty transports use a different type for Unix socket
+     * Converts an address, because Netty's io_uring transport uses a different type for Unix socket
      * paths.
      */
     SocketAddress converted(SocketAddress address) {

@@ -2,7 +2,6 @@ package io.herald.persistence.cassandra;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.config.LibraryDefaults;
 import io.herald.persistence.PersistencePlugins;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -45,8 +44,8 @@ public final class CassandraConfig {
   /** The driver's configuration for Herald's own session. */
   static Config driver(CassandraContact contact) {
     return of(contact)
-        .withFallback(LibraryDefaults.read())
+        .withFallback(ConfigFactory.defaultReferenceUnresolved())
         .resolve()
-        .getConfig("datastax-java-driver");
+        .withOnlyPath("datastax-java-driver");
   }
 }

@@ -4,10 +4,11 @@ import com.datastax.oss.driver.api.core.AllNodesFailedException;
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.DriverException;
 import com.datastax.oss.driver.api.core.auth.AuthenticationException;
+import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.metadata.Node;
-import com.datastax.oss.driver.internal.core.config.typesafe.DefaultDriverConfigLoader;
+import com.typesafe.config.ConfigRenderOptions;
 import io.herald.protocol.text.GoDuration;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -97,10 +98,8 @@ public final class CassandraConnection implements AutoCloseable {
   }
 
   private static CqlSession connect(CassandraContact contact) {
-    return CqlSession.builder()
-        .withConfigLoader(
-            new DefaultDriverConfigLoader(() -> CassandraConfig.driver(contact), false))
-        .build();
+    String config = CassandraConfig.driver(contact).root().render(ConfigRenderOptions.concise());
+    return CqlSession.builder().withConfigLoader(DriverConfigLoader.fromString(config)).build();
   }
 
   /**

@@ -1,0 +1,90 @@
+# The part of ./herald that needs the sources: build, release, bench, and the build on first use.
+# Packages do not include it. The script sources this file after it has set $home, $jar and $java.
+
+log=$home/apps/target/herald-build.log
+
+# Builds a module and its dependencies, with additional Maven options. The output goes to a log file,
+# and to the terminal if the build fails.
+maven() {
+  # Maven prefers JAVA_HOME, so set it to the Java that the script found.
+  bin=$(dirname "$(readlink -f "$java" 2>/dev/null || echo "$java")")
+  [ -x "$bin/javac" ] || fail "building requires a JDK $JAVA_NEEDED or newer, but $bin has no javac"
+  if command -v mvn >/dev/null 2>&1; then maven=mvn; else maven=./mvnw; fi
+  mkdir -p "$home/apps/target"
+  module=$1
+  shift
+  if ! (cd "$home" && JAVA_HOME=$(dirname "$bin") "$maven" -B -q -Dstyle.color=never -pl "$module" -am \
+    -P launch -Dmaven.test.skip=true "$@" package) >"$log" 2>&1 </dev/null; then
+    tail -n 30 "$log" >&2
+    fail "the build failed; the complete output is in $log"
+  fi
+}
+
+# Takes the build lock, which is held until this shell exits for any reason. macOS has perl but no
+# flock; if neither works, the build runs without a lock.
+lock_checkout() {
+  exec 9<"$script"
+  flock 9 2>/dev/null || perl -e 'flock STDIN, 2' <&9 2>/dev/null || true
+}
+
+build() {
+  rm -rf "$home/apps/target/herald" "$home/benchmarks/target/herald"
+  maven apps
+}
+
+# Help must not wait for a build. Once built, the program prints its own help; this covers the other
+# cases.
+case " $* " in
+  "  " | " help "* | *" --help "* | *" -help "* | *" -h "*)
+    topic=${1:-}
+    [ "$topic" != help ] || topic=${2:-}
+    case $topic in
+      bench) text=benchmarks/src/main/resources/io/herald/benchmarks/help.txt ;;
+      release) text=apps/src/release/release.sh ;;
+      build) text=herald ;;
+      *) if [ -f "$jar" ]; then text=; else text=herald; fi ;;
+    esac
+    if [ -n "$text" ]; then
+      sed -n '/^#!/d; /^set -eu/q; s/^# \{0,1\}//; p' "$home/$text"
+      [ -f "$jar" ] || echo "
+Once Herald is built, herald COMMAND --help explains each command. ./herald build takes a minute or two."
+      exit 0
+    fi
+    ;;
+esac
+
+case ${1:-} in
+  build)
+    echo "Building Herald…" >&2
+    lock_checkout
+    build
+    exit 0
+    ;;
+  release)
+    shift
+    . "$home/apps/src/release/release.sh"
+    release "$@"
+    exit 0
+    ;;
+  bench)
+    shift
+    bench=$home/benchmarks/target/herald/lib # a build of Herald deletes it
+    if [ ! -f "$bench/herald-benchmarks.jar" ]; then
+      echo "Building the load generator (first use only)…" >&2
+      maven benchmarks
+    fi
+    exec "$java" -Xmx"${HERALD_HEAP:-1g}" -cp "$bench/*" io.herald.benchmarks.Bench "$@"
+    ;;
+esac
+
+if [ ! -f "$jar" ]; then
+  echo "Building Herald (first use only)…" >&2
+  (
+    lock_checkout
+    [ -f "$jar" ] || build
+  )
+fi
+if [ "${1:-}" = cassandra ] && [ ! -d "$cassandra" ]; then
+  echo "Downloading Cassandra (first use only)…" >&2
+  maven apps/cassandra-server
+fi
