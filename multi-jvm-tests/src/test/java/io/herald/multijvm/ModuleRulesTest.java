@@ -211,6 +211,15 @@ class ModuleRulesTest {
             || (target.equals("Pattern.matches") && arguments > 1));
   }
 
+  @ArchTest
+  static final ArchRule RATIS_STAYS_IN_ITS_PACKAGES =
+      noClasses()
+          .that()
+          .resideOutsideOfPackage("io.herald.persistence.replicated.raft..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage("org.apache.ratis..");
+
   /** Ratis has its own rule, which confines all of its types to one package. */
   @ArchTest
   static void everyUseOfLibraryInternalsIsDocumented(JavaClasses classes) throws IOException {

@@ -39,7 +39,8 @@ class RatisSuitesTest {
           entry("testFollowerHeartbeatMetric", METRICS),
           entry("testLeaderElectionMetrics", METRICS),
           entry("testImmediatelyRevertedToFollower", MOCKED),
-          entry("testShutdownBeforeStart", MOCKED));
+          entry("testShutdownBeforeStart", MOCKED),
+          entry("testInstallSnapshotInstalledEvent", "only the gRPC appender reports this event"));
 
   private static final Map<Class<?>, RaftProperties> SETTINGS = new ConcurrentHashMap<>();
 
