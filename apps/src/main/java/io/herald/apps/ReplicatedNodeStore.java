@@ -59,7 +59,6 @@ final class ReplicatedNodeStore implements NodeStore {
 
   private final DataDirectory directory;
   private final Replicas replicas;
-  private final NodeLeases leases;
   private EmbeddedStore store;
   private boolean isClosed;
 
@@ -87,7 +86,6 @@ final class ReplicatedNodeStore implements NodeStore {
     }
     this.directory = directory;
     this.replicas = new Replicas(replicas(settings, directory.path(), keys));
-    this.leases = new NodeLeases(replicas.leaseTable(), settings, directory.path());
   }
 
   private static ReplicaSettings replicas(Settings settings, Path directory, ClusterKeys keys) {
@@ -154,7 +152,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public ActorSystemSetup addTo(ActorSystemSetup setup) {
-    return leases.addTo(setup).and(new EmbeddedStoreSetup(directory, replicas));
+    return setup.and(new EmbeddedStoreSetup(directory, replicas));
   }
 
   @Override
@@ -167,8 +165,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public BrokerStore open(ActorSystem<?> system) {
-    return EmbeddedNodeStore.forBroker(
-        system, store, io.herald.persistence.leadership.SoleLeader.INSTANCE, Optional.of(replicas));
+    return EmbeddedNodeStore.forBroker(system, store, replicas.leadership(), Optional.of(replicas));
   }
 
   @Override
@@ -239,14 +236,13 @@ final class ReplicatedNodeStore implements NodeStore {
     return store.repairReports().stream().map(RepairReport::toString).toList();
   }
 
-  /** Releases the leases and stops Raft. All actors have stopped by then. */
+  /** Stops Raft. All actors have stopped by then. */
   @Override
   public synchronized void close() {
     if (isClosed) {
       return;
     }
     isClosed = true;
-    leases.close();
     try {
       replicas.close();
     } catch (IOException e) {

@@ -9,7 +9,8 @@ import java.util.concurrent.CompletableFuture;
 /** Replicates a store's changes to all of its replicas. */
 public interface Replication {
   /**
-   * Replicates a change to a majority of nodes, including this one.
+   * Replicates a change to a majority of nodes, including this one. Fails immediately unless this
+   * node leads the shard of the persistence ID.
    *
    * @param persistenceId the persistence ID to change; its changes are applied in call order
    * @param change for {@link EmbeddedStore#apply}

@@ -1,46 +1,13 @@
 package io.herald.persistence.lease;
 
-import akka.Done;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 
-/**
- * The Raft groups of a replicated store. A group's topics and partitions should run on its leader,
- * where writes are fastest.
- */
+/** What the broker needs to know about the disks and replicas of a replicated store. */
 public interface RaftGroups {
-  /** The zero-based Raft group of a lease key; the same on all nodes. */
-  int groupOf(String leaseKey);
-
-  /** The cluster address of a group's leader; empty if there is currently none. */
-  Optional<String> leaderOf(int part);
-
-  /**
-   * The cluster addresses of the nodes that can access a group, although with higher latency than
-   * its leader; empty if unknown.
-   */
-  List<String> eligibleNodes(int part);
-
-  /**
-   * Checks whether a node can keep running a group's topics for now. It cannot if its disk is slow
-   * or full, its replica is damaged or missing, or it does not respond within a second. A node that
-   * is shutting down counts as fit, because it hands off its topics itself.
-   *
-   * @param node its cluster address
-   */
-  CompletionStage<Boolean> isFit(String node, int part);
-
   /** Whether this node's disk is so slow that other nodes should run its topics. Does not block. */
   boolean isDiskSlow();
 
   PeerDisks peerDisks();
-
-  /** RPC to the other nodes that hold replicas. */
-  NodeCalls calls();
-
-  /** Transfers leadership of all groups to other nodes before this node stops. */
-  CompletionStage<Done> leave();
 
   /**
    * Compares the replicas on all nodes, which may take hours.

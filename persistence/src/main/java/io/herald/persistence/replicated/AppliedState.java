@@ -23,24 +23,24 @@ import org.apache.ratis.server.storage.RaftStorageDirectory;
  *  0  checksum  8  CRC32C of the rest
  *  8  term      8
  * 16  index     8
- * 24  {@link LeaseRows}, {@link Lengths}, and the catch-up index (8; absent in older files)
+ * 24  {@link GroupState}, {@link Lengths}, and the catch-up index (8; absent in older files)
  * </pre>
  *
  * @param term the term of the last entry that is durable in the store
  * @param index the index of that entry; −1 if there is none
- * @param leases the lease rows after that entry
+ * @param state the state after that entry
  * @param lengths the minimum expected highest sequence number of each log, by persistence ID
  * @param catchUpIndex the target index of the latest {@link CatchUp}; −1 if there was none
  */
 record AppliedState(
-    long term, long index, LeaseRows leases, Map<String, Long> lengths, long catchUpIndex) {
+    long term, long index, GroupState state, Map<String, Long> lengths, long catchUpIndex) {
   private static final String FILE = "applied";
 
   /** Earlier versions deleted their data before a catch-up and kept this file until it finished. */
   private static final String LEGACY_CATCH_UP = "copying";
 
   static AppliedState initial() {
-    return new AppliedState(0, -1, new LeaseRows(), Map.of(), -1);
+    return new AppliedState(0, -1, new GroupState(), Map.of(), -1);
   }
 
   /**
@@ -63,20 +63,18 @@ record AppliedState(
       in.skipNBytes(Long.BYTES);
       long term = in.readLong();
       long index = in.readLong();
-      var leases = new LeaseRows();
-      leases.read(in);
+      GroupState state = GroupState.read(in);
       Map<String, Long> lengths = Lengths.from(in).byId();
-      return new AppliedState(
-          term, index, leases, lengths, in.available() > 0 ? in.readLong() : -1);
+      return new AppliedState(term, index, state, lengths, in.available() > 0 ? in.readLong() : -1);
     }
   }
 
   /** Replaces the state in a group's directory, atomically and durably. */
   void write(Path group) throws IOException {
-    byte[] rows = leases.toBytes();
+    byte[] bytes = state.toBytes();
     byte[] logs = new Lengths(index, lengths).toBytes();
-    ByteBuffer content = ByteBuffer.allocate(4 * Long.BYTES + rows.length + logs.length);
-    content.putLong(0).putLong(term).putLong(index).put(rows).put(logs).putLong(catchUpIndex);
+    ByteBuffer content = ByteBuffer.allocate(4 * Long.BYTES + bytes.length + logs.length);
+    content.putLong(0).putLong(term).putLong(index).put(bytes).put(logs).putLong(catchUpIndex);
     content.putLong(0, checksum(content.array()));
     Path file = file(group);
     Files.createDirectories(file.getParent());
@@ -102,7 +100,7 @@ record AppliedState(
   AppliedState catchingUp(long toIndex, Collection<String> obsolete) {
     Map<String, Long> kept = new HashMap<>(lengths);
     obsolete.forEach(kept::remove);
-    return new AppliedState(term, index, leases, kept, toIndex);
+    return new AppliedState(term, index, state, kept, toIndex);
   }
 
   /**

@@ -163,9 +163,7 @@ public final class Detachment {
           applied,
           entry -> {
             if (entry.getIndex() > applied.index() && entry.hasStateMachineLogEntry()) {
-              apply(
-                  entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer(),
-                  applied.leases());
+              apply(entry, applied.state());
             }
           });
     }
@@ -197,9 +195,10 @@ public final class Detachment {
     }
   }
 
-  private void apply(ByteBuffer entry, LeaseRows leases) {
+  private void apply(LogEntryProto entry, GroupState state) {
+    ByteBuffer content = entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer();
     try {
-      List<CompletableFuture<?>> all = Proposal.apply(entry, store, leases);
+      List<CompletableFuture<?>> all = state.apply(entry.getTerm(), content, store::apply);
       changes += all.size();
       CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
           .exceptionally(refused -> null) // duplicates; the store records all other failures

@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -109,7 +110,8 @@ record DiskIdentity(
         disk,
         cluster.filter(found -> begins || hasData),
         parts,
-        quarantined);
+        quarantined,
+        Map.of());
   }
 
   /**

@@ -46,9 +46,6 @@ final class DiskMonitor implements PeerDisks {
    */
   private static final long ROOM_BYTES_MIN = 512L << 20;
 
-  /** Topics move off a node within this time after it loses leadership of their group. */
-  private static final long FOLLOW_NANOS = TimeUnit.SECONDS.toNanos(30);
-
   /**
    * A replica that lags by less than this counts as in sync, regardless of the polling interval.
    */
@@ -102,8 +99,6 @@ final class DiskMonitor implements PeerDisks {
 
   private final List<LocalReplica> groups;
   private final Map<LocalReplica, Reports> reports = new ConcurrentHashMap<>(); // most recent
-  private final Map<LocalReplica, Long> ledNanos =
-      new ConcurrentHashMap<>(); // when this node last led each group
   private final Map<LocalReplica, Committed> committed = new HashMap<>(); // polling thread only
   private final AtomicLong deletedBytes = new AtomicLong();
   private final Consumer<Throwable> onRepairFailure;
@@ -141,9 +136,6 @@ final class DiskMonitor implements PeerDisks {
 
   /** Checks all groups for a stalled or slow disk. Called on the watcher thread. */
   void checkPace() {
-    groups.stream()
-        .filter(LocalReplica::leads)
-        .forEach(led -> ledNanos.put(led, System.nanoTime()));
     hangs = inAnyGroup(SlowDiskDetector::hangs);
     boolean wasSlow = isSlow;
     isSlow = inAnyGroup(SlowDiskDetector::isSlow);
@@ -254,19 +246,13 @@ final class DiskMonitor implements PeerDisks {
     return estimate(Reports::needed);
   }
 
-  /**
-   * Estimates disk usage for the groups that this node leads or recently led, because their topics
-   * run here.
-   */
+  /** Estimates disk usage for the groups that this node leads, because their topics run here. */
   private List<Level> estimate(Function<Reports, List<Level>> which) {
     List<Level> levels = new ArrayList<>();
     long takenNow = usedBytes();
     reports.forEach(
         (group, last) -> {
-          Long led = ledNanos.get(group);
-          boolean runsHere =
-              group.leads() || (led != null && System.nanoTime() - led < FOLLOW_NANOS);
-          for (Level disk : runsHere ? which.apply(last) : List.<Level>of()) {
+          for (Level disk : group.leads() ? which.apply(last) : List.<Level>of()) {
             long free = disk.freeBytes() - (takenNow - last.usedBytes());
             levels.add(new Level(disk.node(), free, disk.reserveBytes()));
           }

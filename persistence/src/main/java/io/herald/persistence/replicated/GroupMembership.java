@@ -1,23 +1,20 @@
 package io.herald.persistence.replicated;
 
+import akka.Done;
 import io.herald.config.Endpoint;
-import io.herald.persistence.lease.LeaseTable;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,16 +30,13 @@ record GroupMembership(
     RaftMember self,
     List<Endpoint> seeds,
     List<LocalReplica> groups,
-    LeaseTable leases,
+    RaftLeadership leadership,
     ToIntFunction<String> partOf,
     Map<Endpoint, String> zones) {
   private static final Logger LOG = LoggerFactory.getLogger(GroupMembership.class);
 
-  /**
-   * A pseudo-session for marking nodes for removal. The key of each lease that it owns is such a
-   * node's address.
-   */
-  private static final String LEAVING = "leaving";
+  /** Long enough for an election. */
+  private static final long MARKING_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private static final int REMOVAL_ATTEMPTS = 30;
   private static final long REMOVAL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -110,13 +104,15 @@ record GroupMembership(
     }
     if (isOwn && group.leads()) {
       RaftMember preferred = group.member(placement.preferredLeader(group.number()));
-      if (!group.group().transferLeadershipTo(preferred)) {
-        var unused = group.group().transferLeadershipToAny(group.others());
-      }
-    } else if (isOwn && !isUsed(group)) {
+      List<RaftMember> targets =
+          group.others().stream()
+              .sorted(Comparator.comparing(other -> !other.equals(preferred)))
+              .toList();
+      var unused = leadership.tryTransfer(group.number(), targets, true, "its replica is moving");
+    } else if (isOwn) {
       group.remove(self.node());
       leave(group);
-    } else if (!isOwn && !group.group().isResponsive(group.member(surplus.get()))) {
+    } else if (!group.group().isResponsive(group.member(surplus.get()))) {
       group.remove(surplus.get()); // it has been shut down
     }
   }
@@ -139,16 +135,8 @@ record GroupMembership(
     if (groups.get(0).leads()) {
       placement.leaving().stream()
           .filter(gone -> !nodes().contains(gone))
-          .forEach(gone -> leases.forget(gone.toString(), new LeaseTable.Owner(0, LEAVING)));
+          .forEach(gone -> groups.get(0).group().replicate(GroupState.marker(gone, false)));
     }
-  }
-
-  /** Whether any of a group's topics or partitions are running on this node. */
-  private boolean isUsed(LocalReplica group) {
-    String own = "@" + self.node() + "#"; // see ClusterLease
-    return leasesOf(session -> session.contains(own), true)
-        .filter(key -> key.matches("(topic|partition)\\|.*"))
-        .anyMatch(key -> partOf.applyAsInt(key) == group.number());
   }
 
   /** Deletes this node's replica of a group that it has left. */
@@ -229,15 +217,7 @@ record GroupMembership(
 
   /** The nodes that are marked for removal. */
   private Set<Endpoint> leaving() {
-    return leasesOf(LEAVING::equals, false)
-        .map(Endpoint::parse)
-        .collect(Collectors.toUnmodifiableSet());
-  }
-
-  /** The keys of the leases owned by the matching sessions, according to the local replica. */
-  private Stream<String> leasesOf(Predicate<String> session, boolean mustLive) {
-    return groups.get(0).machine().stream()
-        .flatMap(machine -> machine.leasesOf(session, mustLive).stream());
+    return groups.get(0).machine().map(ReplicaStateMachine::leaving).orElse(Set.of());
   }
 
   /**
@@ -282,18 +262,27 @@ record GroupMembership(
   /**
    * Marks a node for removal, so that its replicas move to other nodes.
    *
-   * @return completes with the number of groups that may still need it
+   * @return the number of groups that may still need it
    * @throws IllegalStateException with a message for the operator, if the node cannot be removed
    */
-  CompletionStage<Integer> remove(Endpoint node) {
+  synchronized int remove(Endpoint node) throws IOException {
     Set<Endpoint> leaving = leaving();
     checkMayLeave(node, leaving);
-    CompletionStage<Boolean> noted =
-        leaving.contains(node)
-            ? CompletableFuture.completedFuture(true)
-            : leases.change(node.toString(), Optional.empty(), new LeaseTable.Owner(0, LEAVING));
-    return noted.thenApply(
-        done -> (int) groups.stream().skip(1).filter(group -> mayNeed(group, node)).count());
+    if (!leaving.contains(node)) {
+      var unused = RemoteReplica.withRetries(() -> markLeaving(node), MARKING_NANOS, any -> true);
+    }
+    return (int) groups.stream().skip(1).filter(group -> mayNeed(group, node)).count();
+  }
+
+  /** Asks the leader, and waits until the marker has arrived here, for the next removal's check. */
+  private Done markLeaving(Endpoint node) throws IOException {
+    LocalReplica first = groups.get(0);
+    RaftMember leader = first.leader().orElseThrow(() -> new IOException("there is no leader"));
+    var unused =
+        leader.equals(self)
+            ? first.machine().orElseThrow().markLeaving(node)
+            : new RemoteReplica(first.group(), leader).markLeaving(node);
+    return first.group().catchUp().join();
   }
 
   /** Without a leader, the members of a group are not known for certain. */

@@ -234,7 +234,7 @@ final class LocalReplica {
   void withdraw() {
     hasWithdrawn = true;
     step = Admission.Step.PASS;
-    group.withdraw();
+    group.onLeaderChanged("");
   }
 
   /** The known members, in the same order on all nodes. */
@@ -257,11 +257,6 @@ final class LocalReplica {
   /** All members except this one. */
   List<RaftMember> others() {
     return members().stream().filter(each -> !each.equals(self)).toList();
-  }
-
-  /** The nodes that can access the group; empty if unknown. */
-  List<Endpoint> eligibleNodes() {
-    return (isMember() ? members() : others()).stream().map(RaftMember::node).toList();
   }
 
   RaftMember member(Endpoint node) {

@@ -16,9 +16,9 @@ import java.util.stream.Stream;
 
 /**
  * Computes which nodes should hold a replica of each group. The first group, which stores the
- * leases, is on all nodes; every other group is on three. All nodes compute the same result, and
- * each node changes only its own replicas. A group's replicas are spread across as many zones as
- * possible; subject to that, replicas are balanced across nodes.
+ * removal markers, is on all nodes; every other group is on three. All nodes compute the same
+ * result, and each node changes only its own replicas. A group's replicas are spread across as many
+ * zones as possible; subject to that, replicas are balanced across nodes.
  *
  * @param members the nodes that currently have a replica, by group; empty if unknown
  * @param leaving nodes that are marked for removal

@@ -1,10 +1,7 @@
 package io.herald.persistence.replicated;
 
-import io.herald.persistence.journal.EmbeddedStore;
+import akka.Done;
 import io.herald.persistence.journal.StoreChange;
-import io.herald.persistence.leadership.TopicOrPartition;
-import io.herald.persistence.partition.PartitionId;
-import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -19,83 +16,70 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * each.
  *
  * <pre>
- *  0  run      8  random ID generated when the proposing node starts
- *  8  number   8  of the proposal in this run
- * 16  changes: length 4, then a store change or a {@link LeaseRows} operation
+ *  0  term     8  in which the changes were made; see {@link GroupState#apply}
+ *  8  number   8  negated; of the first change, counted since the proposing node started
+ * 16  changes: length 4, then a store change or a removal marker
  * </pre>
+ *
+ * <p>Earlier versions wrote a process ID and a positive number instead ({@link LegacyLeases}).
  */
 final class Proposal implements Message {
   static final int HEADER_BYTES = 16;
 
-  private final long number;
+  private final long term;
   private final List<Change> changes;
   private final ByteString content;
 
   /** A change, and the future that completes when this node has applied it. */
-  record Change(
-      String persistenceId, ByteBuffer bytes, long sinceNanos, CompletableFuture<Object> outcome) {
-    Change(String persistenceId, ByteBuffer bytes) {
-      this(persistenceId, bytes, System.nanoTime(), new CompletableFuture<>());
-    }
-
+  record Change(long number, ByteBuffer bytes, long sinceNanos, CompletableFuture<Done> outcome) {
     int size() {
       return Integer.BYTES + bytes.remaining();
     }
   }
 
-  Proposal(long run, long number, List<Change> changes) {
-    this.number = number;
+  Proposal(long term, List<Change> changes) {
+    this.term = term;
     this.changes = List.copyOf(changes);
     int size = HEADER_BYTES + changes.stream().mapToInt(Change::size).sum();
-    ByteBuffer all = ByteBuffer.allocate(size).putLong(run).putLong(number);
+    ByteBuffer all = ByteBuffer.allocate(size).putLong(term).putLong(-number());
     for (Change change : changes) {
       all.putInt(change.bytes().remaining()).put(change.bytes().duplicate());
     }
     this.content = UnsafeByteOperations.unsafeWrap(all.flip());
   }
 
-  /**
-   * Applies the changes in a Raft log entry, with the same result on every node. A change that is
-   * unreadable or comes from a former owner fails on all nodes, and only its sender sees the
-   * failure.
-   *
-   * @throws BufferUnderflowException if the entry cannot be read; likewise {@link
-   *     IndexOutOfBoundsException}
-   */
-  static List<CompletableFuture<?>> apply(ByteBuffer entry, EmbeddedStore store, LeaseRows leases) {
-    long sender = entry.getLong(0);
-    long number = entry.getLong(Long.BYTES);
-    return split(entry.position(HEADER_BYTES)).stream()
-        .<CompletableFuture<?>>map(change -> apply(change, sender, number, store, leases))
-        .toList();
+  static long term(ByteBuffer entry) {
+    return entry.getLong(0);
   }
 
-  private static CompletableFuture<?> apply(
-      ByteBuffer change, long sender, long number, EmbeddedStore store, LeaseRows leases) {
-    try {
-      if (change.get(0) == LeaseRows.MARK) {
-        return CompletableFuture.completedFuture(leases.run(change.position(1), sender, number));
-      }
-      String id = StoreChange.persistenceId(change);
-      String lease = TopicOrPartition.of(id).lease();
-      boolean isPurge = StoreChange.isPurge(change);
-      if (!leases.mayWrite(lease, sender, number, isPurge)) {
-        throw new IllegalStateException("another node owns " + id + " or has deleted it");
-      } else if (isPurge && (id.equals(lease) || PartitionId.isManifest(id))) {
-        leases.deleted(lease); // these IDs are purged last
-      }
-    } catch (IllegalStateException | UncheckedIOException refused) {
-      return CompletableFuture.failedFuture(refused);
-    } catch (RuntimeException malformed) {
-      return CompletableFuture.failedFuture(new StoreChange.UnreadableException(malformed));
-    }
-    return store.apply(change);
+  long term() {
+    return term;
+  }
+
+  static long number(ByteBuffer entry) {
+    return -entry.getLong(Long.BYTES);
+  }
+
+  long number() {
+    return changes.get(0).number();
+  }
+
+  static boolean isLegacy(ByteBuffer entry) {
+    return number(entry) <= 0;
+  }
+
+  static List<ByteBuffer> changes(ByteBuffer entry) {
+    return split(entry.slice(HEADER_BYTES, entry.limit() - HEADER_BYTES));
+  }
+
+  List<Change> changes() {
+    return changes;
   }
 
   /** The persistence IDs that a Raft log entry purges; empty if the entry is unreadable. */
   static List<String> purgedIds(ByteBuffer entry) {
     try {
-      return split(entry.position(HEADER_BYTES)).stream()
+      return changes(entry).stream()
           .filter(StoreChange::isPurge)
           .map(StoreChange::persistenceId)
           .toList();
@@ -117,12 +101,8 @@ final class Proposal implements Message {
     return changes;
   }
 
-  long number() {
-    return number;
-  }
-
-  List<Change> changes() {
-    return changes;
+  int bytes() {
+    return content.size();
   }
 
   @Override
@@ -132,12 +112,12 @@ final class Proposal implements Message {
 
   /** Completes a committed change's future with the result of applying it locally. */
   void complete(int index, CompletableFuture<?> applying) {
-    CompletableFuture<Object> waiting = changes.get(index).outcome();
+    CompletableFuture<Done> waiting = changes.get(index).outcome();
     var unused =
         applying.whenComplete(
             (result, failure) -> {
               if (failure == null) {
-                waiting.complete(result);
+                waiting.complete(Done.getInstance());
               } else {
                 waiting.completeExceptionally(failure);
               }

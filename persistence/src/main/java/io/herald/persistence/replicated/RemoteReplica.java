@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated;
 
+import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.StoreCopy.Page;
@@ -34,22 +35,16 @@ record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSupplier isWo
   /** The health of a replica. */
   enum Fitness {
     FIT,
-    /** The replica's node is shutting down and will hand off its own topics. */
-    STOPPING,
-    /** The replica's disk is slow. */
+    /** The replica's disk is slow, or its node is still joining other groups. */
     SLOW,
     /**
-     * The replica is damaged or incomplete; or its disk is full, failing or stalled; or its disk is
-     * slow and its node is shutting down.
+     * The replica is damaged or incomplete, its disk is full, failing or stalled, or its node is
+     * shutting down.
      */
     UNFIT;
 
-    boolean mayKeepTopics() {
-      return this == FIT || this == STOPPING;
-    }
-
     boolean countsAsReplica() {
-      return this == FIT || this == SLOW;
+      return this != UNFIT;
     }
   }
 
@@ -63,7 +58,8 @@ record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSupplier isWo
     LACKS,
     IDS,
     BACKUP,
-    END_BACKUP
+    END_BACKUP,
+    MARK_LEAVING
   }
 
   /** A query to another node. The numbers are the arguments of the method with the same name. */
@@ -87,6 +83,7 @@ record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSupplier isWo
             case IDS -> machine.ids();
             case BACKUP -> machine.backups().answer(numbers.get(0), numbers.get(1), id);
             case END_BACKUP -> machine.backups().end(numbers.get(0));
+            case MARK_LEAVING -> machine.markLeaving(Endpoint.parse(id));
           };
       return answer instanceof ByteBuffer page ? page : ByteBuffer.wrap(Json.write(answer));
     } catch (BehindException behind) {
@@ -197,6 +194,11 @@ record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSupplier isWo
   /** Notifies the node that it is missing the end of a log. */
   void lacks(String id, long highest) throws IOException {
     var unused = ask(Boolean.class, Kind.LACKS, id, highest);
+  }
+
+  /** Calls {@link ReplicaStateMachine#markLeaving} remotely. */
+  boolean markLeaving(Endpoint node) throws IOException {
+    return ask(Boolean.class, Kind.MARK_LEAVING, node.toString());
   }
 
   /** See {@link RemoteBackupPart}. */

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated;
 
+import io.herald.config.Endpoint;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -93,7 +94,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
   private final Consumer<Throwable> diskHasFailed;
   private final long keptLogBytes;
   private final List<RaftMember> founders;
-  private final LeaseRows leases = new LeaseRows();
+  private volatile GroupState state = new GroupState();
   private final RemoteBackupPart.Source backups = new RemoteBackupPart.Source(this::part);
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final Object marking = new Object();
@@ -154,9 +155,10 @@ final class ReplicaStateMachine extends BaseStateMachine {
     if (founders.size() == 1 && AppliedState.read(directory).index() < 0) {
       // Start the Raft log after the existing data, so that other nodes fetch that data as a
       // snapshot.
-      new AppliedState(0, 0, leases, lengths().byId(), -1).write(directory);
+      new AppliedState(0, 0, state, lengths().byId(), -1).write(directory);
     }
     getLifeCycle().startAndTransition(this::readMark, IOException.class);
+    group.onStarted(started);
   }
 
   /** Works even before Raft has started this state machine. */
@@ -175,7 +177,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
       AppliedState stored = AppliedState.read(directory);
       catchUpIndex = stored.catchUpIndex();
       if (stored.index() >= 0) {
-        leases.read(stored.leases().toBytes());
+        state = stored.state();
         durable = TermIndex.valueOf(stored.term(), stored.index());
         setLastAppliedTermIndex(durable);
       }
@@ -190,16 +192,15 @@ final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Applies an entry atomically: leases that are stored or copied must match the last applied
-   * entry.
+   * Applies an entry atomically: state that is stored or copied must match the last applied entry.
    */
   private synchronized CompletableFuture<Message> apply(LogEntryProto entry) {
     ByteBuffer content = entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer();
     Proposal own = null;
     List<CompletableFuture<?>> all = List.of();
     try {
-      own = group.proposal(content.getLong(), content.getLong());
-      all = Proposal.apply(content, store, leases);
+      own = group.queue().proposalOf(content);
+      all = state.apply(entry.getTerm(), content, store::apply);
       for (int i = 0; i < all.size(); i++) {
         var unused = all.get(i).whenComplete(this::logUnreadable);
         if (own != null) {
@@ -235,14 +236,15 @@ final class ReplicaStateMachine extends BaseStateMachine {
         malformed.toString());
   }
 
-  /** Serves a {@link LeaseRows.Table} query from the local rows. */
-  Object answer(ByteBuffer queryBytes) {
-    return leases.run(queryBytes.position(1), 0, 0);
+  /** The nodes that are marked for removal. */
+  Set<Endpoint> leaving() {
+    return state.leaving();
   }
 
-  /** See {@link LeaseRows#keysOf}. */
-  Set<String> leasesOf(Predicate<String> session, boolean mustLive) {
-    return leases.keysOf(session, mustLive);
+  /** Marks a node for removal. Blocks, and fails unless this node is the leader. */
+  boolean markLeaving(Endpoint node) {
+    var unused = group.replicate(GroupState.marker(node, true)).join();
+    return true;
   }
 
   /** Completes when all entries so far have been applied to the store, snapshots included. */
@@ -257,10 +259,10 @@ final class ReplicaStateMachine extends BaseStateMachine {
 
   /** The state after a Raft log entry. The store reaches it when {@code applying} completes. */
   private record State(
-      TermIndex applied, CompletableFuture<?> applying, byte[] leases, long bytes) {}
+      TermIndex applied, CompletableFuture<?> applying, byte[] group, long bytes) {}
 
   private synchronized State state() {
-    return new State(getLastAppliedTermIndex(), applying, leases.toBytes(), bytes.get());
+    return new State(getLastAppliedTermIndex(), applying, state.toBytes(), bytes.get());
   }
 
   /** Fsyncs the store and records the last entry that it contains. */
@@ -282,7 +284,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
     synchronized (marking) {
       // A catch-up may have deleted some of these logs in the meantime.
       if (isInLog && isIntact() && !isCopying && catchUpIndex == before) {
-        writeMark(applied, now.leases(), lengths);
+        writeMark(applied, now.group(), lengths);
         bytesDurable = now.bytes();
       }
     }
@@ -297,12 +299,16 @@ final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /** Does nothing if a catch-up has advanced further in the meantime. */
-  private void writeMark(TermIndex applied, byte[] rows, Map<String, Long> lengths)
+  private void writeMark(TermIndex applied, byte[] serialized, Map<String, Long> lengths)
       throws IOException {
     synchronized (marking) {
       if (durable == null || applied.compareTo(durable) >= 0) {
         new AppliedState(
-                applied.getTerm(), applied.getIndex(), LeaseRows.of(rows), lengths, catchUpIndex)
+                applied.getTerm(),
+                applied.getIndex(),
+                GroupState.of(serialized),
+                lengths,
+                catchUpIndex)
             .write(directory);
         durable = applied;
       }
@@ -372,10 +378,10 @@ final class ReplicaStateMachine extends BaseStateMachine {
    * @param term the term of the last entry known to be in the store
    * @param index the index of that entry
    * @param bytes the approximate size of the group's logs
-   * @param leases the lease rows after that entry
+   * @param state the {@link GroupState} after that entry
    * @param ids the persistence IDs of the group
    */
-  record Snapshot(long term, long index, long bytes, ByteBuffer leases, List<String> ids) {}
+  record Snapshot(long term, long index, long bytes, ByteBuffer state, List<String> ids) {}
 
   /** Describes this replica's state to a replica that is about to catch up from it. */
   Snapshot snapshot() throws IOException {
@@ -393,7 +399,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
         now.applied().getTerm(),
         now.applied().getIndex(),
         storeBytes,
-        ByteBuffer.wrap(now.leases()),
+        ByteBuffer.wrap(now.group()),
         List.copyOf(ids));
   }
 
@@ -538,7 +544,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
       throw new IOException("this node's disk failed during the catch-up");
     }
     var reached = TermIndex.valueOf(snapshot.term(), snapshot.index());
-    writeMark(reached, snapshot.leases().array(), lengths);
+    writeMark(reached, snapshot.state().array(), lengths);
     hasCatchUpFailed = false;
     LOG.info("Raft group {} has caught up: fetched {} bytes", group.number(), catchUp.bytes());
     return reached;
@@ -681,8 +687,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Repairs this node's damaged logs by copying them from other nodes. Another node leads in the
-   * meantime.
+   * Repairs this node's damaged logs by copying them from other nodes.
    *
    * @throws IOException if this node's disk keeps failing
    */
@@ -690,7 +695,6 @@ final class ReplicaStateMachine extends BaseStateMachine {
     if (isIntact()) {
       return;
     }
-    var unused = group.transferLeadershipToAny(others);
     String leader = group.leader(); // the leader is in sync and most likely to respond
     List<RaftMember> sources =
         others.stream()
@@ -796,5 +800,17 @@ final class ReplicaStateMachine extends BaseStateMachine {
       }
     }
     group.onLeaderChanged(leader == null ? "" : leader.toString());
+  }
+
+  /** Ratis has passed on all entries of earlier terms, but the store may still be writing them. */
+  @Override
+  public void notifyLeaderReady() {
+    long term = started.getInfo().getCurrentTerm();
+    var unused = applied().thenRun(() -> group.onLeaderReady(term));
+  }
+
+  @Override
+  public void notifyNotLeader(Collection<TransactionContext> pending) {
+    group.onNotLeader();
   }
 }

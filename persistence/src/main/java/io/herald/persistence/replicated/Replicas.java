@@ -7,12 +7,12 @@ import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
+import io.herald.persistence.leadership.Leadership;
 import io.herald.persistence.leadership.TopicOrPartition;
-import io.herald.persistence.lease.LeaseTable;
-import io.herald.persistence.lease.NodeCalls;
 import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.lease.RaftGroups;
 import io.herald.persistence.replicated.DiskIdentity.Cluster;
+import io.herald.persistence.replicated.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.StatusExchange.NodeStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,7 +21,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -32,7 +31,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -45,8 +43,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The replicas of the store across the cluster, as seen from this node. Topics and partitions are
- * sharded across a few Raft groups, each with its own leader. Any member can propose changes, but
- * proposing on the leader saves a round trip. {@link Placement} determines the members.
+ * sharded across a few Raft groups, each with its own leader. Only the leader changes a group's
+ * data ({@link RaftLeadership}). {@link Placement} determines the members.
  */
 public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
@@ -68,6 +66,9 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   /** A node that cannot transfer leadership within this time starts anyway. */
   private static final long BALANCING_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
 
+  /** After startup, a leader keeps a group for at least this long before it is balanced. */
+  private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
+
   private static final long LOG_SECONDS = 5;
 
   private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
@@ -83,6 +84,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private final List<LocalReplica> groups = new CopyOnWriteArrayList<>();
   private final DiskMonitor disk = new DiskMonitor(groups, this::diskHasFailed);
   private final ReplicaMonitor monitor;
+  private final RaftLeadership leadership;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final CompletableFuture<Done> placed = new CompletableFuture<>();
   private final CompletableFuture<Done> admitted = new CompletableFuture<>();
@@ -121,6 +123,12 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     this.monitor =
         new ReplicaMonitor(
             settings.self(), groups, nodes -> connections.async(() -> peers(statuses.ask(nodes))));
+    this.leadership =
+        new RaftLeadership(
+            settings.self(),
+            connections,
+            this::others,
+            node -> Optional.ofNullable(peers(statuses.ask(List.of(node))).get(node)));
   }
 
   /**
@@ -137,7 +145,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
             identity.self(),
             settings.members(),
             groups,
-            leaseTable(),
+            leadership,
             this::groupOf,
             new ConcurrentHashMap<>(Map.of(settings.self(), settings.zone())));
     comparison = new ReplicaComparison(members, comparing);
@@ -175,7 +183,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
    * Runs a task periodically, even after an exception; otherwise the Raft log would never be purged
    * again.
    */
-  private static void repeat(
+  static void repeat(
       ScheduledExecutorService thread, long firstMillis, long millis, Runnable task) {
     Runnable guarded =
         () -> {
@@ -207,15 +215,17 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     if (!groups.isEmpty() && !started.isDone()) {
       throw new IllegalStateException("this node has not checked its data yet");
     }
-    return identity.status(
-        settings.cluster(),
-        settings.zone(),
-        disk.status(space),
-        groups.stream().flatMap(group -> group.part().stream()).toList(),
-        groups.stream()
-            .filter(LocalReplica::isQuarantined)
-            .map(LocalReplica::number)
-            .collect(Collectors.toSet()));
+    return identity
+        .status(
+            settings.cluster(),
+            settings.zone(),
+            disk.status(space),
+            groups.stream().flatMap(group -> group.part().stream()).toList(),
+            groups.stream()
+                .filter(LocalReplica::isQuarantined)
+                .map(LocalReplica::number)
+                .collect(Collectors.toSet()))
+        .withLeaders(leadership.localLeaders());
   }
 
   private void createGroups(Cluster cluster) {
@@ -256,6 +266,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
 
   private void startGroups() {
     groups.forEach(group -> group.start(server, transport));
+    leadership.start(groups);
     started.complete(Done.getInstance());
   }
 
@@ -315,6 +326,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
       placed.complete(Done.getInstance());
     }
     if (hasPlace && needed.stream().allMatch(each -> each.isMember() || each.isElsewhere())) {
+      groups.forEach(group -> group.group().admit());
       admitted.complete(Done.getInstance());
     }
     refusal.ifPresent(reason -> placed.completeExceptionally(new IllegalStateException(reason)));
@@ -406,7 +418,9 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     for (LocalReplica group : groups) {
       try {
         if (group.isMember() && placement.isKnown()) {
-          balanceLeadership(group, placement.preferredLeader(group.number()));
+          if (group.group().hasLedFor(SETTLED_NANOS)) {
+            var unused = balance(group, placement);
+          }
           members.removeSurplus(group, placement);
         }
       } catch (IOException | RuntimeException e) {
@@ -420,7 +434,12 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     return disk.compareWith(settings.self(), space, () -> peers(statuses.ask(others())));
   }
 
-  private void checkDisks() {
+  void checkDisks() {
+    for (LocalReplica group : groups) {
+      if (group.leads() && group.machine().filter(own -> !own.isIntact()).isPresent()) {
+        var unused = resign(group, true, "this node's replica is damaged");
+      }
+    }
     disk.repair();
     if (disk.isPeerLowOnSpace()) {
       var unused = compareDisks();
@@ -435,7 +454,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
                 peers.values().stream().mapToInt(NodeStatus::changeBytesMax))
             .min()
             .getAsInt();
-    groups.forEach(group -> group.group().limitEntryBytes(bytesMax));
+    groups.forEach(group -> group.group().queue().limitEntryBytes(bytesMax));
   }
 
   /**
@@ -444,7 +463,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
    */
   private void watch() {
     boolean hasLeft = false;
-    groups.forEach(each -> each.group().expire(System.nanoTime()));
+    groups.forEach(each -> each.group().queue().expire(System.nanoTime()));
     disk.checkPace();
     for (LocalReplica each : groups) {
       ReplicaGroup group = each.group();
@@ -460,11 +479,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
           continue;
         }
         group.watchDisk(disk.isFailing(), disk.isSlow());
-        if (group.holdsUpOthers() && each.leads()) {
-          // Takes seconds if the disk is stalled, and this thread must stay free to see the leader
-          // change.
-          var unused = connections.async(() -> group.yieldLeadership(each.others()));
-        }
+        resignIfUnfit(each);
         if (each.machine().isPresent()) {
           each.machine().get().resume();
         }
@@ -473,6 +488,21 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
       }
     }
     endedChecks = hasLeft ? endedChecks + 1 : 0;
+  }
+
+  /** Does not block, although a transfer takes seconds if the disk is stalled. */
+  private void resignIfUnfit(LocalReplica replica) {
+    ReplicaGroup group = replica.group();
+    Fitness fitness = group.fitness();
+    boolean isStarting = fitness == Fitness.SLOW && !group.hasBadDisk();
+    if (fitness != Fitness.FIT && group.hasLedFor(isStarting ? BALANCING_NANOS_MAX : 0)) {
+      String reason =
+          group.hasBadDisk()
+              ? "of a problem with this node's disk"
+              : "this node is " + (isStarting ? "still starting" : "stopping");
+      // Two slow nodes must not pass leadership back and forth.
+      var unused = connections.async(() -> resign(replica, fitness == Fitness.UNFIT, reason));
+    }
   }
 
   /**
@@ -487,11 +517,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
       isBalanced = placement.isKnown();
       for (LocalReplica group : groups) {
         if (placement.isKnown() && group.leads()) {
-          RaftMember preferred = group.member(placement.preferredLeader(group.number()));
-          isBalanced &=
-              preferred.node().equals(settings.self())
-                  || group.group().transferLeadershipTo(preferred)
-                  || !group.group().isResponsive(preferred);
+          isBalanced &= balance(group, placement);
         }
       }
     } catch (IOException | RuntimeException e) {
@@ -504,16 +530,22 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     }
   }
 
-  /** Transfers leadership to the group's preferred leader. */
-  private void balanceLeadership(LocalReplica group, Endpoint preferred) {
-    if (group.group().isStableLeader() && !preferred.equals(settings.self())) {
-      var unused = group.group().transferLeadershipTo(group.member(preferred));
-    }
+  /** Transfers a group to its preferred leader; returns false if that is worth trying again. */
+  private boolean balance(LocalReplica group, Placement placement) throws IOException {
+    RaftMember preferred = group.member(placement.preferredLeader(group.number()));
+    return preferred.node().equals(settings.self())
+        || leadership.tryTransfer(
+            group.number(), List.of(preferred), false, "that balances the leaders")
+        || !group.group().isResponsive(preferred);
   }
 
-  @Override
-  public NodeCalls calls() {
-    return connections;
+  private boolean resign(LocalReplica group, boolean acceptsSlow, String reason) {
+    return leadership.tryTransfer(group.number(), group.others(), acceptsSlow, reason);
+  }
+
+  /** Which node leads each group. It has no shards until {@link #awaitQuorum} has returned. */
+  public Leadership leadership() {
+    return leadership;
   }
 
   @Override
@@ -524,22 +556,6 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   @Override
   public PeerDisks peerDisks() {
     return disk;
-  }
-
-  @Override
-  public CompletionStage<Done> leave() {
-    return CompletableFuture.supplyAsync(
-        () -> {
-          groups.forEach(group -> group.group().retire());
-          transferLeaderships();
-          return Done.getInstance();
-        });
-  }
-
-  void transferLeaderships() {
-    for (LocalReplica group : groups) {
-      var unused = group.group().transferLeadershipToAny(group.others());
-    }
   }
 
   void diskHasFailed(Throwable failure) {
@@ -568,6 +584,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private void stop() {
     disk.machines().forEach(machine -> machine.backups().endAll());
     groups.forEach(group -> group.machine(null));
+    leadership.onRaftEvent();
     try {
       server.close();
     } catch (IOException e) {
@@ -597,24 +614,11 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
    *     an IllegalStateException for the operator if too few nodes would be left
    */
   public CompletionStage<Integer> remove(Endpoint node) {
-    return CompletableFuture.supplyAsync(() -> members.remove(node), syncing)
-        .thenCompose(Function.identity());
-  }
-
-  /**
-   * Whether there is a quorum without an unresponsive node. True on at most one node: the leader of
-   * the group that stores the leases.
-   */
-  public boolean hasQuorumWithout(Endpoint silent) {
-    try {
-      return groups.get(0).group().hasQuorumWithout(groups.get(0).member(silent));
-    } catch (IOException | NoSuchElementException e) {
-      LOG.debug("Cannot check for a quorum without {}: {}", silent, e.toString());
-      return false;
-    }
+    return connections.async(() -> members.remove(node));
   }
 
   private void leaderHasChanged() {
+    leadership.onRaftEvent();
     if (started.isDone() && members.haveLeaders()) {
       led.complete(Done.getInstance());
     }
@@ -675,10 +679,12 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     if (stopReason.isPresent()) {
       return stopReason;
     }
-    if (!members.haveLeaders()) {
+    if (!started.isDone() || !groups.stream().allMatch(this::isAvailable)) {
+      List<Endpoint> silent = started.isDone() ? leadership.silentNodes() : List.of();
       return Optional.of(
           "this node has no Raft leader: a majority of the replica nodes must be"
-              + " running with their data and be reachable");
+              + " running with their data and be reachable"
+              + (silent.isEmpty() ? "" : ". No response from " + Admission.names(silent, " and ")));
     }
     return disk.machines().stream().allMatch(ReplicaStateMachine::isIntact)
         ? Optional.empty()
@@ -687,49 +693,20 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
                 + " node sends the data");
   }
 
+  /** A node whose replica is cut off can still route to a leader that it learns from others. */
+  private boolean isAvailable(LocalReplica group) {
+    return leadership.leader(group.number()).isPresent()
+        || group.hasLeader()
+        || members.canWait(group);
+  }
+
   private LocalReplica group(String key) {
     return groups.get(groupOf(key));
   }
 
-  /**
-   * All data of a partition is in one group, while a topic's partitions are spread across groups.
-   * Also accepts persistence IDs.
-   */
-  @Override
-  public int groupOf(String key) {
-    return Placement.groupOf(TopicOrPartition.of(key).shardHash(), groups.size());
-  }
-
-  @Override
-  public Optional<String> leaderOf(int part) {
-    LocalReplica group = groups.get(part);
-    // A node with a stalled disk cannot persist the next term, so it never sees the election
-    // result.
-    return group
-        .leader()
-        .or(() -> group.others().stream().filter(any -> group.group().hasBadDisk()).findFirst())
-        .map(leader -> leader.node().toString());
-  }
-
-  @Override
-  public List<String> eligibleNodes(int part) {
-    return groups.get(part).eligibleNodes().stream().map(Endpoint::toString).toList();
-  }
-
-  @Override
-  public CompletionStage<Boolean> isFit(String node, int part) {
-    LocalReplica group = groups.get(part);
-    Endpoint asked = Endpoint.parse(node);
-    return connections
-        .async(
-            () ->
-                asked.equals(
-                        settings.self()) // it may be unable to reach its own advertised address
-                    ? machine(group).fitness()
-                    : new RemoteReplica(group.group(), group.member(asked)).fitness())
-        .thenApply(RemoteReplica.Fitness::mayKeepTopics)
-        .orTimeout(1, TimeUnit.SECONDS)
-        .exceptionally(noAnswer -> false);
+  /** The group of a persistence ID. */
+  private int groupOf(String id) {
+    return Placement.groupOf(TopicOrPartition.of(id).shardHash(), groups.size());
   }
 
   @Override
@@ -766,43 +743,12 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
 
   @Override
   public CompletableFuture<Done> replicate(String persistenceId, ByteBuffer change) {
-    return group(persistenceId)
-        .group()
-        .replicate(persistenceId, change)
-        .thenApply(made -> Done.getInstance());
+    return group(persistenceId).group().replicate(change);
   }
 
   @Override
   public int changeBytesMax(String persistenceId) {
-    return group(persistenceId).group().changeBytesMax();
-  }
-
-  /**
-   * Makes this node the only writer of a topic or partition, until another node calls this. Late
-   * writes of the former owner are rejected on all nodes.
-   *
-   * @param lease the lease name
-   * @param epoch this node's ownership epoch; the call has no effect if a writer with a later epoch
-   *     has already taken over
-   * @return the latest epoch, once this node has applied everything that was stored before
-   */
-  CompletableFuture<Long> fence(String lease, long epoch) {
-    LocalReplica group = group(lease);
-    return group
-        .group()
-        .replicate("", LeaseRows.writerOf(lease, epoch))
-        .thenCompose(latest -> machine(group).applied().thenApply(done -> (Long) latest));
-  }
-
-  /** The lease tables, which are replicated to all nodes. Requests wait until {@link #start}. */
-  public LeaseTable leaseTable() {
-    return new LeaseRows.Table(
-        change -> started.thenCompose(done -> groups.get(0).group().replicate("", change)),
-        query ->
-            started
-                .thenCompose(done -> groups.get(0).group().catchUp())
-                .thenApply(done -> machine(groups.get(0)).answer(query)),
-        query -> started.thenApply(done -> machine(groups.get(0)).answer(query)));
+    return group(persistenceId).group().queue().changeBytesMax();
   }
 
   private static ReplicaStateMachine machine(LocalReplica group) {
@@ -815,6 +761,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   @Override
   public void close() throws IOException {
     syncing.shutdown();
+    leadership.close();
     monitoring.shutdown();
     comparing.shutdownNow();
     watching.shutdownNow();
@@ -825,7 +772,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
       if (server != null) {
         makeDurable();
         server.close();
-        groups.forEach(group -> group.group().withdraw());
+        groups.forEach(group -> group.group().onLeaderChanged(""));
       }
     }
   }

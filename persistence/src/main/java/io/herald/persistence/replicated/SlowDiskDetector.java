@@ -63,13 +63,6 @@ final class SlowDiskDetector {
     }
   }
 
-  /**
-   * How long the disk has made no progress, if an fsync was late at the last check; otherwise 0.
-   */
-  long holdUpMillis() {
-    return wasLate ? (long) stalls * CHECK_MILLIS : 0;
-  }
-
   boolean hangs() {
     return stalls >= STALLS_MAX;
   }

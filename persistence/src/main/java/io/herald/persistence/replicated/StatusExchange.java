@@ -40,6 +40,7 @@ final class StatusExchange {
    * @param cluster empty until the node has data from a cluster
    * @param parts the statuses of its replicas
    * @param quarantined the groups whose replica on this node is damaged and has no vote
+   * @param leaders the leaders that its replicas know of, by group
    */
   record NodeStatus(
       String name,
@@ -49,7 +50,16 @@ final class StatusExchange {
       Optional<DiskStatus> disk,
       Optional<Cluster> cluster,
       List<GroupStatus> parts,
-      Set<Integer> quarantined) {}
+      Set<Integer> quarantined,
+      Map<Integer, KnownLeader> leaders) {
+    NodeStatus withLeaders(Map<Integer, KnownLeader> known) {
+      return new NodeStatus(
+          name, self, zone, changeBytesMax, disk, cluster, parts, quarantined, known);
+    }
+  }
+
+  /** The leader of a group in a term. */
+  record KnownLeader(RaftMember member, long term) {}
 
   /**
    * The status of a node's disk.

@@ -75,7 +75,8 @@ class AdmissionTest {
                 Optional.empty(),
                 Optional.of(another),
                 List.of(theirs),
-                Set.of()));
+                Set.of(),
+                Map.of()));
 
     assertThat(Admission.next(self, Optional.of(own), List.of(theirs), true)).isEqualTo(Step.LEAVE);
     assertThat(Admission.peers("herald", cluster, answers)).isEmpty();
@@ -128,7 +129,15 @@ class AdmissionTest {
 
   private static NodeStatus status(RaftMember self, Set<Integer> quarantined) {
     return new NodeStatus(
-        "herald", self, "", 0, Optional.empty(), Optional.empty(), List.of(), quarantined);
+        "herald",
+        self,
+        "",
+        0,
+        Optional.empty(),
+        Optional.empty(),
+        List.of(),
+        quarantined,
+        Map.of());
   }
 
   private static RaftMember member(int number) {

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated;
 
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import akka.Done;
 import akka.actor.BootstrapSetup;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
@@ -20,28 +21,35 @@ import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.FaultyStorage;
+import io.herald.persistence.leadership.Leadership;
+import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.leadership.TopicOrPartition;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /** A node of the replicated store without a broker. */
-final class Machine implements AutoCloseable {
+final class Machine implements AutoCloseable, Leadership.Listener {
   /** Less than the tests write, so that a machine that was offline needs a catch-up. */
   static final int LOG_BYTES = 100_000;
-
-  private static final AtomicLong EPOCHS = new AtomicLong();
 
   private final FaultyStorage disk = new FaultyStorage();
   private final DataDirectory data;
   private final Replicas replicas; // null: there are no others
   private final ActorSystem<Void> system;
   private final EventWriter writer;
+  private final Map<Integer, Ownership> owned = new ConcurrentHashMap<>();
+  private final Map<Integer, Optional<Leadership.Leader>> announced = new ConcurrentHashMap<>();
+  private volatile Function<Integer, CompletionStage<Done>> flush =
+      shard -> CompletableFuture.completedFuture(Done.getInstance());
 
   Machine(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax)
       throws IOException {
@@ -103,6 +111,7 @@ final class Machine implements AutoCloseable {
     EmbeddedStore opened = store();
     beforeStart.accept(disk);
     replicas.start(opened);
+    replicas.leadership().listen(this);
   }
 
   /** A standalone machine. */
@@ -143,25 +152,47 @@ herald.embedded-store.durability = process
     return replicas;
   }
 
-  /** Becomes the owner of a lease. */
-  CompletableFuture<?> fence(String lease) {
-    return replicas.fence(lease, EPOCHS.incrementAndGet());
+  Leadership leadership() {
+    return replicas.leadership();
   }
 
-  /** Acquires ownership first if necessary. */
+  int shardOf(String id) {
+    return leadership().shardOf(TopicOrPartition.of(id));
+  }
+
+  /** The ownership of the shard of a persistence ID; empty unless the machine is elected. */
+  Optional<Ownership> ownership(String id) {
+    return owned.isEmpty() ? Optional.empty() : Optional.ofNullable(owned.get(shardOf(id)));
+  }
+
+  /** The leader at the last call of {@link #leaderChanged}. */
+  Optional<Leadership.Leader> announcedLeader(String id) {
+    return announced.getOrDefault(shardOf(id), Optional.empty());
+  }
+
+  /** Sets what the machine does when it is told to resign from a shard. */
+  void whenResigned(Function<Integer, CompletionStage<Done>> task) {
+    flush = task;
+  }
+
+  @Override
+  public void elected(int shard, Ownership ownership) {
+    owned.put(shard, ownership);
+  }
+
+  @Override
+  public CompletionStage<Done> resigned(int shard) {
+    owned.remove(shard);
+    return flush.apply(shard);
+  }
+
+  @Override
+  public void leaderChanged(int shard) {
+    announced.put(shard, leadership().leader(shard));
+  }
+
+  /** Fails unless the machine leads the group of the persistence ID. */
   CompletableFuture<?> write(String id, long sequenceNr, String event) {
-    return writer
-        .write(id, sequenceNr, event)
-        .exceptionallyCompose(
-            refusal ->
-                refusal.toString().contains("another node owns")
-                    ? fence(TopicOrPartition.of(id).lease())
-                        .thenCompose(owned -> writer.write(id, sequenceNr, event))
-                    : CompletableFuture.failedFuture(refusal));
-  }
-
-  /** Writes whether it is the owner or not. */
-  CompletableFuture<?> writeLate(String id, long sequenceNr, String event) {
     return writer.write(id, sequenceNr, event);
   }
 

@@ -109,7 +109,7 @@ class RaftFilesTest {
 
   private List<Long> read(long durable, long catchUpIndex) throws IOException {
     List<Long> entries = new ArrayList<>();
-    var applied = new AppliedState(1, durable, new LeaseRows(), Map.of(), catchUpIndex);
+    var applied = new AppliedState(1, durable, new GroupState(), Map.of(), catchUpIndex);
     RaftFiles.read(group, applied, (index, entry) -> entries.add(index));
     return entries;
   }

@@ -9,6 +9,7 @@ import io.herald.testkit.FreePort;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -29,14 +30,11 @@ class ReplicaMembersTest extends ThreeMachines {
   void aMachineWhoseDiskIsLostCopiesTheStoreOfAnother() throws Exception {
     String text = "x".repeat(1000);
     List<String> expected = new ArrayList<>();
-    machines[0].fence("partition|orders/0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
     while (expected.size() < 400) {
-      CompletableFuture<?> last = null;
       for (int i = 0; i < 100; i++) {
         expected.add(expected.size() + text);
-        last = machines[0].write(ID, expected.size(), expected.get(expected.size() - 1));
+        store(expected.size(), expected.get(expected.size() - 1));
       }
-      var unused = last.get(60, TimeUnit.SECONDS);
       for (Machine machine : machines) {
         machine.replicas().makeDurable(); // also purges the Raft log
       }
@@ -49,12 +47,12 @@ class ReplicaMembersTest extends ThreeMachines {
     machines[1].replicas().whenComplete().toCompletableFuture().get(60, TimeUnit.SECONDS);
 
     stop(0); // now the new disk counts
-    store(2, expected.size() + 1, "last");
+    store(expected.size() + 1, "last");
   }
 
   @Test
   void aStandaloneStoreIsReplicatedToTwoNewMachines() throws Exception {
-    store(0, 1, "one");
+    storeOn(0, ID, 1, "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
     }
@@ -66,7 +64,7 @@ class ReplicaMembersTest extends ThreeMachines {
     start(0);
     start(2);
     awaitAll();
-    store(1, 2, "two");
+    store(2, "two");
     for (Machine machine : machines) {
       awaitEvents(machine, "one", "two");
     }
@@ -74,7 +72,7 @@ class ReplicaMembersTest extends ThreeMachines {
 
   @Test
   void aMachineWithAnotherAddressTakesTheLastPlace() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     stop(2);
     Endpoint gone = members.get(2);
     assertThat(
@@ -96,7 +94,7 @@ class ReplicaMembersTest extends ThreeMachines {
     }
 
     stop(0); // the new machine counts now, although the others do not have its address
-    store(1, 2, "two");
+    store(2, "two");
     start(0);
     awaitAll();
     awaitEvents(machines[0], "one", "two");
@@ -106,7 +104,7 @@ class ReplicaMembersTest extends ThreeMachines {
   void aFourthMachineTakesItsShareAndAnyOneCanLeave() throws Exception {
     String[] ids = {ID, "segment|orders|1|1|1", "segment|orders|1|2|1"}; // one in each group
     for (String id : ids) {
-      store(0, id, 1, "one");
+      store(id, 1, "one");
     }
     lead(1);
     members.add(new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));
@@ -137,7 +135,7 @@ class ReplicaMembersTest extends ThreeMachines {
         warning -> !warning.contains(leaving.toString()));
     stop(0); // two of three remain
     for (String id : ids) {
-      store(3, id, 2, "two");
+      storeOn(3, id, 2, "two");
       assertThat(machines[3].read(id)).containsExactly("one", "two");
     }
   }
@@ -156,7 +154,7 @@ class ReplicaMembersTest extends ThreeMachines {
             .mapToObj("segment|orders|1|%d|1"::formatted)
             .toList(); // in all groups
     for (String id : ids) {
-      store(home(id), id, 1, "one");
+      store(id, 1, "one");
     }
     for (int i = 0; i < machines.length; i++) {
       stop(i);
@@ -173,7 +171,7 @@ class ReplicaMembersTest extends ThreeMachines {
     start(2);
     awaitAll();
     for (String id : ids) {
-      store(home(id), id, 2, "two");
+      store(id, 2, "two");
       assertThat(machines[home(id)].read(id)).containsExactly("one", "two");
     }
     assertThat(differences()).isEmpty();
@@ -182,15 +180,15 @@ class ReplicaMembersTest extends ThreeMachines {
   /** The first one has everything, the second one lags, and the third one has copied half. */
   @Test
   void aDiskWithAnIncompleteCopyDoesNotVote() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     awaitEvents(machines[1], "one");
     stop(1);
-    store(0, 2, "two");
+    store(2, "two");
     awaitEvents(machines[2], "one", "two");
     stop(2);
     copy("node2", "half");
     start(2);
-    store(0, 3, "three");
+    store(3, "three");
     stop(2);
     stop(0);
 
@@ -200,7 +198,13 @@ class ReplicaMembersTest extends ThreeMachines {
     Files.writeString(identity, Files.readString(identity).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);
     start(2);
-    assertThat(machines[2].write(ID, 3, "lost")).failsWithin(LIMIT);
+    assertThat(
+            Await.isMetWithin(
+                Duration.ofSeconds(10),
+                () ->
+                    machines[1].ownership(ID).isPresent() || machines[2].ownership(ID).isPresent()))
+        .as("a leader is elected")
+        .isFalse();
     start(0);
     awaitAll();
     for (Machine machine : machines) {
@@ -210,7 +214,7 @@ class ReplicaMembersTest extends ThreeMachines {
 
   @Test
   void twoEmptyDisksDoNotBootstrapAClusterWithoutTheThird() throws Exception {
-    store(2, 1, "one");
+    store(1, "one");
     awaitEvents(machines[2], "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
@@ -234,7 +238,7 @@ class ReplicaMembersTest extends ThreeMachines {
   /** Two of three nodes are up, so an operator might delete the third node's directory. */
   @Test
   void aNewDiskAndAnOldOneReportThatTheyNeedTheThird() throws Exception {
-    store(2, 1, "one");
+    store(1, "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
     }
@@ -251,11 +255,11 @@ class ReplicaMembersTest extends ThreeMachines {
   /** The others rely on the entries it acknowledged after the backup. */
   @Test
   void aDiskThatWasRestoredFromABackupRejoinsItsGroups() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     stop(1);
     copy("node1", "backup");
     start(1);
-    store(1, 2, "two");
+    storeOn(1, ID, 2, "two");
     stop(1);
     delete("node1");
     Files.move(directory.resolve("backup"), directory.resolve("node1"));
@@ -279,7 +283,7 @@ class ReplicaMembersTest extends ThreeMachines {
   /** Ratis would keep the partial files left by a full disk and fail repeatedly. */
   @Test
   void aGroupThatCouldNotStartIsRetried() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
     }
@@ -304,7 +308,7 @@ class ReplicaMembersTest extends ThreeMachines {
     stop(1);
     fill(1, 400);
     startAndStall(1);
-    Path log = groups(0).get(machines[0].replicas().groupOf(ID)).resolve("current");
+    Path log = groups(0).get(machines[0].shardOf(ID)).resolve("current");
     List<Path> before = segments(log);
     fill(401, 600);
     List<Path> after = segments(log);
@@ -326,13 +330,13 @@ class ReplicaMembersTest extends ThreeMachines {
     machines[1].disk().resume();
     Await.until("all is there", LIMIT, () -> machines[1].read(ID).size(), all -> all == 400);
     stop(0);
-    store(2, 401, "last");
+    store(401, "last");
   }
 
   /** An operator added the data while the node was waiting for the others. */
   @Test
   void dataThatANodeBringsIntoItsFirstClusterIsRetained() throws Exception {
-    store(0, 1, "one");
+    storeOn(0, ID, 1, "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
     }
@@ -357,7 +361,7 @@ class ReplicaMembersTest extends ThreeMachines {
   private void fill(int from, int to) throws Exception {
     lead(0);
     for (int i = from; i <= to; i++) {
-      store(0, i, "x".repeat(1000));
+      store(i, "x".repeat(1000));
       if (i % 20 == 0) { // purges the Raft log
         machines[0].replicas().makeDurable();
       }
@@ -380,7 +384,7 @@ class ReplicaMembersTest extends ThreeMachines {
   /** Until then, it is unknown which node may have a better replica. */
   @Test
   void aDamagedReplicaIsNotAcceptedBeforeTheOthersAreKnown() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     awaitEvents(machines[1], "one");
     for (int i = 0; i < machines.length; i++) {
       stop(i);
@@ -389,7 +393,7 @@ class ReplicaMembersTest extends ThreeMachines {
     Files.writeString(identity, identity(1).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);
     machines[1].store().lacks(ID, 2);
-    // Runs after the repair, on the same thread.
+    machines[1].replicas().checkDisks();
     assertThat(machines[1].replicas().remove(members.get(0))).failsWithin(LIMIT);
     assertThat(machines[1].replicas().removeMember(members.get(0)))
         .failsWithin(LIMIT)

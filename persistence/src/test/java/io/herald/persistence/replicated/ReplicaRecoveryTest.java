@@ -13,7 +13,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -28,9 +27,9 @@ class ReplicaRecoveryTest extends ThreeMachines {
   private static final int MISSED_EVENTS = 400;
 
   /** Stores more than the Raft logs of the running machines retain. */
-  private void outrunRaftLogs(int writer, String id) {
+  private void outrunRaftLogs(String id) {
     for (int i = 1; i <= MISSED_EVENTS; i++) {
-      store(writer, id, i, "x".repeat(1000));
+      store(id, i, "x".repeat(1000));
       for (Machine machine : machines) {
         if (machine != null && i % 20 == 0) {
           machine.replicas().makeDurable();
@@ -59,12 +58,12 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
   @Test
   void aCatchUpKeepsExistingDataAndSurvivesARestartAndTheLossOfTheLeader() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     awaitEvents(machines[2], "one");
     stop(2);
     Path kept = log(2);
     lead(0);
-    outrunRaftLogs(0, MISSED);
+    outrunRaftLogs(MISSED);
     awaitCount(1, MISSED, MISSED_EVENTS);
 
     startAndStall(2);
@@ -75,7 +74,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     start(1);
     start(2);
 
-    store(2, MISSED, MISSED_EVENTS + 1, "last");
+    storeOn(2, MISSED, MISSED_EVENTS + 1, "last");
     assertThat(machines[2].read(MISSED)).hasSize(MISSED_EVENTS + 1);
     assertThat(machines[2].read(ID)).containsExactly("one");
     assertThat(Files.getLastModifiedTime(kept)).isEqualTo(written);
@@ -83,7 +82,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
   @Test
   void aJoiningReplicaThatIsLostDoesNotBlockTheNextOneWhileTheGroupIsBusy() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     stop(2);
     delete("node2");
     startAndStall(2);
@@ -96,7 +95,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
         () -> "the next disk is a member",
         LIMIT,
         () -> {
-          store(0, written.incrementAndGet(), "more");
+          store(written.incrementAndGet(), "more");
           return machines[2].replicas().whenComplete().toCompletableFuture().isDone();
         });
   }
@@ -104,11 +103,9 @@ class ReplicaRecoveryTest extends ThreeMachines {
   /** After a power cut, a replica lacks the ends of its logs until it has applied its Raft log. */
   @Test
   void aReplicaServesNoPageBeforeItHasAppliedWhatItsSnapshotPromised() throws Exception {
-    store(0, 1, "one");
+    storeOn(0, ID, 1, "one");
     ReplicaStateMachine source =
-        ((DiskMonitor) machines[0].replicas().peerDisks())
-            .machines()
-            .get(machines[0].replicas().groupOf(ID));
+        ((DiskMonitor) machines[0].replicas().peerDisks()).machines().get(machines[0].shardOf(ID));
     long index = source.snapshot().index();
     List<Position> all = List.of(Position.empty(ID));
     assertThat(source.page(all, index).changes()).hasSize(1);
@@ -117,7 +114,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
   @Test
   void aQuarantinedReplicaIsDetachedOnlyIfTheOperatorAcceptsDamage() throws Exception {
-    store(0, 1, "one");
+    storeOn(0, ID, 1, "one");
     stopAll();
     Files.write(
         groups(0)
@@ -138,18 +135,18 @@ class ReplicaRecoveryTest extends ThreeMachines {
   /** The leader cannot apply the deletion again before the other replica has caught up. */
   @Test
   void aLeaderThatCrashedAfterADeletionLetsItsOnlyFollowerCatchUp() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     stop(2);
     lead(0);
-    outrunRaftLogs(0, MISSED);
+    outrunRaftLogs(MISSED);
     awaitCount(1, MISSED, MISSED_EVENTS);
-    Path group = groups(1).get(machines[1].replicas().groupOf(ID));
+    Path group = groups(1).get(machines[1].shardOf(ID));
     AppliedState before =
         Await.until(
             "the log is durable",
             () -> AppliedState.read(group),
             applied -> applied.lengths().containsKey(ID));
-    machines[0].store().purge(ID).toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+    purge(ID);
     Await.until("it is deleted", () -> !machines[1].store().ids().contains(ID));
     stop(0);
     stop(1);
@@ -157,14 +154,14 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
     start(1);
     start(2);
-    store(2, MISSED, MISSED_EVENTS + 1, "last");
+    storeOn(2, MISSED, MISSED_EVENTS + 1, "last");
     assertThat(machines[2].store().ids()).containsExactly(MISSED);
   }
 
   @Test
   void damageInDifferentGroupsOfTwoMachinesStopsNoGroup() throws Exception {
     for (int group = 0; group < 3; group++) {
-      store(0, idIn(group), 1, "one");
+      store(idIn(group), 1, "one");
       for (int machine = 0; machine < 3; machine++) {
         awaitCount(machine, idIn(group), 1);
       }
@@ -177,7 +174,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
     stop(2);
     for (int group = 0; group < 3; group++) {
-      store(0, idIn(group), 2, "two");
+      storeOn(0, idIn(group), 2, "two");
       assertThat(machines[0].read(idIn(group))).containsExactly("one", "two");
     }
   }
@@ -206,7 +203,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
       stop(disks.indexOf(first.get()));
     }
     int deposed = disks.indexOf(first.get());
-    IntStream.range(0, 3).forEach(group -> store((deposed + 1) % 3, idIn(group), 1, "one"));
+    IntStream.range(0, 3).forEach(group -> store(idIn(group), 1, "one"));
 
     start(deposed);
     IntStream.range(0, 3).forEach(group -> awaitCount(deposed, idIn(group), 1));
@@ -214,7 +211,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
   @Test
   void aSecondNodeVotesWithoutKnowingThatItIsAMember() throws Exception {
-    store(0, 1, "one");
+    storeOn(0, ID, 1, "one");
     stopAll();
     delete("node1");
     delete("node2");
@@ -229,19 +226,19 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
     start(0);
     start(1);
-    IntStream.range(0, 3).forEach(group -> store(0, idIn(group) + "0", 1, "two"));
+    IntStream.range(0, 3).forEach(group -> store(idIn(group) + "0", 1, "two"));
     awaitEvents(machines[1], "one");
   }
 
   @Test
   void aMemberVotesForANodeThatJoinedWhileItWasOffline() throws Exception {
     String id = idIn(0); // all nodes are members of this group
-    store(0, id, 1, "one");
+    store(id, 1, "one");
     stop(2);
     addMachine();
     assertThat(machines[3].replicas().whenComplete()).succeedsWithin(LIMIT);
     lead(0, id);
-    store(0, id, 2, "two");
+    store(id, 2, "two");
     var isLonger = new AtomicBoolean();
     String newest = disk(3);
     try (var lost =
@@ -253,13 +250,13 @@ class ReplicaRecoveryTest extends ThreeMachines {
               }
               return !receiver.equals(newest) && request.getEntriesCount() > 0;
             })) {
-      var unused = machines[0].writeLate(id, 3, "three");
+      var unused = machines[0].write(id, 3, "three");
       Await.until("only the new node has the entry", () -> isLonger.get() && lost.hasLostAny());
       stop(0);
     }
 
     start(2);
-    store(2, id + "0", 1, "last");
+    storeOn(2, id + "0", 1, "last");
     assertThat(machines[2].read(id)).startsWith("one", "two");
   }
 
@@ -267,7 +264,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
   @Test
   void aRemovalIsNotCompleteWhileAGroupHasNoLeader() throws Exception {
     for (int group = 0; group < 3; group++) {
-      store(0, idIn(group), 1, "one");
+      store(idIn(group), 1, "one");
     }
     addMachine();
     addMachine();
@@ -283,10 +280,11 @@ class ReplicaRecoveryTest extends ThreeMachines {
       stop(holder);
     }
     Replicas replicas = machines[asked].replicas();
-    Await.until(() -> "the group has no leader", LIMIT, () -> replicas.leaderOf(1).isEmpty());
+    Await.until(
+        () -> "the group has no leader", LIMIT, () -> replicas.leadership().leader(1).isEmpty());
     Await.until(
         "the node is healthy", LIMIT, replicas::unavailableReason, trouble -> trouble.isEmpty());
-    store(asked, idIn(0), 2, "two");
+    store(idIn(0), 2, "two");
 
     assertThat(replicas.remove(members.get(leaving))).succeedsWithin(LIMIT).isNotEqualTo(0);
   }

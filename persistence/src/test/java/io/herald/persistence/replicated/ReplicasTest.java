@@ -8,9 +8,11 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.RepairReport;
+import io.herald.persistence.leadership.Leadership;
+import io.herald.persistence.leadership.Leadership.Leader;
 import io.herald.persistence.leadership.Ownership;
-import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.PeerDisks;
+import io.herald.persistence.replicated.RemoteReplica.Fitness;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
@@ -25,7 +27,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -47,14 +48,14 @@ class ReplicasTest extends ThreeMachines {
 
   @Test
   void writesAreReplicatedToEveryMachine() throws Exception {
-    machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
-    machines[1].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
+    store(1, "one");
+    store(2, "two");
     for (Machine machine : machines) {
       awaitEvents(machine, "one", "two");
     }
 
     stop(0);
-    store(2, 3, "three");
+    store(3, "three");
 
     start(0);
     awaitEvents(machines[0], "one", "two", "three");
@@ -63,8 +64,8 @@ class ReplicasTest extends ThreeMachines {
   /** Two machines are permanently lost, and a power failure has destroyed the third one's store. */
   @Test
   void aDetachedMachineRecoversEverythingInTheRaftLog() throws Exception {
-    machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
-    machines[0].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
+    store(1, "one");
+    store(2, "two");
     awaitEvents(machines[1], "one", "two");
     Path old = directory.resolve("node1/raft");
     Path raft = directory.resolve("alone/raft");
@@ -89,7 +90,7 @@ class ReplicasTest extends ThreeMachines {
     String[] all =
         IntStream.rangeClosed(1, 50).mapToObj(i -> i + "x".repeat(100)).toArray(String[]::new);
     for (int i = 0; i < all.length; i++) {
-      machines[0].write(ID, i + 1, all[i]).get(60, TimeUnit.SECONDS);
+      store(i + 1, all[i]);
     }
     for (Machine machine : machines) {
       awaitEvents(machine, all);
@@ -122,7 +123,7 @@ class ReplicasTest extends ThreeMachines {
     awaitAllOrNothing(machines[1], all);
 
     lead(1);
-    machines[1].write(ID, all.length + 1, "last").get(60, TimeUnit.SECONDS);
+    store(all.length + 1, "last");
     String[] more = Stream.concat(Stream.of(all), Stream.of("last")).toArray(String[]::new);
     for (Machine machine : machines) {
       awaitEvents(machine, more);
@@ -134,13 +135,13 @@ class ReplicasTest extends ThreeMachines {
   void aLogThatWasDeletedIsNotReportedAsLostButOneThatHasDisappearedIs() throws Exception {
     String deleted = "segment|orders|1|0|77";
     String lost = "segment|orders|1|0|78";
-    store(0, deleted, 1, "one");
-    store(0, lost, 1, "two");
+    store(deleted, 1, "one");
+    store(lost, 1, "two");
     Await.until("it has both", () -> machines[1].read(lost).size() == 1);
     stop(1);
     copy("node1/raft", "before");
     start(1);
-    machines[0].store().purge(deleted).toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+    purge(deleted);
     Await.until("it has deleted one", () -> machines[1].store().ids().equals(List.of(lost)));
     stop(1);
     Path before = directory.resolve("before");
@@ -177,48 +178,40 @@ class ReplicasTest extends ThreeMachines {
 
   @Test
   void aMachineThatCannotWriteYieldsLeadershipUntilItHasCaughtUp() throws Exception {
-    machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
+    store(1, "one");
     lead(0);
 
     machines[0].disk().fullAfter(0);
-    machines[1].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
-    machines[1].write(ID, 3, "three").get(60, TimeUnit.SECONDS);
+    store(2, "two");
+    store(3, "three");
     Replicas full = machines[0].replicas();
-    Await.until(
-        "another machine leads",
-        () -> full.leaderOf(full.groupOf(ID)),
-        home -> home.isPresent() && !home.get().equals(members.get(0).toString()));
+    Await.until("another machine leads", () -> home(ID) != 0);
     assertThat(trouble(full)).get().asString().contains("damaged");
-    assertThat(isFit(1, 0)).isFalse();
+    assertThat(isFit(0, ID)).isFalse();
     // Nothing is damaged in the other groups, but their topics could not store anything either.
-    String node = members.get(0).toString();
-    for (int part = 0; part < machines.length; part++) {
-      int each = part;
-      Await.until(
-          "group " + part + " has left it",
-          () ->
-              full.leaderOf(each).filter(home -> !home.equals(node)).isPresent()
-                  && !full.isFit(node, each).toCompletableFuture().join());
+    for (int group = 0; group < machines.length; group++) {
+      String id = idIn(group);
+      Await.until("group " + group + " has left it", () -> home(id) != 0 && !isFit(0, id));
     }
 
     machines[0].disk().fullAfter(Long.MAX_VALUE);
     awaitAllOrNothing(machines[0], "one", "two", "three");
     Await.until("it has no trouble any more", full::unavailableReason, Optional::isEmpty);
-    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(1, 0) && isFit(0, 0));
+    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(0, ID));
   }
 
   @Test
   void aFullMachineFailsOverOnlyIfAllOthersHaveSpace() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     lead(0);
     PeerDisks full = machines[0].replicas().peerDisks();
     Await.until("it knows of their room", () -> full.failOverIf(true, 1));
-    Await.until("another machine leads", () -> home(ID) != 0 && !isFit(1, 0));
+    Await.until("another machine leads", () -> home(ID) != 0 && !isFit(0, ID));
 
     assertThat(full.failOverIf(true, 1L << 50)).as("it stays so").isTrue();
     assertThat(full.failOverIf(false, 1)).isFalse();
     assertThat(full.failOverIf(true, 1L << 50)).isFalse();
-    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(1, 0));
+    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(0, ID));
 
     stop(2);
     Await.until(
@@ -226,15 +219,28 @@ class ReplicasTest extends ThreeMachines {
         () -> !full.failOverIf(false, 1) && !full.failOverIf(true, 1));
   }
 
-  /**
-   * Otherwise the others would move its topics and partitions all at once instead of one at a time.
-   */
   @Test
-  void aMachineThatStopsIsFitUntilItHasMovedItsTopicsItself() {
-    store(0, 1, "one");
+  void aMachineThatLeavesGetsNoShardBackButKnowsTheLeaders() {
+    store(1, "one");
     lead(0);
-    assertThat(machines[0].replicas().leave()).succeedsWithin(LIMIT);
-    Await.until(() -> "it is fit", UNTIL_FIT, () -> isFit(1, 0) && isFit(0, 0));
+    Machine leaving = machines[0];
+    int shard = leaving.shardOf(ID);
+    Ownership ownership = leaving.ownership(ID).orElseThrow();
+    leaving.whenResigned(any -> new CompletableFuture<>()); // the deadline ends the flush
+    assertThat(leaving.leadership().leave()).succeedsWithin(LIMIT);
+
+    Await.until(() -> "another machine leads", UNTIL_FIT, () -> home(ID) != 0);
+    Await.until("it can route", () -> leaving.announcedLeader(ID), this::isCurrentLeader);
+    Leadership next = machines[home(ID)].leadership();
+    assertThat(next.transfer(shard, members.get(0))).failsWithin(LIMIT);
+    assertThat(ownership.isValid()).isFalse();
+  }
+
+  private boolean isCurrentLeader(Optional<Leader> known) {
+    int home = home(ID);
+    return known.isPresent()
+        && known.equals(
+            machines[home].ownership(ID).map(own -> new Leader(members.get(home), own.epoch())));
   }
 
   /**
@@ -243,13 +249,13 @@ class ReplicasTest extends ThreeMachines {
   @Test
   void leadersChangeAndAllReplicasConvergeUnderContinuousWrites() throws Exception {
     var isWriting = new AtomicBoolean(true);
-    store(0, 1, "first");
+    store(1, "first");
     CompletableFuture<Long> written =
         CompletableFuture.supplyAsync(
             () -> {
               long last = 1;
               while (isWriting.get()) {
-                store(0, ++last, "next");
+                store(++last, "next");
               }
               return last;
             },
@@ -265,10 +271,9 @@ class ReplicasTest extends ThreeMachines {
     }
   }
 
-  private boolean isFit(int replyTo, int machine) {
-    Replicas replicas = machines[replyTo].replicas();
-    String node = members.get(machine).toString();
-    return replicas.isFit(node, replicas.groupOf(ID)).toCompletableFuture().join();
+  private boolean isFit(int machine, String id) {
+    DiskMonitor disk = (DiskMonitor) machines[machine].replicas().peerDisks();
+    return disk.machines().get(machines[machine].shardOf(id)).fitness() == Fitness.FIT;
   }
 
   /** Its problem, ignoring elections, which a busy machine can trigger at any time. */
@@ -280,8 +285,8 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  void aMachineThatStoppedReplicatingStillSeesThePlacement() throws Exception {
-    machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
+  void aMachineThatStoppedReplicatingStillKnowsTheLeaders() throws Exception {
+    store(1, "one");
     lead(0);
     Replicas broken = machines[0].replicas();
     broken.diskHasFailed(new IOException("Log already failed", new IOException("no disk")));
@@ -290,41 +295,33 @@ class ReplicasTest extends ThreeMachines {
         .asString()
         .contains("its disk is failing (no disk)");
 
-    int part = broken.groupOf(ID);
-    String self = members.get(0).toString();
-    Await.until(
-        "another machine leads",
-        LIMIT,
-        () -> broken.leaderOf(part),
-        home -> home.isPresent() && !home.get().equals(self));
-    Await.until(
-        "only the others can use it",
-        () -> broken.eligibleNodes(part),
-        users -> users.size() == 2 && !users.contains(self));
-    store(1, 2, "two");
-    assertThat(isFit(1, 0)).isFalse();
-    assertThat(isFit(0, 0)).isFalse();
+    Await.until(() -> "another machine leads", LIMIT, () -> home(ID) != 0);
+    store(2, "two");
+    for (int next = 1; next <= 2; next++) {
+      lead(next);
+      Await.until("it can route", () -> machines[0].announcedLeader(ID), this::isCurrentLeader);
+    }
   }
 
   /** On a full disk, Ratis leaves the vote file empty. */
   @Test
   void machinesVoteAgainOnceTheirDisksHaveSpace() throws Exception {
-    machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
+    store(1, "one");
     lead(0);
     for (Path vote :
         LiveFiles.below(directory).filter(file -> file.endsWith("raft-meta")).toList()) {
       Files.write(vote, new byte[0]);
     }
     stop(0);
-    store(1, 2, "two");
+    store(2, "two");
     start(0);
     awaitEvents(machines[0], "one", "two");
   }
 
   @Test
   void aComparisonReportsAndRepairsMissingData() throws Exception {
-    machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
-    machines[0].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
+    store(1, "one");
+    store(2, "two");
     for (Machine machine : machines) {
       awaitEvents(machine, "one", "two");
     }
@@ -349,12 +346,12 @@ class ReplicasTest extends ThreeMachines {
             new byte[] {42, 0, 0}, // no such kind
             new byte[] {0, 0, 1, 'a'}, // no event
             new byte[] {3, 0, 9, 'a'}, // half of a name
-            new byte[] {-1, 0, 1, 'a'}); // no such operation on leases
+            new byte[] {-1, 0, 1, 'a'}); // a lease operation of an earlier version
     for (byte[] change : malformed) {
-      assertThat(machines[0].replicas().replicate(ID, ByteBuffer.wrap(change)))
+      assertThat(machines[home(ID)].replicas().replicate(ID, ByteBuffer.wrap(change)))
           .failsWithin(60, TimeUnit.SECONDS);
     }
-    machines[1].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
+    store(1, "one");
     for (Machine machine : machines) {
       awaitEvents(machine, "one");
       assertThat(trouble(machine.replicas())).isEmpty();
@@ -363,9 +360,9 @@ class ReplicasTest extends ThreeMachines {
 
   @Test
   void aWriteThatAllMachinesRejectIsNotDamage() throws Exception {
-    machines[0].write(ID, 1, "one").get(60, TimeUnit.SECONDS);
-    assertThat(machines[1].write(ID, 1, "another one")).failsWithin(60, TimeUnit.SECONDS);
-    machines[2].write(ID, 2, "two").get(60, TimeUnit.SECONDS);
+    store(1, "one");
+    assertThat(machines[home(ID)].write(ID, 1, "another one")).failsWithin(60, TimeUnit.SECONDS);
+    store(2, "two");
     for (Machine machine : machines) {
       awaitEvents(machine, "one", "two");
       assertThat(trouble(machine.replicas())).isEmpty();
@@ -380,9 +377,9 @@ class ReplicasTest extends ThreeMachines {
     machines[1] =
         new Machine(directory.resolve("node1"), members.get(1), members, changeBytesMax, 1 << 30);
     for (int i = 1; i <= 50; i++) {
-      store(0, consumed, i, "x".repeat(900_000));
+      store(consumed, i, "x".repeat(900_000));
     }
-    machines[0].store().purge(consumed).toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
+    purge(consumed);
     Await.until(
         "most of the Raft log is gone",
         LIMIT,
@@ -403,7 +400,7 @@ class ReplicasTest extends ThreeMachines {
     stop(1);
     machines[1] =
         new Machine(directory.resolve("node1"), members.get(1), members, changeBytesMax, 1 << 30);
-    store(0, 1, "one");
+    store(1, "one");
     for (Machine machine : machines) {
       awaitEvents(machine, "one");
     }
@@ -411,7 +408,7 @@ class ReplicasTest extends ThreeMachines {
     stop(2);
     Path damaged = log(0);
     for (int i = 1; i <= 400; i++) {
-      store(0, rest, i, "x".repeat(1000));
+      store(rest, i, "x".repeat(1000));
       if (i % 20 == 0) { // purges the Raft log on this machine
         machines[0].replicas().makeDurable();
       }
@@ -439,47 +436,53 @@ class ReplicasTest extends ThreeMachines {
     assertAlone(0, "one"); // although the start of the Raft log has been purged
   }
 
-  /** Its clock may have been paused, leaving it unaware of the failover. */
   @Test
-  void aFormerOwnerStoresNothing() throws Exception {
-    String lease = "partition|orders/0";
-    for (int owner : new int[] {0, 1, 0}) {
-      machines[owner].fence(lease).get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      int former = 1 - owner;
-      assertThat(machines[former].replicas().fence(lease, 0))
-          .as("sent long ago")
-          .succeedsWithin(LIMIT)
-          .isNotEqualTo(0L);
-      long next = machines[owner].read(ID).size() + 1L;
-      assertThat(machines[former].writeLate(ID, next, "late"))
+  void onlyTheLeaderStoresChanges() {
+    long epoch = 0;
+    for (int leader : new int[] {0, 1, 0}) {
+      Ownership ownership =
+          Await.until(
+                  "it is elected",
+                  () -> {
+                    lead(leader);
+                    return machines[leader].ownership(ID);
+                  },
+                  Optional::isPresent)
+              .orElseThrow();
+      assertThat(ownership.epoch()).isGreaterThan(epoch);
+      epoch = ownership.epoch();
+      long next = machines[leader].read(ID).size() + 1L;
+      assertThat(machines[1 - leader].write(ID, next, "late"))
           .failsWithin(LIMIT)
           .withThrowableThat()
-          .withMessageContaining("another node owns " + ID);
-      machines[owner].write(ID, next, "event " + next).get(LIMIT_SECONDS, TimeUnit.SECONDS);
+          .withMessageContaining("this node is not the leader");
+      store(next, "event " + next);
+      assertThat(ownership.awaitWrites()).succeedsWithin(LIMIT);
     }
     for (Machine machine : machines) {
       awaitEvents(machine, "event 1", "event 2", "event 3");
     }
-    for (String id : List.of(ID, "manifest|orders|1|0")) {
-      machines[0].store().purge(id).toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
-    }
-    assertThat(machines[1].writeLate(ID, 4, "of a deleted topic")).failsWithin(LIMIT);
-    assertThat(machines[0].store().ids()).doesNotContain(ID);
   }
 
   @Test
   @Tag("long")
   void aReplicaIsNotConsideredCompleteWithoutALeader() throws Exception {
-    store(0, 1, "one");
+    store(1, "one");
     Await.until("all is there", () -> isInSync(2));
     stop(0);
     stop(1);
     Await.until("the others may have more", () -> !isInSync(2));
+    Await.until(
+        "it names the missing nodes",
+        () -> machines[2].replicas().unavailableReason().orElse(""),
+        reason -> reason.endsWith("No response from " + members.get(0) + " and " + members.get(1)));
+    assertThat(machines[2].ownership(ID)).isEmpty();
+    assertThat(machines[2].announcedLeader(ID)).isEmpty();
   }
 
   @Test
   void aReplicaThatMakesNoProgressIsReportedUntilItHasCaughtUp() {
-    store(0, 1, "one");
+    store(1, "one");
     int leader = home(ID);
     int follower = (leader + 1) % machines.length;
     Replicas replicas = machines[follower].replicas();
@@ -488,13 +491,13 @@ class ReplicasTest extends ThreeMachines {
     awaitEvents(
         machines[follower], "one"); // otherwise the next write would be queued instead of blocking
     machines[follower].disk().stall();
-    store(leader, 2, "two");
+    store(2, "two");
     Await.until("it lags", LIMIT, replicas::lagReason, Optional::isPresent);
     ReplicaStatus stalled =
         Await.until(
             "it is stalled",
             LIMIT,
-            () -> replicas.replicaStatuses().get(replicas.groupOf(ID)),
+            () -> replicas.replicaStatuses().get(machines[follower].shardOf(ID)),
             status -> status.stalledSeconds() > 0);
     assertThat(stalled.inSync()).isFalse();
     assertThat(stalled.lag()).isPositive();
@@ -538,69 +541,34 @@ class ReplicasTest extends ThreeMachines {
 
   /** Otherwise it could start from an old snapshot and miss the later events. */
   @Test
-  void anOwnerWaitsUntilItsDiskHasAllEarlierWrites() throws Exception {
-    machines[0].fence("partition|orders/0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
+  void aLeaderIsElectedOnlyOnceItsDiskHasAllEarlierWrites() {
+    lead(0);
     machines[1].disk().stall();
-    machines[0].saveSnapshot(ID, 1, "one").get(LIMIT_SECONDS, TimeUnit.SECONDS);
-    CompletableFuture<?> owned = machines[1].fence("partition|orders/0");
-    assertThat(machines[1].replicas().replicate(ID, ByteBuffer.wrap(new byte[] {42, 0, 0})))
-        .failsWithin(LIMIT); // so the machine has applied all earlier changes
-    boolean isEarly = owned.isDone();
+    onLeader(ID, leader -> leader.saveSnapshot(ID, 1, "one"));
+    int shard = machines[1].shardOf(ID);
+    Await.until(
+        () -> "Raft has made it the leader",
+        UNTIL_FIT,
+        () -> {
+          for (Machine machine : machines) {
+            var unused = machine.leadership().transfer(shard, members.get(1));
+          }
+          return machines[1]
+              .announcedLeader(ID)
+              .map(Leader::node)
+              .equals(Optional.of(members.get(1)));
+        });
+    assertThat(
+            Await.isMetWithin(Duration.ofMillis(500), () -> machines[1].ownership(ID).isPresent()))
+        .isFalse();
     machines[1].disk().resume();
-    assertThat(isEarly).isFalse();
-    assertThat(owned).succeedsWithin(LIMIT);
-  }
-
-  private record ExpiredLease(CompletableFuture<Runnable> loss) implements Leases, Ownership {
-    @Override
-    public CompletionStage<Ownership> acquire(String key) {
-      return CompletableFuture.completedFuture(this);
-    }
-
-    @Override
-    public CompletionStage<Done> release(String key, Ownership ownership) {
-      return CompletableFuture.completedFuture(Done.getInstance());
-    }
-
-    @Override
-    public CompletionStage<Done> forget(String key) {
-      return release(key, this);
-    }
-
-    @Override
-    public long epoch() {
-      return 1;
-    }
-
-    @Override
-    public boolean isValid() {
-      return false;
-    }
-
-    @Override
-    public void whenLost(Runnable task) {
-      loss.complete(task);
-    }
-  }
-
-  /** The network was partitioned just after it acquired the lease. */
-  @Test
-  void aMachineWhoseLeaseHasExpiredStopsNoOwner() throws Exception {
-    String key = "partition|orders/0";
-    machines[0].fence(key).get(LIMIT_SECONDS, TimeUnit.SECONDS);
-    var lease = new ExpiredLease(new CompletableFuture<>());
-    CompletionStage<Ownership> late = new FencedLeases(lease, machines[1].replicas()).acquire(key);
-    machines[1].fence("partition|orders/3").get(LIMIT_SECONDS, TimeUnit.SECONDS);
-    machines[0].write(ID, 1, "one").get(LIMIT_SECONDS, TimeUnit.SECONDS);
-    assertThat(late).isNotDone();
-    lease.loss().get(LIMIT_SECONDS, TimeUnit.SECONDS).run();
-    assertThat(late).isDone();
+    lead(1);
   }
 
   @Test
   void aReplicaWithADamagedRaftLogRejoinsItsGroup() throws Exception {
     for (int i = 1; i <= 20; i++) {
-      store(0, i, "event " + i);
+      store(i, "event " + i);
     }
     String[] all = machines[0].read(ID).toArray(String[]::new);
     awaitEvents(machines[1], all);
@@ -618,7 +586,7 @@ class ReplicasTest extends ThreeMachines {
     awaitAll();
     awaitEvents(machines[1], all);
     stop(0);
-    store(1, all.length + 1, "last");
+    storeOn(1, ID, all.length + 1, "last");
   }
 
   /** Ratis would fail to read them and truncate the log. */
@@ -635,10 +603,10 @@ class ReplicasTest extends ThreeMachines {
       }
       awaitAll();
       if (limit > 1 << 20) {
-        store(0, 1, "x".repeat(11 << 20));
+        store(1, "x".repeat(11 << 20));
       }
     }
-    store(0, 2, "two");
+    store(2, "two");
     for (Machine machine : machines) {
       Await.until("both events are there", () -> machine.read(ID).size() == 2);
     }
@@ -651,7 +619,7 @@ class ReplicasTest extends ThreeMachines {
   @Test
   @Tag("long")
   void changesFailIfTheOnlyFollowerAcceptsNoEntries() throws Exception {
-    store(0, 1, "a");
+    store(1, "a");
     awaitEvents(machines[2], "a");
     stop(1);
     lead(0);
@@ -660,15 +628,16 @@ class ReplicasTest extends ThreeMachines {
     held.forEach(Semaphore::acquireUninterruptibly); // like a stalled disk
     CompletableFuture<?> sameNumber;
     try {
-      var sent = machines[0].writeLate(ID, 2, "b");
+      var sent = machines[0].write(ID, 2, "b");
       assertThat(sent).failsWithin(LIMIT).withThrowableThat().withMessageContaining("a majority");
-      sameNumber = machines[0].writeLate(ID, 2, "other");
+      assertThat(machines[0].ownership(ID).orElseThrow().awaitWrites()).isNotDone();
+      sameNumber = machines[0].write(ID, 2, "other");
     } finally {
       held.forEach(Semaphore::release);
     }
     awaitEvents(machines[2], "a", "b"); // the outcome was unknown
     assertThat(sameNumber).failsWithin(LIMIT).withThrowableOfType(ExecutionException.class);
-    store(0, 3, "c");
+    store(3, "c");
     awaitEvents(machines[2], "a", "b", "c");
   }
 

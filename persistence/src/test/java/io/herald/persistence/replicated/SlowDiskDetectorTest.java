@@ -44,16 +44,6 @@ class SlowDiskDetectorTest {
     assertThat(pace.isSlow()).isEqualTo(isSlow);
   }
 
-  @Test
-  void aPauseHoldsUpOthersOnlyIfTheyHaveTheEntry() {
-    run("___");
-    assertThat(pace.holdUpMillis()).isZero();
-    pace.check(onDisk + 1, onDisk, true);
-    assertThat(pace.holdUpMillis()).isEqualTo(1000);
-    run("L");
-    assertThat(pace.holdUpMillis()).isZero();
-  }
-
   /** Otherwise topics would move twice for each burst of messages. */
   @Test
   void aDiskThatIsSlowAgainIsAvoidedForLonger() {

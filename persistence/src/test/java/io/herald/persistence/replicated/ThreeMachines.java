@@ -19,9 +19,10 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -126,17 +127,26 @@ abstract class ThreeMachines {
         () -> "machine " + leader + " leads",
         UNTIL_FIT,
         () -> {
-          Optional<String> home =
-              machines[leader].replicas().leaderOf(machines[leader].replicas().groupOf(id));
-          for (int i = 0; i < machines.length; i++) {
-            if (i != leader
-                && machines[i] != null
-                && home.equals(Optional.of(members.get(i).toString()))) {
-              machines[i].replicas().transferLeaderships();
-            }
+          int owner = owner(id);
+          if (owner >= 0 && owner != leader) {
+            Machine from = machines[owner];
+            var unused =
+                succeeds(from.leadership().transfer(from.shardOf(id), members.get(leader)));
           }
-          return home.equals(Optional.of(members.get(leader).toString()));
+          return owner == leader;
         });
+  }
+
+  private static boolean succeeds(CompletionStage<?> stage) {
+    return stage.handle((done, failure) -> failure == null).toCompletableFuture().join();
+  }
+
+  /** The running machine that has been elected for a persistence ID; −1 if there is none. */
+  private int owner(String id) {
+    return IntStream.range(0, machines.length)
+        .filter(i -> machines[i] != null && machines[i].ownership(id).isPresent())
+        .findFirst()
+        .orElse(-1);
   }
 
   /** Each machine compares the groups that it leads. */
@@ -221,21 +231,28 @@ abstract class ThreeMachines {
     }
   }
 
-  /** Retries while there is no quorum. Existing events are not stored twice. */
-  void store(int machine, long sequenceNr, String event) {
-    store(machine, ID, sequenceNr, event);
+  void store(long sequenceNr, String event) {
+    store(ID, sequenceNr, event);
   }
 
-  void store(int machine, String id, long sequenceNr, String event) {
-    Await.until(
-        "it is stored",
-        LIMIT,
-        () ->
-            machines[machine]
-                .write(id, sequenceNr, event)
-                .handle((done, failure) -> failure == null)
-                .join(),
-        isStored -> isStored);
+  /** Existing events are not stored twice. */
+  void store(String id, long sequenceNr, String event) {
+    onLeader(id, leader -> leader.write(id, sequenceNr, event));
+  }
+
+  /** Moves the group to a machine first, which proves that its replica is complete. */
+  void storeOn(int machine, String id, long sequenceNr, String event) {
+    lead(machine, id);
+    store(id, sequenceNr, event);
+  }
+
+  void purge(String id) {
+    onLeader(id, leader -> leader.store().purge(id));
+  }
+
+  /** Makes a change on the leader, and retries until it succeeds. */
+  void onLeader(String id, Function<Machine, CompletionStage<?>> change) {
+    Await.until(() -> "it is stored", LIMIT, () -> succeeds(change.apply(machines[home(id)])));
   }
 
   void copy(String from, String to) throws IOException {
@@ -252,15 +269,7 @@ abstract class ThreeMachines {
 
   /** The machine that leads the group of a persistence ID; only three of five have a replica. */
   int home(String id) {
-    Replicas any = machines[0].replicas();
-    return Await.until(
-        "a machine leads",
-        LIMIT,
-        () ->
-            any.leaderOf(any.groupOf(id))
-                .map(home -> members.indexOf(Endpoint.parse(home)))
-                .orElse(-1),
-        home -> home >= 0);
+    return Await.until("a machine leads", LIMIT, () -> owner(id), home -> home >= 0);
   }
 
   /** The total number of replicas with data on all machines, given one persistence ID per group. */

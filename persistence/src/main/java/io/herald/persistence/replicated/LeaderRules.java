@@ -1,0 +1,141 @@
+package io.herald.persistence.replicated;
+
+import akka.Done;
+import io.herald.persistence.leadership.Leadership.Listener;
+import io.herald.persistence.leadership.Ownership;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+
+/**
+ * Turns this node's terms as the leader of one Raft group into ownerships. The group accepts
+ * changes exactly while there is an ownership. These rules use neither Ratis nor a clock, and all
+ * calls must be made on the given executor.
+ *
+ * <pre>
+ *            leads, and topics have stopped             transfer
+ *  no owner ───────────────────────────────► owner ──────────────► flushing
+ *    ▲ ▲                                       │                      │ stopped, deadline or deposed
+ *    │ └───────────────────────────────────────┘ deposed              ▼
+ *    └─────────────────────────────────────────────────────────── transferring
+ *                        the Raft transfer has succeeded or failed
+ * </pre>
+ */
+final class LeaderRules {
+  private final int shard;
+  private final ProposalQueue queue;
+  private final Executor thread;
+  private Listener listener; // null until there is one
+  private long term; // 0 unless this node leads
+  private Term ownership; // null if there is none
+  private boolean isElected; // the listener has been told so, and has not been told to resign
+  private CompletableFuture<?> stopped = CompletableFuture.completedFuture(null);
+  private boolean isTransferring;
+
+  private record Term(long epoch, ProposalQueue queue, CompletableFuture<Done> lost)
+      implements Ownership {
+    @Override
+    public boolean isFencedByStore() {
+      return true;
+    }
+
+    @Override
+    public boolean isValid() {
+      return !lost.isDone();
+    }
+
+    @Override
+    public void whenLost(Runnable task) {
+      var unused = lost.thenRun(task);
+    }
+
+    @Override
+    public CompletionStage<Done> awaitWrites() {
+      return queue.awaitWrites();
+    }
+  }
+
+  LeaderRules(int shard, ProposalQueue queue, Executor thread) {
+    this.shard = shard;
+    this.queue = queue;
+    this.thread = thread;
+  }
+
+  void listen(Listener only) {
+    listener = only;
+    elect();
+  }
+
+  /**
+   * Reports the state of the local replica.
+   *
+   * @param leadingTerm the term in which it leads, once its store has all entries of earlier terms;
+   *     otherwise 0
+   */
+  void update(long leadingTerm) {
+    term = leadingTerm;
+    if (ownership != null && ownership.epoch() != term) {
+      endOwnership();
+      resign();
+    }
+    elect();
+  }
+
+  /**
+   * Gives up leadership voluntarily. Only one transfer may run at a time.
+   *
+   * @param deadline ends the ownership even if the topics are still flushing their cursors
+   * @param transfer asks Raft for the transfer, and completes with whether it succeeded
+   * @return the result of the transfer; if this node still leads, it is then elected again
+   */
+  CompletableFuture<Boolean> transfer(
+      CompletableFuture<?> deadline, Supplier<CompletableFuture<Boolean>> transfer) {
+    isTransferring = true;
+    resign();
+    return CompletableFuture.anyOf(stopped, deadline)
+        .thenComposeAsync(
+            flushed -> {
+              endOwnership();
+              return transfer.get();
+            },
+            thread)
+        .whenCompleteAsync(
+            (hasMoved, failure) -> {
+              isTransferring = false;
+              update(failure == null && hasMoved ? 0 : term);
+            },
+            thread);
+  }
+
+  private void elect() {
+    if (term == 0 || isTransferring || !stopped.isDone()) {
+      return;
+    }
+    if (ownership == null) {
+      queue.open(term);
+      ownership = new Term(term, queue, new CompletableFuture<>());
+    }
+    if (listener != null && !isElected) {
+      isElected = true;
+      listener.elected(shard, ownership);
+    }
+  }
+
+  private void resign() {
+    if (isElected) {
+      isElected = false;
+      stopped = listener.resigned(shard).toCompletableFuture();
+      var unused = stopped.thenRunAsync(this::elect, thread);
+    }
+  }
+
+  /** The ownership ends first, so that a writer knows why its write has failed. */
+  private void endOwnership() {
+    if (ownership != null) {
+      ownership.lost().complete(Done.getInstance());
+      ownership = null;
+      queue.close();
+    }
+  }
+}
