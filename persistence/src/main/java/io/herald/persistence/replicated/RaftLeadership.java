@@ -110,6 +110,7 @@ final class RaftLeadership implements Leadership {
   /** Starts to track the groups, once Raft has started. */
   void start(List<LocalReplica> groups) {
     shards.addAll(groups.stream().map(Shard::new).toList());
+    thread.execute(() -> shards.forEach(shard -> shard.rules.listen(listener)));
     Replicas.repeat(thread, 0, POLL_MILLIS, this::poll);
   }
 
