@@ -48,9 +48,6 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           Map.entry("akka.remote.RemoteActorRefProvider", Level.ERROR),
           // Warns about connections that ClusterTls closes.
           Map.entry("akka.stream.impl.io.TLSActor", Level.ERROR),
-          // Warns every 2 s during startup that other nodes are not ready. TopicGateway logs when
-          // clients actually have to wait.
-          Map.entry("akka.cluster.sharding.DDataShardCoordinator", Level.OFF),
           // Ratis logs each of its steps at INFO. RatisLog limits its warnings.
           Map.entry(RatisLog.LOGGER, Level.WARN),
           // The node itself reports that Cassandra is unavailable, once instead of at every

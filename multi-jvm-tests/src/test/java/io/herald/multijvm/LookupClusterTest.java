@@ -201,7 +201,10 @@ class LookupClusterTest {
     seen("/nodes", REMOVED_WITHIN, answer -> answer.get("producers").size() == NODES - 1);
     seen("/lookup?topic=left", isGone);
     nsqd(0).post("/pub?topic=left", "for its consumers, wherever they come back");
-    assertThat(nsqd(0).channelStats("left", "ch").get("depth").asInt()).isEqualTo(1);
+    Await.until(
+        "the inherited channel has the message",
+        () -> nsqd(0).channelStats("left", "ch").get("depth").asInt(),
+        depth -> depth == 1);
     start("127.0.0.1:0");
   }
 

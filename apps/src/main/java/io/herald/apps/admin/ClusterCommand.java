@@ -44,8 +44,7 @@ public final class ClusterCommand extends CommandGroup {
       return;
     }
     ClusterResponse cluster = client.read(answer, ClusterResponse.class);
-    String leader = cluster.leader().isEmpty() ? "" : ", led by " + cluster.leader();
-    out.println("cluster " + cluster.cluster() + leader);
+    out.println("cluster " + cluster.cluster());
     TextTable.of(cluster.members().stream().map(NodeRow::of).toList())
         .only(columns(cluster.inSyncReplicas().isPresent()))
         .lines()
