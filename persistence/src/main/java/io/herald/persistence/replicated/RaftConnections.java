@@ -3,7 +3,6 @@ package io.herald.persistence.replicated;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
-import io.herald.persistence.lease.NodeCalls;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -23,7 +22,6 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ExecutorService;
@@ -33,10 +31,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
-import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,7 +55,7 @@ import org.slf4j.LoggerFactory;
  * <p>Socket timeouts do not apply to writes, so a watchdog thread closes overdue connections
  * instead.
  */
-final class RaftConnections implements NodeCalls, AutoCloseable {
+final class RaftConnections implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RaftConnections.class);
 
   /** The timeout for calls that neither transfer much data nor wait for a slow disk. */
@@ -104,9 +100,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     ELECTION,
     READ_INDEX,
     REQUEST,
-    MEMBERS,
-    /** A call made through {@link NodeCalls}. */
-    BROKER;
+    MEMBERS;
 
     @SuppressWarnings("EnumOrdinal") // see above
     int code() {
@@ -137,10 +131,6 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
 
   private volatile CompletableFuture<Void> accepting = CompletableFuture.completedFuture(null);
   private volatile long messageBytesMax = MESSAGE_BYTES;
-  private volatile Handler broker =
-      request -> {
-        throw new IOException("this node is not running any topics");
-      };
   private volatile ServerSocketChannel listener; // null until this node starts listening
 
   /**
@@ -177,7 +167,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         connection = old == null ? connect(node, call) : old;
       } catch (IOException failure) { // callers in Ratis depend on the exception type
         misdirected.remove(node);
-        throw kind == Kind.BROKER ? new NotSentException(failure) : failure;
+        throw failure;
       }
       Frame answer;
       try {
@@ -189,7 +179,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         connection.close();
         // A restart of the peer closes all idle connections in the pool.
         boolean isStale = old != null && !connection.isAborted;
-        if (isStale && kind != Kind.BROKER && !Thread.currentThread().isInterrupted()) {
+        if (isStale && !Thread.currentThread().isInterrupted()) {
           continue;
         }
         if (System.nanoTime() - connection.deadline > 0) {
@@ -198,8 +188,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
         throw new IOException(node + " is not responding", failure);
       }
       if (answer.kind() == WRONG_NODE) {
-        IOException failure = onWrongNode(node, connection, answer);
-        throw kind == Kind.BROKER ? new NotSentException(failure) : failure;
+        throw onWrongNode(node, connection, answer);
       }
       misdirected.remove(node);
       refusing.remove(node);
@@ -235,33 +224,6 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
     return misdirected.values().stream().sorted().reduce((one, next) -> one + "; " + next);
   }
 
-  /**
-   * Relies on regular Raft calls to discard any pooled connections that were closed by a peer
-   * restart.
-   */
-  @Override
-  public CompletionStage<byte[]> callOnce(String node, byte[] request, Duration limit) {
-    return async(() -> unwrap(call(Endpoint.parse(node), Kind.BROKER, wrap(request), limit)));
-  }
-
-  @Override
-  public void setHandler(Handler handler) {
-    broker = handler;
-  }
-
-  /** Handles a {@link NodeCalls} request on behalf of the {@link Service}. */
-  MessageLite handleBrokerCall(byte[] request) throws IOException {
-    return wrap(broker.answer(unwrap(request)));
-  }
-
-  private static MessageLite wrap(byte[] bytes) {
-    return BytesValue.of(UnsafeByteOperations.unsafeWrap(bytes));
-  }
-
-  private static byte[] unwrap(byte[] message) throws IOException {
-    return BytesValue.parseFrom(message).getValue().toByteArray();
-  }
-
   /** Runs calls on another thread. */
   <T> CompletableFuture<T> async(Blocking<T> calls) {
     try {
@@ -275,7 +237,7 @@ final class RaftConnections implements NodeCalls, AutoCloseable {
           },
           threads);
     } catch (RejectedExecutionException | OutOfMemoryError noThread) {
-      return CompletableFuture.failedFuture(new NotSentException(noThread));
+      return CompletableFuture.failedFuture(new IOException(noThread));
     }
   }
 

@@ -284,12 +284,6 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
     return nextReads.computeIfAbsent(leader, first -> connections.async(read));
   }
 
-  /** Forwards a proposal to a remote leader. */
-  CompletableFuture<RaftClientReply> propose(RaftClientRequest request) {
-    RaftClientRequestProto proto = ClientProtoUtils.toRaftClientRequestProto(request);
-    return connections.async(() -> reply(callLeader(proto.getRpcRequest(), Kind.REQUEST, proto)));
-  }
-
   /** Aborts as soon as the group's leader changes. */
   private byte[] callLeader(RaftRpcRequestProto to, Kind kind, MessageLite request)
       throws IOException {
@@ -337,7 +331,6 @@ final class RaftTransport implements ServerFactory, RaftServerRpc, RaftServerAsy
       case ELECTION -> stand(StartLeaderElectionRequestProto.parseFrom(request));
       case READ_INDEX -> readIndex(ReadIndexRequestProto.parseFrom(request));
       case REQUEST -> submit(RaftClientRequestProto.parseFrom(request));
-      case BROKER -> connections.handleBrokerCall(request);
       case MEMBERS -> change(SetConfigurationRequestProto.parseFrom(request));
     };
   }

@@ -6,14 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.lease.NodeCalls;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
 import java.io.IOException;
-import java.net.ConnectException;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.security.KeyStore;
@@ -65,26 +63,6 @@ class RaftConnectionsTest {
     assertThat(call(caller, "two")).isEqualTo("two");
   }
 
-  /** A retry could store a message twice. */
-  @Test
-  void aBrokerCallIsNotRetriedAndReportsIfItWasNeverSent() throws Exception {
-    RaftConnections caller = start(first);
-    assertThatThrownBy(() -> callOnce(caller)).hasCauseInstanceOf(NodeCalls.NotSentException.class);
-    assertThatThrownBy(() -> call(caller, "one")).isInstanceOf(ConnectException.class);
-    RaftConnections before = start(second);
-    assertThat(callOnce(caller)).containsExactly(7);
-    before.close();
-    start(second);
-    assertThatThrownBy(() -> callOnce(caller)).hasCauseExactlyInstanceOf(IOException.class);
-  }
-
-  private byte[] callOnce(RaftConnections caller) {
-    return caller
-        .callOnce(second.toString(), new byte[] {7}, FOR_EVER)
-        .toCompletableFuture()
-        .join();
-  }
-
   /** The node at the second address has a different identity, as after an IP address swap. */
   @Test
   void aCallThatReachesTheWrongNodeIsNotHandledAndTheNextOneReconnects() throws Exception {
@@ -96,7 +74,6 @@ class RaftConnectionsTest {
 
     String reason = second + " resolves to 127.0.0.1, but the node at that address is pod-2:4550";
     assertThatThrownBy(() -> call(caller, "x".repeat(3 << 20))).hasMessage(reason);
-    assertThatThrownBy(() -> callOnce(caller)).hasCauseInstanceOf(NodeCalls.NotSentException.class);
     assertThat(new StatusExchange(caller).ask(List.of(second))).isEmpty();
     assertThat(handled).hasValue(0);
     assertThat(caller.misdirected()).hasValue(reason);
