@@ -98,7 +98,7 @@ groups:
           summary: "{{ $labels.instance }} has a slow disk; other nodes are running its topics"
 
       - alert: HeraldLeaseRenewalFailing
-        # Nodes that share a store renew their leases every two seconds.
+        # Nodes with the Cassandra store renew their leases every two seconds.
         expr: increase(herald_lease_renewal_failures_total[5m]) > 5 or increase(herald_leases_lost_total[15m]) > 0
         labels: { severity: warning }
         annotations:

@@ -1,7 +1,6 @@
 package io.herald.apps;
 
 import akka.Done;
-import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import akka.persistence.Persistence;
 import akka.persistence.cassandra.query.javadsl.CassandraReadJournal;
@@ -9,6 +8,7 @@ import akka.persistence.query.PersistenceQuery;
 import com.typesafe.config.Config;
 import io.herald.apps.cluster.ClusterAgreement;
 import io.herald.broker.BrokerStore;
+import io.herald.broker.LocalBroker;
 import io.herald.config.CassandraSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -25,13 +25,13 @@ import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
-import io.herald.persistence.lease.Leases;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** The Cassandra store, which also holds the node's leases. */
 final class CassandraNodeStore implements NodeStore {
@@ -108,13 +108,7 @@ final class CassandraNodeStore implements NodeStore {
   }
 
   @Override
-  public ActorSystemSetup addTo(ActorSystemSetup setup) {
-    return leases.addTo(setup);
-  }
-
-  @Override
   public BrokerStore open(ActorSystem<?> system) {
-    Leases begun = leases.begin(system);
     // The plugins prepare their statements at startup and do not retry, so start them now, while
     // Cassandra is known to be up.
     Persistence unused = Persistence.get(system);
@@ -125,15 +119,21 @@ final class CassandraNodeStore implements NodeStore {
         PersistenceQuery.get(system)
             .getReadJournalFor(CassandraReadJournal.class, CassandraConfig.PLUGINS.query()),
         DiskSpace.UNLIMITED,
-        io.herald.persistence.leadership.SoleLeader.INSTANCE,
+        leases.open(system),
         Optional.empty(),
         restoredMillis,
         this::unhealthyBecause);
   }
 
+  @Override
+  public CompletionStage<Done> join(
+      ActorSystem<?> system, LocalBroker broker, Supplier<Set<Endpoint>> reachable) {
+    return leases.join(system, broker, reachable);
+  }
+
   private Optional<String> unhealthyBecause() {
     StoreHealth now = health.health();
-    return now.isHealthy() ? Optional.empty() : Optional.of(now.reason());
+    return now.isHealthy() ? leases.unhealthyBecause() : Optional.of(now.reason());
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static java.util.stream.Collectors.toUnmodifiableSet;
 
+import akka.Done;
 import akka.actor.BootstrapSetup;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
@@ -192,6 +193,10 @@ final class Node {
   private void recover(LookupRegistry lookup) throws Exception {
     await("recovering the store", shutdown.unlessEnded(store.recover()), store.recoveryLimit());
     await("finding the stored topics", shutdown.unlessEnded(broker.findStoredTopics()));
+    awaitOthers(
+        "joining the cluster",
+        store.join(system, broker, cluster::reachable),
+        START_DEADLINE.plus(settings.cluster().clusterJoinTimeout()));
     syncLookupRegistry();
     if (settings.store().store().isShared()) {
       awaitListed(lookup);
@@ -411,15 +416,16 @@ final class Node {
     }
   }
 
-  /**
-   * Fetches the lookup registry from the other nodes. If they reject this node, the failure has the
-   * reason.
-   */
   private void syncLookupRegistry() throws Exception {
+    awaitOthers(
+        "reading the lookup registry of the other nodes", cluster.syncRegistry(), START_DEADLINE);
+  }
+
+  /** Waits for the other nodes. If they reject this node, the failure has the reason. */
+  private void awaitOthers(String what, CompletionStage<Done> stage, Duration limit)
+      throws Exception {
     try {
-      await(
-          "reading the lookup registry of the other nodes",
-          shutdown.unlessEnded(cluster.syncRegistry()));
+      await(what, shutdown.unlessEnded(stage), limit);
     } catch (IllegalStateException failure) {
       throw failure.getCause() instanceof IllegalStateException refusal ? refusal : failure;
     }

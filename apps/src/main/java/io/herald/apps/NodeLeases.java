@@ -1,73 +1,142 @@
 package io.herald.apps;
 
-import akka.actor.setup.ActorSystemSetup;
+import static java.util.stream.Collectors.joining;
+
+import akka.Done;
 import akka.actor.typed.ActorSystem;
+import io.herald.apps.cluster.ClusterView;
+import io.herald.broker.LocalBroker;
+import io.herald.broker.cluster.LoadBalancer;
+import io.herald.config.Endpoint;
 import io.herald.config.Settings;
+import io.herald.lookup.actor.NodeActors;
+import io.herald.persistence.leadership.Leadership;
+import io.herald.persistence.lease.LeaseLeadership;
+import io.herald.persistence.lease.LeaseLeadership.LeaseHolder;
 import io.herald.persistence.lease.LeaseTable;
 import io.herald.persistence.lease.LeaseThread;
-import io.herald.persistence.lease.Leases;
 import io.herald.persistence.lease.SessionFile;
-import io.herald.persistence.lease.TableLeases;
+import io.herald.protocol.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Manages the leases of a node with a shared store, from startup to shutdown. */
+/** Manages the shard leases of a node with the Cassandra store, from startup to shutdown. */
 final class NodeLeases implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NodeLeases.class);
+  private static final Duration LOG_INTERVAL = Duration.ofSeconds(5);
 
   /** How long ending the session may take; otherwise other nodes wait for the lease to expire. */
   private static final Duration CLOSE_LIMIT = Duration.ofSeconds(2);
 
   private final LeaseThread thread = new LeaseThread();
+  private final LeaseTable table;
+  private final Settings settings;
   private final SessionFile sessionFile;
   private final CompletionStage<Boolean> formerEnded;
-  private final TableLeases leases;
-  private volatile ActorSystem<?> system; // set by begin, before the first session
+  private final CompletableFuture<Done> joined = new CompletableFuture<>();
+  private volatile LeaseLeadership leadership; // null until it is opened
 
   /** Ends the session left by the node's previous run. The data directory must be locked. */
   NodeLeases(LeaseTable table, Settings settings, Path directory) {
+    this.table = table;
+    this.settings = settings;
     this.sessionFile = new SessionFile(directory);
-    this.formerEnded = sessionFile.endFormer(table); // early, because joining may take a while
-    this.leases =
-        new TableLeases(
-            table, thread, settings.leaseDuration(), settings.node().nodeName(), this::newSession);
+    this.formerEnded = sessionFile.endFormer(table); // early, so that its shards fail over
   }
 
-  private String newSession() {
-    String session = java.util.UUID.randomUUID() + "@" + system.address().hostPort() + "#0";
+  /** Creates the leadership, which leads nothing until {@link #join}. */
+  Leadership open(ActorSystem<?> system) {
+    var holder =
+        new LeaseHolder(
+            Endpoint.parse(NodeActors.endpoint(system.address())),
+            settings.node().nodeName(),
+            settings.cassandra().leaseDuration());
+    leadership = new LeaseLeadership(table, thread, holder, () -> newSession(holder));
+    return leadership;
+  }
+
+  private String newSession(LeaseHolder holder) {
+    String session = holder.session(UUID.randomUUID().toString());
     sessionFile.write(session);
     return session;
   }
 
-  /** Makes these leases available to the cluster's split brain resolver. */
-  ActorSystemSetup addTo(ActorSystemSetup setup) {
-    return setup;
+  /** See {@link NodeStore#join}. */
+  CompletionStage<Done> join(
+      ActorSystem<?> system, LocalBroker broker, Supplier<Set<Endpoint>> reachable) {
+    broker.stats().leases(() -> Optional.of(leadership.metrics()));
+    Duration round = settings.cluster().rebalanceInterval();
+    LoadBalancer.start(system, leadership, broker::shardLoads, leadership::acceptsShards, round);
+    CompletionStage<?> unused =
+        formerEnded
+            .exceptionally(failure -> false) // the old lease expires instead
+            .thenCompose(
+                isEnded -> {
+                  if (isEnded) {
+                    LOG.info("Released the partitions that this node's previous run still owned");
+                  }
+                  return leadership.start(reachable);
+                })
+            .thenAccept(joined::complete);
+    Duration timeout = settings.cluster().clusterJoinTimeout();
+    String error = "could not join the cluster within " + GoDuration.format(timeout) + ": ";
+    thread.after(
+        timeout,
+        () -> {
+          if (!joined.isDone()) {
+            joined.completeExceptionally(new IllegalStateException(error + obstacle()));
+          }
+        });
+    thread.after(LOG_INTERVAL, this::logWaiting);
+    return joined;
   }
 
-  Leases begin(ActorSystem<?> started) {
-    system = started;
-    CompletionStage<Void> unused =
-        formerEnded.handle(
-            (isEnded, failure) -> {
-              if (failure == null && isEnded) {
-                LOG.info("Released the partitions that this node's previous run still owned");
-              }
-              leases.start(); // on failure, the old lease expires automatically
-              return null;
-            });
-    return leases;
+  private void logWaiting() {
+    if (!joined.isDone()) {
+      LOG.info("Still trying to join the cluster: {}", obstacle());
+      thread.after(LOG_INTERVAL, this::logWaiting);
+    }
+  }
+
+  private String obstacle() {
+    String nodes = leadership.nodes().stream().map(Endpoint::toString).collect(joining(", "));
+    if (nodes.isEmpty()) {
+      return "waiting for a lease from Cassandra. Check that it accepts writes, and that no node"
+          + " of an earlier version still uses the keyspace";
+    }
+    return ClusterView.noResponseFromSeeds(settings)
+        .map(silence -> silence + ". Running nodes of the cluster: " + nodes)
+        .orElse(
+            "other nodes use the same Cassandra keyspace: "
+                + nodes
+                + ". To join them, use one of them as --cluster-seed; to start a separate"
+                + " cluster, use another --cassandra-keyspace");
+  }
+
+  /** Why this node cannot serve although it reaches Cassandra; empty if it can. */
+  Optional<String> unhealthyBecause() {
+    return leadership.isCutOff()
+        ? Optional.of("this node cannot reach the nodes that run the topics")
+        : Optional.empty();
   }
 
   @Override
   public void close() {
     try {
-      leases.close().toCompletableFuture().get(CLOSE_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+      if (leadership != null) {
+        leadership.close().toCompletableFuture().get(CLOSE_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (ExecutionException | TimeoutException failure) {

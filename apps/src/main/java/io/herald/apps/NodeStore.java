@@ -7,6 +7,8 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.apps.cluster.LocalNodeStatus;
 import io.herald.broker.BrokerStore;
+import io.herald.broker.LocalBroker;
+import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.http.response.ReplicaResponse;
 import io.herald.persistence.journal.DataDirectory;
@@ -14,7 +16,10 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** The configured store; opened before the ActorSystem and closed after it. */
 interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
@@ -37,7 +42,9 @@ interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
   }
 
   /** Adds what the store needs to the ActorSystem's setup. */
-  ActorSystemSetup addTo(ActorSystemSetup setup);
+  default ActorSystemSetup addTo(ActorSystemSetup setup) {
+    return setup;
+  }
 
   /**
    * Starts what the store needs before the node joins; fails if the other nodes reject this one.
@@ -49,6 +56,18 @@ interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
 
   /** Repairs damage from a crash; completes when the store can be used. */
   CompletionStage<Done> recover();
+
+  /**
+   * Starts to take shards, if the store does not elect their leaders itself. Called once the broker
+   * listens for them.
+   *
+   * @param reachable supplies the cluster addresses of the nodes that this one has contact with
+   * @return fails, with a message for the operator, after {@code --cluster-join-timeout}
+   */
+  default CompletionStage<Done> join(
+      ActorSystem<?> system, LocalBroker broker, Supplier<Set<Endpoint>> reachable) {
+    return CompletableFuture.completedFuture(Done.getInstance());
+  }
 
   default Duration recoveryLimit() {
     return Node.START_DEADLINE;

@@ -23,7 +23,6 @@ import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.placement.LoadMeter;
-import io.herald.broker.placement.PartitionShards;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
@@ -60,6 +59,7 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -146,7 +146,7 @@ public final class LocalBroker implements Broker {
     this.meter =
         new LoadMeter(
             stats,
-            new PartitionShards(store.leadership().shards()),
+            store.leadership()::shardOf,
             system.settings().config().getInt("herald.placement.idle-load"),
             settings
                 .cluster()
@@ -313,6 +313,11 @@ public final class LocalBroker implements Broker {
   /** The load of this node's partitions in messages per second; see {@link LoadMeter}. */
   public double load() {
     return meter.load();
+  }
+
+  /** The loads of this node's shards that have partitions, in messages per second. */
+  public Map<Integer, Double> shardLoads() {
+    return meter.shardLoads();
   }
 
   /**

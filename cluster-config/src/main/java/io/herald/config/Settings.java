@@ -1,6 +1,5 @@
 package io.herald.config;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
@@ -27,12 +26,5 @@ public record Settings(
   /** The defaults with flags such as {@code --tcp-address=127.0.0.1:0}; no environment. */
   public static Settings ofFlags(String... flags) {
     return SettingsLoader.load(List.of(flags), Map.of()).settings();
-  }
-
-  /** How long a node retains ownership after it last renewed its lease in the store. */
-  public Duration leaseDuration() {
-    return store.store() == StoreSettings.Kind.REPLICATED
-        ? cluster.clusterFailureAfter()
-        : cassandra.leaseDuration();
   }
 }

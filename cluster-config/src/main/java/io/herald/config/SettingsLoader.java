@@ -175,7 +175,6 @@ public final class SettingsLoader {
       putDefault(ClusterSettings.CLUSTER_ADDRESS, Optional.of(own.get(0)));
     }
     putDefault(ClusterSettings.REBALANCE_INTERVAL, Duration.ofSeconds(2));
-    putDefault(CassandraSettings.LEASE_DURATION, Duration.ofSeconds(3));
   }
 
   /**

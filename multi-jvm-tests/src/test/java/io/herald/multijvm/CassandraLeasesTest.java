@@ -1,20 +1,29 @@
 package io.herald.multijvm;
 
+import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.Done;
+import com.datastax.oss.driver.api.core.CqlSession;
+import io.herald.config.Endpoint;
 import io.herald.persistence.cassandra.CassandraChecks;
 import io.herald.persistence.cassandra.CassandraConnection;
 import io.herald.persistence.cassandra.CassandraContact;
 import io.herald.persistence.cassandra.CassandraLeaseTable;
+import io.herald.persistence.leadership.Leadership;
 import io.herald.persistence.leadership.Ownership;
+import io.herald.persistence.lease.LeaseLeadership;
+import io.herald.persistence.lease.LeaseLeadership.LeaseHolder;
 import io.herald.persistence.lease.LeaseThread;
-import io.herald.persistence.lease.TableLeases;
 import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -27,43 +36,45 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @HeraldOnly("has no such store")
 class CassandraLeasesTest {
   private static final Duration LEASE = Duration.ofSeconds(5);
-  private static final long LIMIT_SECONDS = 60;
+  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Endpoint FIRST = new Endpoint("first", 4550);
+  private static final Endpoint SECOND = new Endpoint("second", 4550);
 
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
   @Test
-  void ownershipMovesBetweenNodes() throws Exception {
+  void shardsMoveBetweenNodesWithEpochsAboveThoseOfAnEarlierVersion() throws Exception {
     String keyspace = SharedCassandra.newKeyspace();
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
-    try (Node first = new Node(keyspace);
-        Node second = new Node(keyspace);
-        Node third = new Node(keyspace)) {
-      Ownership one = first.acquire("t|0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      assertThat(one.isValid()).isTrue();
+    try (Node first = new Node(keyspace, FIRST);
+        Node second = new Node(keyspace, SECOND)) {
+      long legacyEpoch = 2 * System.currentTimeMillis();
+      try (CqlSession session = CASSANDRA.process().session()) {
+        session.execute(
+            "INSERT INTO %s.ownerships (key, epoch, owner) VALUES ('topic|t', %d, '')"
+                .formatted(keyspace, legacyEpoch));
+      }
+      first.start();
+      Ownership one = first.awaitShard(0);
+      assertThat(one.epoch()).isGreaterThan(legacyEpoch);
 
-      CompletableFuture<Ownership> waiting = second.acquire("t|0");
-      Await.pass(LEASE.plus(LEASE));
-      assertThat(waiting).as("while the first lives and renews").isNotDone();
-      assertThat(one.isValid()).as("two leases later").isTrue();
-
-      first.leases.release("t|0", one).toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      Ownership two = waiting.get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      assertThat(one.isValid()).as("given back").isFalse();
+      second.start();
+      second.awaitShard(1);
+      Await.until("the first knows the second", LIMIT, first.leadership::nodes, n -> n.size() == 2);
+      first.leadership.transfer(0, SECOND).toCompletableFuture().get(LIMIT.toSeconds(), SECONDS);
+      Ownership two = second.awaitShard(0);
+      assertThat(one.isValid()).as("transferred").isFalse();
       assertThat(two.epoch()).isGreaterThan(one.epoch());
 
-      second.falls();
-      Ownership three = third.acquire("t|0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      assertThat(two.isValid()).as("its node fell silent").isFalse();
-      assertThat(three.isValid()).isTrue();
+      second.crash();
+      Ownership three = first.awaitShard(0);
+      assertThat(two.isValid()).as("its lease has expired").isFalse();
       assertThat(three.epoch()).isGreaterThan(two.epoch());
 
-      third.leases.close().toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      Ownership four = first.acquire("t|0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      assertThat(four.isValid()).as("the third has stopped in good order").isTrue();
-
-      first.leases.forget("t|0").toCompletableFuture().get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      Ownership reacquired = first.acquire("t|0").get(LIMIT_SECONDS, TimeUnit.SECONDS);
-      assertThat(reacquired.epoch()).as("in its next life").isGreaterThan(four.epoch());
+      first.leadership.close().toCompletableFuture().get(LIMIT.toSeconds(), SECONDS);
+      assertThat(new CassandraLeaseTable(first.connection).sessions())
+          .succeedsWithin(LIMIT)
+          .isEqualTo(Map.of());
     }
   }
 
@@ -72,40 +83,61 @@ class CassandraLeasesTest {
   void theWriteSizeLimitIsReadFromCassandra() throws Exception {
     String keyspace = SharedCassandra.newKeyspace();
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
-    try (Node node = new Node(keyspace)) {
+    try (Node node = new Node(keyspace, FIRST)) {
       assertThat(new CassandraChecks(node.connection, false).writeBytesMax())
           .isBetween(7 << 20, 8 << 20);
     }
   }
 
-  private static final class Node implements AutoCloseable {
+  private static final class Node implements Leadership.Listener, AutoCloseable {
     private final CassandraConnection connection;
     private final LeaseThread thread = new LeaseThread();
-    private final TableLeases leases;
+    private final LeaseLeadership leadership;
+    private final Map<Integer, Ownership> led = new ConcurrentHashMap<>();
 
-    Node(String keyspace) throws Exception {
+    Node(String keyspace, Endpoint self) throws Exception {
       String address = CASSANDRA.process().address();
       connection =
           CassandraConnection.open(
-              new CassandraContact(List.of(address), "datacenter1", keyspace, "", ""),
-              Duration.ofSeconds(LIMIT_SECONDS));
-      leases =
-          new TableLeases(
+              new CassandraContact(List.of(address), "datacenter1", keyspace, "", ""), LIMIT);
+      LeaseHolder holder = new LeaseHolder(self, "node", LEASE);
+      leadership =
+          new LeaseLeadership(
               new CassandraLeaseTable(connection),
               thread,
-              LEASE,
-              "node",
-              () -> UUID.randomUUID().toString());
-      leases.start();
+              holder,
+              () -> holder.session(UUID.randomUUID().toString()));
     }
 
-    CompletableFuture<Ownership> acquire(String key) {
-      return leases.acquire(key).toCompletableFuture();
+    void start() {
+      leadership.listen(this);
+      var unused = leadership.start(() -> Set.of(FIRST, SECOND));
     }
 
-    /** Simulates a crash: stops without notifying the other nodes. */
-    void falls() {
+    Ownership awaitShard(int shard) throws Exception {
+      return Await.until(
+          "it leads shard " + shard, LIMIT, () -> led.get(shard), o -> o != null && o.isValid());
+    }
+
+    /** Stops without notifying the other nodes. */
+    void crash() {
       thread.close();
+    }
+
+    @Override
+    public void elected(int shard, Ownership ownership) {
+      led.put(shard, ownership);
+    }
+
+    @Override
+    public CompletionStage<Done> resigned(int shard) {
+      led.remove(shard);
+      return CompletableFuture.completedFuture(Done.getInstance());
+    }
+
+    @Override
+    public void leaderChanged(int shard) {
+      // nothing is routed
     }
 
     @Override

@@ -16,7 +16,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
@@ -35,7 +34,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
 class PlacementByLoadTest {
   private static final int TOPICS = 8;
-  private static final int HOT_TOPICS = 3;
+
+  /** Their shards are six apart, so round robin puts them on one node of two, and of three. */
+  private static final List<String> HOT = List.of("hotA", "hotG", "hotM");
+
   private static final int BATCH = 20;
   private static final Duration BETWEEN_BATCHES = Duration.ofMillis(50);
   private static final Duration LIMIT = Duration.ofSeconds(90);
@@ -88,30 +90,22 @@ class PlacementByLoadTest {
       http().change("/topic/create?topic=topic" + i);
       http().change("/channel/create?topic=topic" + i + "&channel=channel");
     }
-    Map<Integer, Set<String>> halves =
-        Await.until(
-            "each node has half of the topics",
-            LIMIT,
-            this::topicsByNode,
-            topics -> topics.values().stream().allMatch(has -> has.size() == TOPICS / 2));
-    List<String> hot = halves.values().iterator().next().stream().limit(HOT_TOPICS).toList();
-    for (String topic : hot) {
+    Await.until(
+        "each node has half of the topics",
+        LIMIT,
+        this::topicsByNode,
+        topics -> topics.values().stream().allMatch(has -> has.size() == TOPICS / 2));
+    for (String topic : HOT) {
+      http().change("/topic/create?topic=" + topic);
+      http().change("/channel/create?topic=" + topic + "&channel=channel");
       publishers.put(topic, new Publisher(topic));
       publishers.get(topic).start();
     }
-    Await.until(
-        hot + " are on both nodes",
-        LIMIT,
-        this::topicsByNode,
-        topics -> nodesOf(hot, topics).size() == 2);
+    awaitHotTopicsOn(2);
     assertThat(cluster().get("members").findValues("load")).anyMatch(load -> load.asInt() > BATCH);
 
     join();
-    Await.until(
-        hot + " are on three nodes",
-        LIMIT,
-        this::topicsByNode,
-        topics -> nodesOf(hot, topics).size() == HOT_TOPICS);
+    awaitHotTopicsOn(3);
     assertThat(nodes.stream().flatMap(node -> node.logged("moving shards").stream()))
         .as("why they moved")
         .hasSizeGreaterThan(1)
@@ -133,12 +127,13 @@ class PlacementByLoadTest {
     }
   }
 
-  /** The TCP ports of the nodes that have these topics. */
-  private static Set<Integer> nodesOf(List<String> topics, Map<Integer, Set<String>> byNode) {
-    return byNode.entrySet().stream()
-        .filter(node -> node.getValue().stream().anyMatch(topics::contains))
-        .map(Map.Entry::getKey)
-        .collect(Collectors.toSet());
+  private void awaitHotTopicsOn(int count) throws Exception {
+    Await.until(
+        HOT + " are on " + count + " nodes",
+        LIMIT,
+        () -> HOT.stream().map(this::nodesWith).toList(),
+        ports ->
+            ports.stream().allMatch(each -> each.size() == 1) && Set.copyOf(ports).size() == count);
   }
 
   private Map<Integer, Set<String>> topicsByNode() {

@@ -58,8 +58,8 @@ public final class ClusterAgreement {
   private static Map<String, String> shared(Settings settings) {
     Map<String, String> points = new LinkedHashMap<>();
     points.put("cassandra-keyspace", settings.cassandra().cassandraKeyspace());
-    // Each node uses its own setting to decide whether another node's lease has expired.
-    points.put("lease-duration", GoDuration.format(settings.leaseDuration()));
+    // Nodes check each other's leases at an interval that depends on their own setting.
+    points.put("lease-duration", GoDuration.format(settings.cassandra().leaseDuration()));
     // A message accepted by one node may be delivered by another.
     points.put("max-msg-size", Integer.toString(settings.broker().maxMsgSize()));
     points.put("max-body-size", Integer.toString(settings.broker().maxBodySize()));

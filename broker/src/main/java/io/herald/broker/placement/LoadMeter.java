@@ -5,11 +5,12 @@ import static io.herald.broker.stats.Count.*;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.TopicStats;
-import io.herald.protocol.name.TopicName;
+import io.herald.persistence.leadership.TopicOrPartition;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.LongSupplier;
+import java.util.function.ToIntFunction;
 
 /**
  * Measures the load of this node's partitions by comparing the /stats counters with their previous
@@ -19,21 +20,19 @@ public final class LoadMeter {
   private static final double BYTES_PER_MESSAGE = 1024;
   private static final double NANOS_PER_SECOND = 1e9;
 
-  private record Partition(TopicName topic, int index) {}
-
   private final BrokerStats stats;
-  private final PartitionShards shards;
+  private final ToIntFunction<TopicOrPartition> shards;
   private final double idleLoad; // load of an idle partition
   private final long intervalNanos; // minimum time between measurements
   private final LongSupplier nanoTime;
-  private Map<Partition, Double> work = Map.of(); // cumulative, in messages
+  private Map<TopicOrPartition, Double> work = Map.of(); // cumulative, in messages
   private Map<Integer, Double> shardLoads = Map.of();
   private double load;
   private long measuredAt;
 
   public LoadMeter(
       BrokerStats stats,
-      PartitionShards shards,
+      ToIntFunction<TopicOrPartition> shards,
       double idleLoad,
       Duration interval,
       LongSupplier nanoTime) {
@@ -63,7 +62,7 @@ public final class LoadMeter {
       return;
     }
     double seconds = (now - measuredAt) / NANOS_PER_SECOND;
-    Map<Partition, Double> before = work;
+    Map<TopicOrPartition, Double> before = work;
     work = work();
     measuredAt = now;
     load = 0;
@@ -74,19 +73,18 @@ public final class LoadMeter {
           if (doneBefore != null) {
             double rate = Math.max(0, done - doneBefore) / seconds;
             load += rate;
-            loads.merge(
-                shards.of(partition.topic(), partition.index()), rate + idleLoad, Double::sum);
+            loads.merge(shards.applyAsInt(partition), rate + idleLoad, Double::sum);
           }
         });
     shardLoads = Map.copyOf(loads);
   }
 
-  private Map<Partition, Double> work() {
-    Map<Partition, Double> all = new HashMap<>();
+  private Map<TopicOrPartition, Double> work() {
+    Map<TopicOrPartition, Double> all = new HashMap<>();
     for (TopicStats topic : stats.topics().values()) {
       topic
           .partitions()
-          .forEach(index -> all.put(new Partition(topic.name(), index), work(topic, index)));
+          .forEach(index -> all.put(TopicOrPartition.of(topic.name(), index), work(topic, index)));
     }
     return all;
   }

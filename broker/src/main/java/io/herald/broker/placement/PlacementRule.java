@@ -11,7 +11,7 @@ import java.util.TreeSet;
 import java.util.function.IntToDoubleFunction;
 
 /**
- * Decides which node a shard runs on, and which shards move to balance the load.
+ * Decides which shards move to balance the load.
  *
  * <p>A move briefly interrupts partitions, so it must be worthwhile. A shard with load w may move
  * from a node with load H to the node with the lowest load, C, if
@@ -36,26 +36,6 @@ public final class PlacementRule {
 
   public PlacementRule(Limits limits) {
     this.limits = limits;
-  }
-
-  /**
-   * Places a new shard on the node with the lowest load or, in case of a tie, on the one whose
-   * shards are farthest away on the shard ring.
-   *
-   * @param nodes the available nodes, at least one, with their shards
-   */
-  public String place(
-      int shard, Map<String, ? extends Collection<Integer>> nodes, IntToDoubleFunction loads) {
-    List<NodeShare> shares = shares(nodes, loads);
-    double least = shares.stream().mapToDouble(share -> share.load).min().orElseThrow();
-    return shares.stream()
-        .filter(share -> share.load <= least + limits.idleLoad() / 2)
-        .min(
-            Comparator.comparingInt((NodeShare share) -> -distance(share, shard))
-                .thenComparing(share -> share.load)
-                .thenComparing(share -> share.node))
-        .orElseThrow()
-        .node;
   }
 
   /**

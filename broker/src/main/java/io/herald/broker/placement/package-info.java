@@ -1,5 +1,5 @@
 /**
- * Decides which nodes partitions run on. Plain Java, with no Akka and no clock.
+ * Decides which shards move to balance the load. Plain Java, with no Akka and no clock.
  *
  * <p>A shard contains several partitions, which move together. Its load is the number of messages
  * per second that are published, plus those finished by each channel, plus one for each KiB
@@ -8,7 +8,7 @@
  * evenly.
  *
  * <pre>
- * counters ─► LoadMeter (each node) ─► ShardLoads (on the coordinator) ─► PlacementRule ─► Move
+ * counters ─► LoadMeter (each node) ─► ShardLoads (on one node) ─► PlacementRule ─► Move
  * </pre>
  */
 package io.herald.broker.placement;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.Counts;
+import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -19,19 +20,9 @@ class LoadMeterTest {
   private static final double IDLE = 10;
 
   private final BrokerStats stats = new BrokerStats(Instant.EPOCH);
-  private final PartitionShards shards = new PartitionShards(128);
-  private final int first = shards.of(ORDERS, 0);
   private long now;
   private final LoadMeter meter =
-      new LoadMeter(stats, shards, IDLE, Duration.ofSeconds(5), () -> now);
-
-  @Test
-  void aTopicsPartitionsAreAdjacentOnTheRing() {
-    for (int partition = 0; partition < 128; partition++) {
-      assertThat(shards.of(ORDERS, partition)).isEqualTo((first + partition) % 128);
-    }
-    assertThat(shards.of(ORDERS, 128)).isEqualTo(first);
-  }
+      new LoadMeter(stats, TopicOrPartition::partition, IDLE, Duration.ofSeconds(5), () -> now);
 
   @Test
   void publishedAndFinishedMessagesAreCountedPerSecond() {
@@ -50,8 +41,7 @@ class LoadMeterTest {
     channel.set(DEFERRED, 5);
     after(10);
     assertThat(meter.load()).isEqualTo((1000 + 200 + 1050) / 10.0);
-    assertThat(meter.shardLoads())
-        .isEqualTo(Map.of(first, meter.load() + IDLE, shards.of(ORDERS, 1), IDLE));
+    assertThat(meter.shardLoads()).isEqualTo(Map.of(0, meter.load() + IDLE, 1, IDLE));
 
     after(5);
     assertThat(meter.load()).as("silent since").isZero();
@@ -81,7 +71,7 @@ class LoadMeterTest {
     after(5);
     assertThat(meter.load()).isZero();
     after(5);
-    assertThat(meter.shardLoads()).isEqualTo(Map.of(first, IDLE));
+    assertThat(meter.shardLoads()).isEqualTo(Map.of(0, IDLE));
   }
 
   private void after(long seconds) {

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.herald.broker.placement.PlacementRule.Limits;
 import io.herald.broker.placement.PlacementRule.Move;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -23,27 +22,6 @@ class PlacementRuleTest {
   private final PlacementRule rule = new PlacementRule(LIMITS);
   private final Map<String, Set<Integer>> nodes = new TreeMap<>();
   private final Map<Integer, Double> loads = new HashMap<>();
-
-  @Test
-  void adjacentShardsGoToDifferentNodesWhenLoadsAreEven() {
-    nodes("a", "b", "c");
-    for (int topic : List.of(5, 90, 40, 7)) { // some of the last topic's shards are already placed
-      Set<String> taken = new HashSet<>();
-      for (int shard = topic; shard < topic + 3; shard++) {
-        taken.add(nodeOf(shard));
-      }
-      assertThat(taken).as("nodes of shards from %d", topic).hasSize(3);
-    }
-  }
-
-  @Test
-  void aNewShardGoesToTheNodeWithTheLeastLoad() {
-    has("a", 1, 500);
-    has("b", 2, 100);
-    has("b", 3, 100);
-    has("c", 4, 300);
-    assertThat(rule.place(9, nodes, this::load)).isEqualTo("b");
-  }
 
   @Test
   void idleShardsAreSpreadByCount() {
@@ -142,7 +120,6 @@ class PlacementRuleTest {
   void aSingleNodeKeepsEverything() {
     has("a", 1, 1000);
     assertThat(round()).isEmpty();
-    assertThat(rule.place(2, nodes, this::load)).isEqualTo("a");
     nodes.clear();
     assertThat(rule.round(nodes, this::load)).isEmpty();
   }
@@ -161,17 +138,6 @@ class PlacementRuleTest {
 
   private double load(int shard) {
     return loads.getOrDefault(shard, IDLE);
-  }
-
-  private String nodeOf(int shard) {
-    for (Map.Entry<String, Set<Integer>> each : nodes.entrySet()) {
-      if (each.getValue().contains(shard)) {
-        return each.getKey();
-      }
-    }
-    String node = rule.place(shard, nodes, this::load);
-    has(node, shard, IDLE);
-    return node;
   }
 
   private List<Move> round() {

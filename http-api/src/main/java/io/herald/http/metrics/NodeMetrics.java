@@ -174,17 +174,16 @@ public final class NodeMetrics {
       disk.isSlow().ifPresent(isSlow -> gauge("herald_disk_slow", help, isSlow ? 1 : 0));
     }
 
-    /** Adds the lease metrics, if the nodes share a store and own topics through leases. */
+    /** Adds the lease metrics, which only the Cassandra store has. */
     void addLeases(BrokerStats.Leases leases) {
-      gauge("herald_leases", "Topics and partitions that the node owns.", leases.held());
+      gauge("herald_leases", "Shards that the node leads.", leases.held());
       counter(
           "herald_lease_renewal_failures",
           "Lease renewals to which Cassandra did not respond.",
           leases.failedRenewals());
       counter(
           "herald_leases_lost",
-          "Topics and partitions that the node lost because its lease was not renewed"
-              + " in time.",
+          "Shards that the node lost because its lease was not renewed" + " in time.",
           leases.lost());
       gauge(
           "herald_lease_remaining_seconds",

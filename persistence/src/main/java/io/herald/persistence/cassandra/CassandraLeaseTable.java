@@ -1,20 +1,25 @@
 package io.herald.persistence.cassandra;
 
 import akka.Done;
-import com.datastax.oss.driver.api.core.ConsistencyLevel;
 import com.datastax.oss.driver.api.core.cql.AsyncResultSet;
 import com.datastax.oss.driver.api.core.cql.Row;
-import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import io.herald.persistence.lease.LeaseTable;
+import io.herald.persistence.lease.ShardMap;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.StreamSupport;
 
 /** The lease tables in Cassandra. Every change is a lightweight transaction. */
 public final class CassandraLeaseTable implements LeaseTable {
   private static final String RENEWALS = "renewals";
+  private static final String EPOCH = "epoch";
+
+  /** The key of the only row in use. Earlier versions had a row for each topic and partition. */
+  private static final String SHARD_MAP = "shards";
 
   private final CassandraConnection connection;
   private final String sessions;
@@ -77,49 +82,48 @@ public final class CassandraLeaseTable implements LeaseTable {
   }
 
   @Override
-  public CompletionStage<Optional<Owner>> owner(String key) {
-    SimpleStatement read =
-        CassandraConnection.statement(
-                "SELECT epoch, owner FROM " + ownerships + " WHERE key = ?", key)
-            .setConsistencyLevel(ConsistencyLevel.SERIAL);
-    return connection
-        .session()
-        .executeAsync(read)
+  public CompletionStage<Optional<ShardMap>> shards() {
+    return execute("SELECT epoch, owner FROM " + ownerships + " WHERE key = ?", SHARD_MAP)
         .thenApply(
             result ->
                 Optional.ofNullable(result.one())
-                    .map(row -> new Owner(row.getLong("epoch"), row.getString("owner"))));
+                    .map(row -> ShardMap.parse(row.getLong(EPOCH), row.getString("owner"))));
   }
 
   @Override
-  public CompletionStage<Boolean> change(String key, Optional<Owner> from, Owner to) {
-    CompletionStage<AsyncResultSet> changed =
-        from.isEmpty()
-            ? execute(
-                "INSERT INTO " + ownerships + " (key, epoch, owner) VALUES (?, ?, ?) IF NOT EXISTS",
-                key,
-                to.epoch(),
-                to.session())
-            : execute(
-                "UPDATE "
-                    + ownerships
-                    + " SET epoch = ?, owner = ? WHERE key = ? IF epoch = ? AND owner = ?",
-                to.epoch(),
-                to.session(),
-                key,
-                from.get().epoch(),
-                from.get().session());
-    return changed.thenApply(AsyncResultSet::wasApplied);
-  }
-
-  @Override
-  public CompletionStage<Boolean> forget(String key, Owner owner) {
+  public CompletionStage<Done> create(ShardMap first) {
     return execute(
-            "DELETE FROM " + ownerships + " WHERE key = ? IF epoch = ? AND owner = ?",
-            key,
-            owner.epoch(),
-            owner.session())
+            "INSERT INTO " + ownerships + " (key, epoch, owner) VALUES (?, ?, ?) IF NOT EXISTS",
+            SHARD_MAP,
+            first.version(),
+            first.format())
+        .thenApply(result -> Done.getInstance());
+  }
+
+  @Override
+  public CompletionStage<Boolean> replace(ShardMap next) {
+    return execute(
+            "UPDATE " + ownerships + " SET epoch = ?, owner = ? WHERE key = ? IF epoch = ?",
+            next.version(),
+            next.format(),
+            SHARD_MAP,
+            next.version() - 1)
         .thenApply(AsyncResultSet::wasApplied);
+  }
+
+  @Override
+  public CompletionStage<Long> highestEpoch() {
+    return execute("SELECT epoch FROM " + ownerships).thenCompose(page -> highestEpoch(page, 0));
+  }
+
+  private static CompletionStage<Long> highestEpoch(AsyncResultSet page, long before) {
+    long highest =
+        StreamSupport.stream(page.currentPage().spliterator(), false)
+            .mapToLong(row -> row.getLong(EPOCH))
+            .reduce(before, Math::max);
+    return page.hasMorePages()
+        ? page.fetchNextPage().thenCompose(next -> highestEpoch(next, highest))
+        : CompletableFuture.completedFuture(highest);
   }
 
   private CompletionStage<AsyncResultSet> execute(String cql, Object... values) {

@@ -7,23 +7,11 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The two tables that all nodes share: sessions and owners. Every change is a compare-and-set, and
- * all nodes see the changes in the same order. If a stage fails, the change may or may not have
- * been applied.
+ * The two tables that all nodes share: the sessions and the shard map. Every change is a
+ * compare-and-set, and all nodes see the changes in the same order. If a stage fails, the change
+ * may or may not have been applied.
  */
 public interface LeaseTable {
-  /**
-   * The owner of a key.
-   *
-   * @param epoch increases with each new owner
-   * @param session the owner's session; empty if the key has been released
-   */
-  record Owner(long epoch, String session) {
-    boolean isReleased() {
-      return session.isEmpty();
-    }
-  }
-
   /**
    * The result of a renewal.
    *
@@ -45,14 +33,6 @@ public interface LeaseTable {
   /** All sessions with their renewal counts. */
   CompletionStage<Map<String, Long>> sessions();
 
-  /**
-   * Like {@link #sessions}, but possibly stale, and available even while the table is not accepting
-   * writes.
-   */
-  default CompletionStage<Map<String, Long>> recentSessions() {
-    return sessions();
-  }
-
   /** A session's renewal count; empty if the session has ended. */
   CompletionStage<OptionalLong> renewals(String session);
 
@@ -63,17 +43,15 @@ public interface LeaseTable {
    */
   CompletionStage<Boolean> end(String session, long renewals);
 
-  /** The owner of a key; empty if it never had one or its row was removed. */
-  CompletionStage<Optional<Owner>> owner(String key);
+  /** The shard map; empty until it has been created. */
+  CompletionStage<Optional<ShardMap>> shards();
 
-  /**
-   * Changes the owner of a key.
-   *
-   * @param from the owner that {@link #owner} has just returned
-   * @return whether the owner still matched and the change was applied
-   */
-  CompletionStage<Boolean> change(String key, Optional<Owner> from, Owner to);
+  /** Stores the first shard map, unless there already is one. */
+  CompletionStage<Done> create(ShardMap first);
 
-  /** Removes the row of a key if {@code owner} is still its owner. */
-  CompletionStage<Boolean> forget(String key, Owner owner);
+  /** Stores a shard map if the stored one has the preceding version; returns whether it had. */
+  CompletionStage<Boolean> replace(ShardMap next);
+
+  /** The highest epoch in any row, including those of earlier versions; 0 if there is no row. */
+  CompletionStage<Long> highestEpoch();
 }

@@ -7,6 +7,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.LoggerFactory;
 
 /** The system clock and a dedicated thread, so that renewals never queue behind other work. */
 public final class LeaseThread implements LeaseTime, AutoCloseable {
@@ -28,12 +29,22 @@ public final class LeaseThread implements LeaseTime, AutoCloseable {
 
   @Override
   public void after(Duration delay, Runnable task) {
-    ScheduledFuture<?> unused = thread.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+    ScheduledFuture<?> unused =
+        thread.schedule(() -> run(task), delay.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   @Override
   public void execute(Runnable task) {
-    thread.execute(task);
+    thread.execute(() -> run(task));
+  }
+
+  /** Logs a failure, which the executor would discard. */
+  private static void run(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException bug) {
+      LoggerFactory.getLogger(LeaseThread.class).error("A lease task failed; continuing", bug);
+    }
   }
 
   @Override

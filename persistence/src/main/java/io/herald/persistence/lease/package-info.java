@@ -1,6 +1,6 @@
 /**
- * Decides which node may write to a partition. A shared store does not fence writers, so ownership
- * is a lease: it is acquired once per partition, renewed once per node, and checked between each
- * write and its OK.
+ * Leadership with Cassandra, which neither elects leaders nor fences writers. Each shard has a
+ * lease. A node renews all its leases with one session, and checks the lease between each write and
+ * its OK. Events carry their writer's epoch, so that readers can skip late ones.
  */
 package io.herald.persistence.lease;

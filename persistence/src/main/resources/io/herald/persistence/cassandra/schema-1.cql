@@ -51,7 +51,7 @@ CREATE TABLE IF NOT EXISTS ${keyspace}.sessions (
   renewals bigint
 );
 
--- The owning session of each key. The epoch increases with each owner; no owner means released.
+-- The row 'shards' lists the leader of each shard. Its epoch increases with each change.
 CREATE TABLE IF NOT EXISTS ${keyspace}.ownerships (
   key text PRIMARY KEY,
   epoch bigint,

@@ -1,5 +1,7 @@
 package io.herald.persistence.lease;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import akka.Done;
 import java.io.IOException;
 import java.util.HashMap;
@@ -18,12 +20,12 @@ final class FakeLeaseTable implements LeaseTable {
   private static final long REQUEST_TIMEOUT_MILLIS = 2000;
 
   private final LeaseWorld world;
-  private final double troubles;
+  private double troubles;
   private final Map<String, Long> sessions = new HashMap<>();
-  private final Map<String, Owner> owners = new HashMap<>();
-  private Map<String, Long> copy = Map.of();
+  private Optional<ShardMap> shards = Optional.empty();
+  private long legacyEpoch;
   private boolean isThrowing;
-  private int ownersAsked;
+  private int proposals;
 
   /** {@code troubles} is the fraction of requests that fail. */
   FakeLeaseTable(LeaseWorld world, double troubles) {
@@ -40,12 +42,18 @@ final class FakeLeaseTable implements LeaseTable {
     return sessions.size();
   }
 
-  boolean hasOwner(String key) {
-    return owners.containsKey(key);
+  void stopFailing() {
+    troubles = 0;
   }
 
-  int ownersAsked() {
-    return ownersAsked;
+  /** Adds what a killed node with per-partition leases has left behind. */
+  void addLegacy(String session, long epoch) {
+    sessions.put(session, 7L);
+    legacyEpoch = epoch;
+  }
+
+  int proposals() {
+    return proposals;
   }
 
   @Override
@@ -71,15 +79,6 @@ final class FakeLeaseTable implements LeaseTable {
     return later(() -> Map.copyOf(sessions));
   }
 
-  /** Reads from a replica that occasionally lags and does not need a quorum. */
-  @Override
-  public CompletionStage<Map<String, Long>> recentSessions() {
-    if (world.random().nextInt(4) > 0) {
-      copy = Map.copyOf(sessions);
-    }
-    return CompletableFuture.completedFuture(copy);
-  }
-
   @Override
   public CompletionStage<OptionalLong> renewals(String session) {
     return later(
@@ -95,23 +94,39 @@ final class FakeLeaseTable implements LeaseTable {
   }
 
   @Override
-  public CompletionStage<Optional<Owner>> owner(String key) {
-    ownersAsked++;
-    return later(() -> Optional.ofNullable(owners.get(key)));
+  public CompletionStage<Optional<ShardMap>> shards() {
+    return later(() -> shards);
   }
 
   @Override
-  public CompletionStage<Boolean> change(String key, Optional<Owner> from, Owner to) {
+  public CompletionStage<Done> create(ShardMap first) {
     return later(
-        () ->
-            from.isPresent()
-                ? owners.replace(key, from.get(), to)
-                : owners.putIfAbsent(key, to) == null);
+        () -> {
+          shards = shards.or(() -> stored(first));
+          return Done.getInstance();
+        });
   }
 
   @Override
-  public CompletionStage<Boolean> forget(String key, Owner owner) {
-    return later(() -> owners.remove(key, owner));
+  public CompletionStage<Boolean> replace(ShardMap next) {
+    proposals++;
+    return later(
+        () -> {
+          boolean isApplied = shards.orElseThrow().version() == next.version() - 1;
+          shards = isApplied ? stored(next) : shards;
+          return isApplied;
+        });
+  }
+
+  private static Optional<ShardMap> stored(ShardMap map) {
+    ShardMap parsed = ShardMap.parse(map.version(), map.format());
+    assertThat(parsed).isEqualTo(map);
+    return Optional.of(parsed);
+  }
+
+  @Override
+  public CompletionStage<Long> highestEpoch() {
+    return later(() -> legacyEpoch);
   }
 
   private <T> CompletionStage<T> later(Supplier<T> change) {

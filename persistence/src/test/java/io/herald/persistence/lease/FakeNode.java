@@ -1,7 +1,6 @@
 package io.herald.persistence.lease;
 
 import java.time.Duration;
-import java.util.function.Supplier;
 
 /**
  * A node with a drifting clock that pauses at times. During a pause nothing runs on it, and its
@@ -13,21 +12,14 @@ public final class FakeNode implements LeaseTime {
   private final LeaseWorld world;
   private final double rate;
   private final long offset;
-  private final TableLeases leases;
   private long pausedUntil;
   private long clockPausedNanos;
   private boolean isDead;
 
-  public FakeNode(
-      LeaseWorld world, LeaseTable table, String name, Duration lease, Supplier<String> ids) {
+  public FakeNode(LeaseWorld world) {
     this.world = world;
     this.rate = 1 + WORST_DRIFT * (2 * world.random().nextDouble() - 1);
     this.offset = world.random().nextLong(); // System.nanoTime may be anything and may overflow
-    this.leases = new TableLeases(table, this, lease, name, ids);
-  }
-
-  public TableLeases leases() {
-    return leases;
   }
 
   public void pause(long nanos) {

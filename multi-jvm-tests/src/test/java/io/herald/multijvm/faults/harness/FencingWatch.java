@@ -5,6 +5,9 @@ import com.datastax.oss.driver.api.core.DriverException;
 import com.datastax.oss.driver.api.core.cql.Row;
 import io.herald.multijvm.faults.history.Fencing;
 import io.herald.multijvm.faults.history.History;
+import io.herald.persistence.leadership.TopicOrPartition;
+import io.herald.persistence.lease.ShardMap;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.Optional;
@@ -52,8 +55,22 @@ public final class FencingWatch implements AutoCloseable {
   private void readOwnerships() {
     long lookedAt = System.currentTimeMillis();
     read(
-        "SELECT key, epoch FROM " + keyspace + ".ownerships",
-        row -> fencing.owned(row.getString("key"), row.getLong("epoch"), lookedAt));
+        "SELECT epoch, owner FROM " + keyspace + ".ownerships WHERE key = 'shards'",
+        row -> owned(ShardMap.parse(row.getLong("epoch"), row.getString("owner")), lookedAt));
+  }
+
+  /** Records the epoch of each stored partition's shard. */
+  private void owned(ShardMap map, long lookedAt) {
+    read(
+        "SELECT persistence_id FROM " + keyspace + ".all_persistence_ids",
+        row -> {
+          String id = row.getString("persistence_id");
+          if (PartitionId.isManifest(id)) {
+            TopicOrPartition key = TopicOrPartition.of(id);
+            long epoch = map.epoch(Math.floorMod(key.shardHash(), ShardMap.SHARDS));
+            fencing.owned("partition|" + key.topic() + "/" + key.partition(), epoch, lookedAt);
+          }
+        });
   }
 
   private void stored(Row event) {

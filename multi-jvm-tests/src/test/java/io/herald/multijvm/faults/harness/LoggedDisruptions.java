@@ -18,7 +18,8 @@ public final class LoggedDisruptions {
       Pattern.compile("(?m)^\\[herald] (\\S+ \\S+)\\.\\d+ (\\w+: \\w+): .*");
   private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss");
   private static final Pattern TROUBLE =
-      Pattern.compile("WARN: (TableLeases|LeasedEntity|MemberLog|StoreErrorLog|CassandraHealth)");
+      Pattern.compile(
+          "WARN: (Sessions|LeaseLeadership|LeasedEntity|MemberLog|StoreErrorLog|CassandraHealth)");
   private static final String MOVE = "INFO: HomeAllocation";
 
   /** A disruption is logged no later than when a lease expires. */
