@@ -7,6 +7,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.apps.admin.ClusterDetachCommand;
 import io.herald.broker.BrokerStore;
+import io.herald.broker.LocalBroker;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
@@ -33,8 +34,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -173,6 +176,13 @@ final class ReplicatedNodeStore implements NodeStore {
     return replicas.whenComplete();
   }
 
+  @Override
+  public CompletionStage<Done> join(
+      ActorSystem<?> system, LocalBroker broker, Supplier<Set<Endpoint>> reachable) {
+    replicas.reachable(reachable);
+    return CompletableFuture.completedFuture(Done.getInstance());
+  }
+
   /**
    * The recovery timeout. It is effectively unlimited, because copying another node's store can
    * take arbitrarily long.
@@ -208,7 +218,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public Optional<String> laggingBecause() {
-    return replicas.lagReason();
+    return replicas.lagReason().or(replicas::cutOffReason);
   }
 
   @Override

@@ -49,6 +49,7 @@ final class Round {
     String file = fault.name().replace(' ', '-') + "-" + seed + ".log";
     History history = new History(Path.of("target", "faults", file), System::currentTimeMillis);
     Report report;
+    int elections;
     try (history;
         Workload workload = new Workload(cluster, history, fault.plan(), random);
         FencingWatch fencing = new FencingWatch(cluster, history);
@@ -71,7 +72,7 @@ final class Round {
       lookIntoLogs(history);
       fencing.end();
       standstills.end();
-      LoggedDisruptions.tell(cluster, history, begunAt);
+      elections = LoggedDisruptions.tell(cluster, history, begunAt);
       cluster.replicaDifferences().forEach(each -> history.found(I13_COPIED, each));
       fault.inspect(stage);
       report = new Checker(fault.limits().slowedBy(standstills.slowness())).check(history, counts);
@@ -83,7 +84,8 @@ final class Round {
       history.delete();
     }
     Duration took = Duration.ofNanos(System.nanoTime() - begin);
-    return new RoundResult(fault.name(), cluster.shape(), seed, took, report, history.path());
+    return new RoundResult(
+        fault.name(), cluster.shape(), seed, took, report, elections, history.path());
   }
 
   private void measureMemory(History history) {

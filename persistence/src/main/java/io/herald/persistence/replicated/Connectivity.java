@@ -17,7 +17,7 @@ final class Connectivity {
   /** Longer than the time between two nodes noticing the same failure. */
   static final Duration LEAD_MIN = Duration.ofSeconds(5);
 
-  /** On a starved machine, a single slow poll can outlast {@link #LEAD_MIN}. */
+  /** On a starved machine, a single pause can outlast {@link #LEAD_MIN}. */
   static final int POLLS_MIN = 3;
 
   /** A node that has had more contacts than this one in every poll since the given time. */

@@ -111,7 +111,8 @@ record DiskIdentity(
         cluster.filter(found -> begins || hasData),
         parts,
         quarantined,
-        Map.of());
+        Map.of(),
+        0);
   }
 
   /**

@@ -22,6 +22,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -32,6 +33,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -85,6 +87,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private final DiskMonitor disk = new DiskMonitor(groups, this::diskHasFailed);
   private final ReplicaMonitor monitor;
   private final RaftLeadership leadership;
+  private final Contacts contacts;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final CompletableFuture<Done> placed = new CompletableFuture<>();
   private final CompletableFuture<Done> admitted = new CompletableFuture<>();
@@ -124,11 +127,13 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
         new ReplicaMonitor(
             settings.self(), groups, nodes -> connections.async(() -> peers(statuses.ask(nodes))));
     this.leadership =
-        new RaftLeadership(
-            settings.self(),
-            connections,
-            this::others,
-            node -> Optional.ofNullable(peers(statuses.ask(List.of(node))).get(node)));
+        new RaftLeadership(settings.self(), connections, this::others, this::statusOf);
+    this.contacts = new Contacts(node -> connections.async(() -> statusOf(node)));
+  }
+
+  /** Blocks; empty if the node does not respond or belongs to another cluster. */
+  private Optional<NodeStatus> statusOf(Endpoint node) {
+    return Optional.ofNullable(peers(statuses.ask(List.of(node))).get(node));
   }
 
   /**
@@ -176,6 +181,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, this::watch);
     repeat(monitoring, 0, ReplicaMonitor.INTERVAL_MILLIS, monitor::measure);
+    repeat(monitoring, 0, Contacts.INTERVAL_MILLIS, this::checkContacts);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
   }
 
@@ -225,7 +231,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
                 .filter(LocalReplica::isQuarantined)
                 .map(LocalReplica::number)
                 .collect(Collectors.toSet()))
-        .withLeaders(leadership.localLeaders());
+        .with(leadership.localLeaders(), contacts.count());
   }
 
   private void createGroups(Cluster cluster) {
@@ -534,9 +540,32 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private boolean balance(LocalReplica group, Placement placement) throws IOException {
     RaftMember preferred = group.member(placement.preferredLeader(group.number()));
     return preferred.node().equals(settings.self())
+        || !contacts.isAsWellConnected(preferred.node())
         || leadership.tryTransfer(
             group.number(), List.of(preferred), false, "that balances the leaders")
         || !group.group().isResponsive(preferred);
+  }
+
+  /** Transfers this node's groups to a replica that more nodes can reach. */
+  private void checkContacts() {
+    List<Endpoint> better = started.isDone() ? contacts.poll(others()) : List.of();
+    for (LocalReplica group : groups) {
+      if (!better.isEmpty() && group.leads()) {
+        List<RaftMember> targets =
+            better.stream().filter(group.nodes()::contains).map(group::member).toList();
+        String reason = "that node has contact with more nodes than this one";
+        var unused =
+            connections.async(() -> leadership.tryTransfer(group.number(), targets, false, reason));
+      }
+    }
+  }
+
+  /**
+   * Sets the source of the other nodes that this one reaches on the cluster port. Until then, it
+   * counts as reaching none.
+   */
+  public void reachable(Supplier<Set<Endpoint>> nodes) {
+    contacts.reachable(nodes);
   }
 
   private boolean resign(LocalReplica group, boolean acceptsSlow, String reason) {
@@ -640,6 +669,15 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
    */
   public Optional<String> lagReason() {
     return monitor.lagging();
+  }
+
+  /** The reason why this node cannot forward requests to other leaders; empty if it can. */
+  public Optional<String> cutOffReason() {
+    return contacts.isClusterPortCutOff()
+        ? Optional.of(
+            "this node reaches other nodes on the Raft port, but none on the cluster port, so it"
+                + " cannot use the topics that they lead. Check the firewall")
+        : Optional.empty();
   }
 
   /** All replica nodes, reachable or not. */

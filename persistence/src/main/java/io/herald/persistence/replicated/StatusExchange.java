@@ -41,6 +41,7 @@ final class StatusExchange {
    * @param parts the statuses of its replicas
    * @param quarantined the groups whose replica on this node is damaged and has no vote
    * @param leaders the leaders that its replicas know of, by group
+   * @param contacts the number of nodes that it reaches on both ports ({@link Connectivity})
    */
   record NodeStatus(
       String name,
@@ -51,10 +52,11 @@ final class StatusExchange {
       Optional<Cluster> cluster,
       List<GroupStatus> parts,
       Set<Integer> quarantined,
-      Map<Integer, KnownLeader> leaders) {
-    NodeStatus withLeaders(Map<Integer, KnownLeader> known) {
+      Map<Integer, KnownLeader> leaders,
+      int contacts) {
+    NodeStatus with(Map<Integer, KnownLeader> known, int contactCount) {
       return new NodeStatus(
-          name, self, zone, changeBytesMax, disk, cluster, parts, quarantined, known);
+          name, self, zone, changeBytesMax, disk, cluster, parts, quarantined, known, contactCount);
     }
   }
 

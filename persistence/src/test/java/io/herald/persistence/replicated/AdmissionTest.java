@@ -76,7 +76,8 @@ class AdmissionTest {
                 Optional.of(another),
                 List.of(theirs),
                 Set.of(),
-                Map.of()));
+                Map.of(),
+                0));
 
     assertThat(Admission.next(self, Optional.of(own), List.of(theirs), true)).isEqualTo(Step.LEAVE);
     assertThat(Admission.peers("herald", cluster, answers)).isEmpty();
@@ -137,7 +138,8 @@ class AdmissionTest {
         Optional.empty(),
         List.of(),
         quarantined,
-        Map.of());
+        Map.of(),
+        0);
   }
 
   private static RaftMember member(int number) {

@@ -4,14 +4,17 @@ import io.herald.multijvm.faults.history.History;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
  * Finds unplanned disruptions in the logs of nodes that share a store. On a busy machine, nodes
- * lose leases and contact with each other. With replication, only the log shows that a partition
- * moved to its group's leader.
+ * lose leases and contact with each other. With replication, only the log shows that a shard has a
+ * new leader, which redelivers the messages in flight.
  */
 public final class LoggedDisruptions {
   private static final Pattern LINE =
@@ -19,8 +22,10 @@ public final class LoggedDisruptions {
   private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss");
   private static final Pattern TROUBLE =
       Pattern.compile(
-          "WARN: (Sessions|LeaseLeadership|LeasedEntity|MemberLog|StoreErrorLog|CassandraHealth)");
-  private static final String MOVE = "INFO: HomeAllocation";
+          "WARN: (Sessions|LeaseLeadership|ShardHost|Peers|StoreErrorLog|CassandraHealth)");
+  private static final Pattern TRANSFER = Pattern.compile("INFO: RaftLeadership: .*leadership of");
+  private static final Pattern ELECTION =
+      Pattern.compile("Raft group \\d+: \\S+ is the leader in term \\d+");
 
   /** A disruption is logged no later than when a lease expires. */
   private static final long NOTICED_MILLIS = 8_000;
@@ -44,23 +49,41 @@ public final class LoggedDisruptions {
         .anyMatch(logged -> logged - NOTICED_MILLIS <= at && at <= logged + AFTERMATH_MILLIS);
   }
 
-  /** Adds the disruptions logged since {@code from}, in epoch milliseconds, to the history. */
-  public static void tell(TestCluster cluster, History history, long from) {
+  /**
+   * Adds the disruptions logged since {@code from}, in epoch milliseconds, to the history.
+   *
+   * @return the number of elections that neither a fault nor a transfer explains
+   */
+  public static int tell(TestCluster cluster, History history, long from) {
     if (!cluster.shape().isShared()) {
-      return;
+      return 0;
     }
-    for (ClusterNode node : cluster.nodes()) {
-      Matcher line = LINE.matcher(node.logOfAllLives());
-      while (line.find()) {
-        long at = time(line);
-        if (line.group(2).equals(MOVE) && cluster.shape().isReplicated()) {
-          history.moved(at, at + AFTERMATH_MILLIS);
-        } else if (at >= from
-            && TROUBLE.matcher(line.group(2)).matches()
-            && !history.isFaulty(at, at + 1000)) { // the time is in whole seconds
-          history.troubled(at - NOTICED_MILLIS, at + AFTERMATH_MILLIS, node + " " + line.group());
-        }
+    List<MatchResult> lines =
+        cluster.nodes().stream()
+            .flatMap(node -> LINE.matcher(node.logOfAllLives()).results())
+            .toList();
+    List<Long> transfers =
+        lines.stream()
+            .filter(line -> TRANSFER.matcher(line.group()).find())
+            .map(LoggedDisruptions::time)
+            .toList();
+    transfers.forEach(at -> history.moved(at - NOTICED_MILLIS, at + AFTERMATH_MILLIS));
+    Set<String> elections = new HashSet<>();
+    for (MatchResult line : lines) {
+      long at = time(line);
+      if (at < from || history.isFaulty(at, at + 1000)) { // the time is in whole seconds
+        continue;
+      }
+      Matcher election = ELECTION.matcher(line.group());
+      boolean isUnplanned =
+          election.find() && transfers.stream().allMatch(other -> Math.abs(other - at) > 2000);
+      if (isUnplanned) {
+        elections.add(election.group());
+      }
+      if (isUnplanned || TROUBLE.matcher(line.group(2)).matches()) {
+        history.troubled(at - NOTICED_MILLIS, at + AFTERMATH_MILLIS, line.group());
       }
     }
+    return elections.size();
   }
 }

@@ -1,0 +1,88 @@
+package io.herald.persistence.replicated;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.StatusExchange.NodeStatus;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Measures the inputs of {@link Connectivity}. One thread calls {@link #poll}; the other methods
+ * are thread-safe.
+ */
+final class Contacts {
+  /** The time between two calls of {@link #poll}. */
+  static final long INTERVAL_MILLIS = 500;
+
+  /** While this node has contact with all others, only every sixth call asks them. */
+  private static final int POLLS_PER_REQUEST = 6;
+
+  private final Function<Endpoint, CompletableFuture<Optional<NodeStatus>>> ask;
+  private final Connectivity rule = new Connectivity();
+  private final Set<Endpoint> asked = ConcurrentHashMap.newKeySet();
+
+  /** The contact counts of the nodes that responded to their last request on the Raft port. */
+  private final Map<Endpoint, Integer> reported = new ConcurrentHashMap<>();
+
+  private volatile Supplier<Set<Endpoint>> reachable = Set::of;
+  private int polls;
+
+  /**
+   * Creates an instance without contacts.
+   *
+   * @param ask requests a node's status; completes with empty if it does not respond
+   */
+  Contacts(Function<Endpoint, CompletableFuture<Optional<NodeStatus>>> ask) {
+    this.ask = ask;
+  }
+
+  /** Sets the source of the nodes that this one reaches on the cluster port. */
+  void reachable(Supplier<Set<Endpoint>> nodes) {
+    reachable = nodes;
+  }
+
+  /** The number of nodes that this one reaches on both ports. */
+  int count() {
+    return (int) reachable.get().stream().filter(reported::containsKey).count();
+  }
+
+  /** Whether other nodes have contacts, but this one reaches them only on the Raft port. */
+  boolean isClusterPortCutOff() {
+    return reachable.get().isEmpty() && reported.values().stream().anyMatch(count -> count > 0);
+  }
+
+  /** Whether a node has at least as many contacts as this one. */
+  boolean isAsWellConnected(Endpoint node) {
+    return reported.getOrDefault(node, 0) >= count();
+  }
+
+  /**
+   * Asks each node separately, so that a silent one delays nothing. Does not block.
+   *
+   * @return the nodes that should lead instead of this one, best first
+   */
+  List<Endpoint> poll(List<Endpoint> others) {
+    reported.keySet().retainAll(others);
+    int own = count();
+    boolean isDue = ++polls % POLLS_PER_REQUEST == 0 || own < others.size();
+    for (Endpoint node : others) {
+      if (isDue && asked.add(node)) {
+        var unused =
+            ask.apply(node)
+                .exceptionally(failure -> Optional.empty())
+                .thenAccept(status -> onStatus(node, status));
+      }
+    }
+    return rule.onPoll(own, Map.copyOf(reported), System.nanoTime());
+  }
+
+  private void onStatus(Endpoint node, Optional<NodeStatus> status) {
+    status.ifPresentOrElse(its -> reported.put(node, its.contacts()), () -> reported.remove(node));
+    asked.remove(node);
+  }
+}
