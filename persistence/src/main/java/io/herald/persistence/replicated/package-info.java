@@ -1,7 +1,8 @@
 /**
  * The replicated store: the embedded stores of several nodes, with three replicas of each message.
  * Raft (Apache Ratis) orders all changes and commits them once a majority has fsynced them; then
- * every member applies them to its own store.
+ * every member applies them to its own store. A group's leader runs its topics and partitions, and
+ * is the only node that changes their data.
  *
  * <pre>
  * leader:  EmbeddedStore.write ─► ReplicaGroup ─► Raft log ═══► Raft logs of the others

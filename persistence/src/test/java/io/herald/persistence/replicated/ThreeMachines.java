@@ -19,6 +19,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -235,9 +236,18 @@ abstract class ThreeMachines {
     store(ID, sequenceNr, event);
   }
 
-  /** Existing events are not stored twice. */
+  /** An attempt that failed during an election may have been committed nevertheless. */
   void store(String id, long sequenceNr, String event) {
-    onLeader(id, leader -> leader.write(id, sequenceNr, event));
+    onLeader(
+        id,
+        leader ->
+            leader
+                .write(id, sequenceNr, event)
+                .exceptionallyCompose(
+                    failure ->
+                        failure.toString().contains("has already been written")
+                            ? CompletableFuture.completedFuture(null)
+                            : CompletableFuture.failedFuture(failure)));
   }
 
   /** Moves the group to a machine first, which proves that its replica is complete. */
