@@ -12,7 +12,6 @@ import akka.http.javadsl.model.RequestEntity;
 import akka.http.javadsl.model.ResponseEntity;
 import akka.http.javadsl.model.headers.Connection;
 import akka.http.scaladsl.model.EntityStreamException;
-import akka.http.scaladsl.model.ErrorInfo;
 import akka.stream.Attributes;
 import akka.stream.BidiShape;
 import akka.stream.FlowShape;
@@ -341,7 +340,7 @@ final class ConnectionGuard
           // Akka HTTP ends the body slightly later, and the response must not precede that.
           pull(in);
         } else {
-          fail(out, new EntityStreamException(new ErrorInfo("malformed chunk", "")));
+          fail(out, EntityStreamException.apply("malformed chunk", ""));
         }
       }
 
