@@ -10,7 +10,7 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.RepairReport;
-import io.herald.persistence.replicated.Detachment;
+import io.herald.persistence.replicated.disk.Detachment;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.StatusExchange.NodeStatus;
+import io.herald.persistence.replicated.membership.NodeStatus;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

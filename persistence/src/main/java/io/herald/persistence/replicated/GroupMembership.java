@@ -2,7 +2,14 @@ package io.herald.persistence.replicated;
 
 import akka.Done;
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.StatusExchange.NodeStatus;
+import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.NodeStatus;
+import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.GroupState;
+import io.herald.persistence.replicated.raft.LocalReplica;
+import io.herald.persistence.replicated.raft.RemoteReplica;
+import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -166,8 +173,7 @@ record GroupMembership(
     Set<Integer> wanted = placement().wanted(self.node());
     for (LocalReplica group : groups) {
       try {
-        group.update(
-            StatusExchange.parts(answers, group.number()), wanted.contains(group.number()));
+        group.update(NodeStatus.parts(answers, group.number()), wanted.contains(group.number()));
         if (group.isExcluded() && group.number() > 0) {
           leave(group);
         }

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import akka.Done;
 import io.herald.persistence.leadership.Leadership.Listener;
 import io.herald.persistence.leadership.Ownership;
+import io.herald.persistence.replicated.raft.ProposalQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;

@@ -1,22 +1,25 @@
 package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.StatusExchange.GroupStatus;
-import io.herald.persistence.replicated.StatusExchange.NodeStatus;
-import java.io.IOException;
+import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.NodeStatus;
+import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.LocalReplica;
+import io.herald.persistence.replicated.raft.RaftState;
+import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import org.apache.ratis.server.DivisionInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -87,7 +90,7 @@ final class ReplicaMonitor {
         continue;
       }
       Replica replica = replicas.computeIfAbsent(group.number(), number -> new Replica(group));
-      measured.add(replica.measure(StatusExchange.parts(answers, group.number())));
+      measured.add(replica.measure(NodeStatus.parts(answers, group.number())));
       replica.problem.ifPresent(behind::add);
       toAsk.addAll(group.leader().map(leader -> List.of(leader.node())).orElseGet(group::nodes));
     }
@@ -123,25 +126,6 @@ final class ReplicaMonitor {
     List<Endpoint> nodes = group.nodes();
     return group.isElsewhere()
         || (nodes.size() >= Placement.REPLICATION_FACTOR && !nodes.contains(self));
-  }
-
-  /** The state of a replica as Ratis reports it. */
-  private record RaftState(String role, long term, boolean isLed, long applied) {
-    static final RaftState NONE = new RaftState("follower", 0, false, -1);
-
-    static RaftState of(LocalReplica group) {
-      try {
-        DivisionInfo info = group.division().getInfo();
-        return new RaftState(
-            info.getCurrentRole().name().toLowerCase(Locale.ROOT),
-            info.getCurrentTerm(),
-            info.getLeaderId() != null
-                && info.getLeaderId().toString().equals(group.group().leader()),
-            info.getLastAppliedIndex());
-      } catch (IOException | IllegalStateException notRunning) {
-        return NONE;
-      }
-    }
   }
 
   /** The state of one replica that is tracked between measurements. */

@@ -11,9 +11,26 @@ import io.herald.persistence.leadership.Leadership;
 import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.lease.RaftGroups;
-import io.herald.persistence.replicated.DiskIdentity.Cluster;
-import io.herald.persistence.replicated.RemoteReplica.Fitness;
-import io.herald.persistence.replicated.StatusExchange.NodeStatus;
+import io.herald.persistence.replicated.disk.DiskMonitor;
+import io.herald.persistence.replicated.disk.StartupDiskCheck;
+import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
+import io.herald.persistence.replicated.membership.NodeStatus;
+import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.LocalReplica;
+import io.herald.persistence.replicated.raft.LocalServer;
+import io.herald.persistence.replicated.raft.RemoteBackupPart;
+import io.herald.persistence.replicated.raft.RemoteReplica;
+import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
+import io.herald.persistence.replicated.raft.ReplicaComparison;
+import io.herald.persistence.replicated.raft.ReplicaGroup;
+import io.herald.persistence.replicated.raft.ReplicaStateMachine;
+import io.herald.persistence.replicated.raft.SlowDiskDetector;
+import io.herald.persistence.replicated.raft.transport.RaftConnections;
+import io.herald.persistence.replicated.raft.transport.StatusExchange;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -37,9 +54,6 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.storage.RaftStorage;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -76,12 +90,12 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
   private static final long REPAIR_MILLIS = 500;
 
-  /** The number of times that slow calls are checked per {@link ReplicaSettings#failureAfter}. */
+  /** The number of times that slow calls are checked per {@code ReplicaSettings.failureAfter}. */
   private static final int TICKS_PER_FAILURE = 12;
 
   private final ReplicaSettings settings;
   private final RaftConnections connections;
-  private final RaftTransport transport;
+  private final LocalServer server;
   private final StatusExchange statuses;
   private final List<LocalReplica> groups = new CopyOnWriteArrayList<>();
   private final DiskMonitor disk = new DiskMonitor(groups, this::diskHasFailed);
@@ -107,7 +121,6 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
       Optional.empty(); // why this node stopped replicating
   private EmbeddedStore store;
   private DiskSpace space;
-  private RaftServer server;
   private GroupMembership members;
   private ReplicaComparison comparison;
 
@@ -120,8 +133,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     this.settings = settings;
     this.connections =
         new RaftConnections(settings.self(), settings.tls(), Duration.ofMillis(tickMillis()));
-    this.transport =
-        new RaftTransport(settings.listen(), connections, () -> StatusExchange.answer(status()));
+    this.server = new LocalServer(settings, connections, this::status);
     this.statuses = new StatusExchange(connections);
     this.monitor =
         new ReplicaMonitor(
@@ -153,26 +165,11 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
             leadership,
             this::groupOf,
             new ConcurrentHashMap<>(Map.of(settings.self(), settings.zone())));
-    comparison = new ReplicaComparison(members, comparing);
+    comparison = new ReplicaComparison(settings.self(), groups, comparing);
     identity.cluster().ifPresent(this::createGroups); // Raft resumes the groups that already exist
-    server =
-        RaftServer.newBuilder()
-            .setServerId(identity.self().id())
-            .setProperties(settings.properties(identity.changeBytesMax()))
-            .setParameters(transport.parameters())
-            .setOption(RaftStorage.StartupOption.RECOVER)
-            .setStateMachineRegistry(this::createMachine)
-            .build();
-    for (RaftGroupId id : server.getGroupIds()) {
-      checkLog(id);
-    }
-    server.start();
+    server.start(identity, groups, this::createMachine);
     if (identity.cluster().isPresent()) {
       startGroups();
-    }
-    for (ReplicaStateMachine machine : disk.machines()) {
-      machine.appliedBefore(
-          server.getDivision(machine.getGroupId()).getRaftLog().getNextIndex() - 1);
     }
     var unusedReports = store.findMissing();
     firstLedNanos = System.nanoTime(); // a lower bound
@@ -253,9 +250,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     return key -> groupOf(key) == group;
   }
 
-  private ReplicaStateMachine createMachine(RaftGroupId id) {
-    LocalReplica group =
-        groups.stream().filter(each -> each.group().id().equals(id)).findFirst().orElseThrow();
+  private ReplicaStateMachine createMachine(LocalReplica group) {
     var machine =
         new ReplicaStateMachine(
             store,
@@ -271,7 +266,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   }
 
   private void startGroups() {
-    groups.forEach(group -> group.start(server, transport));
+    groups.forEach(server::attach);
     leadership.start(groups);
     started.complete(Done.getInstance());
   }
@@ -287,15 +282,6 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     DiskIdentity begun = identity.begun();
     begun.write(settings.directory());
     identity = begun;
-  }
-
-  private void checkLog(RaftGroupId id) throws IOException {
-    try {
-      var unused = server.getDivision(id);
-    } catch (IOException damaged) {
-      server.close();
-      throw new IOException("Raft cannot read its files in " + id, damaged);
-    }
   }
 
   /**
@@ -807,7 +793,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
       group.group().close();
     }
     try (connections) {
-      if (server != null) {
+      if (server.hasStarted()) {
         makeDurable();
         server.close();
         groups.forEach(group -> group.group().onLeaderChanged(""));

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.raft.GroupState;
+import io.herald.persistence.replicated.raft.Proposal;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;

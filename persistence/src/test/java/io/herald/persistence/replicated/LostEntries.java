@@ -26,7 +26,7 @@ final class LostEntries implements AutoCloseable {
   private final BiPredicate<String, AppendEntriesRequestProto> isLost;
   private final AtomicInteger count = new AtomicInteger();
 
-  /** The receivers are named by {@link RaftMember#disk}, because other tests share the JVM. */
+  /** The receivers are named by {@code RaftMember.disk}, because other tests share the JVM. */
   LostEntries(Collection<String> receivers, BiPredicate<String, AppendEntriesRequestProto> isLost) {
     this.receivers = receivers;
     this.isLost = isLost;

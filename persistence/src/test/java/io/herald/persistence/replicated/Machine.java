@@ -24,6 +24,8 @@ import io.herald.persistence.journal.FaultyStorage;
 import io.herald.persistence.leadership.Leadership;
 import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.leadership.TopicOrPartition;
+import io.herald.persistence.replicated.disk.Detachment;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import io.herald.persistence.leadership.Leadership;
 import io.herald.persistence.leadership.Ownership;
+import io.herald.persistence.replicated.raft.GroupState;
+import io.herald.persistence.replicated.raft.Proposal;
+import io.herald.persistence.replicated.raft.ProposalQueue;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -253,7 +256,7 @@ class OwnerSimulationTest {
     }
   }
 
-  /** Connects the rules to Raft as {@link ReplicaGroup} does, and runs a topic as a broker does. */
+  /** Connects the rules to Raft as {@code ReplicaGroup} does, and runs a topic as a broker does. */
   private static final class Node implements Leadership.Listener {
     final World world;
     final Lane thread;

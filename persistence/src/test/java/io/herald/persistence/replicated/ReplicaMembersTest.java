@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import java.io.IOException;

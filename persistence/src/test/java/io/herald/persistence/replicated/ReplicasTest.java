@@ -12,7 +12,9 @@ import io.herald.persistence.leadership.Leadership;
 import io.herald.persistence.leadership.Leadership.Leader;
 import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.lease.PeerDisks;
-import io.herald.persistence.replicated.RemoteReplica.Fitness;
+import io.herald.persistence.replicated.disk.Detachment;
+import io.herald.persistence.replicated.disk.DiskMonitor;
+import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
@@ -624,7 +626,11 @@ class ReplicasTest extends ThreeMachines {
     awaitEvents(machines[2], "a");
     stop(1);
     lead(0);
-    var turns = (Map<?, ?>) field(field(machines[2].replicas(), "transport"), "turns");
+    var turns =
+        (Map<?, ?>)
+            field(
+                field(field(field(machines[2].replicas(), "server"), "transport"), "incoming"),
+                "turns");
     List<Semaphore> held = Stream.of(turns.values().toArray()).map(Semaphore.class::cast).toList();
     held.forEach(Semaphore::acquireUninterruptibly); // like a stalled disk
     CompletableFuture<?> sameNumber;

@@ -6,6 +6,10 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.lease.RaftGroups;
 import io.herald.persistence.lease.RaftGroups.ComparisonResult;
+import io.herald.persistence.replicated.disk.Detachment;
+import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.raft.AppliedState;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.LiveFiles;
@@ -40,7 +44,7 @@ abstract class ThreeMachines {
   static final int LIMIT_SECONDS = 60;
   static final Duration LIMIT = Duration.ofSeconds(LIMIT_SECONDS);
 
-  /** A real disk that pauses for 2 s counts as slow for a minute ({@link SlowDiskDetector}). */
+  /** A real disk that pauses for 2 s counts as slow for a minute ({@code SlowDiskDetector}). */
   static final Duration UNTIL_FIT = LIMIT.multipliedBy(3);
 
   @TempDir Path directory;

@@ -1,0 +1,335 @@
+package io.herald.persistence.replicated.disk;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.DiskSpace.Level;
+import io.herald.persistence.lease.PeerDisks;
+import io.herald.persistence.replicated.membership.DiskStatus;
+import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.NodeStatus;
+import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.LocalReplica;
+import io.herald.persistence.replicated.raft.ReplicaStateMachine;
+import io.herald.persistence.replicated.raft.SlowDiskDetector;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Syncs and repairs the replicas on this node's disk, and uses the results to detect disk failure.
+ * While the disk is failing, other nodes lead the groups and run their topics. Also tracks the free
+ * space on the other nodes' disks.
+ */
+public final class DiskMonitor implements PeerDisks {
+  private static final Logger LOG = LoggerFactory.getLogger(DiskMonitor.class);
+  private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  /**
+   * Damage is logged after this time even if no repair can start, for example because there is no
+   * leader.
+   */
+  private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  /**
+   * Free space differs slightly even between disks of the same size. Such a small difference does
+   * not justify losing a replica.
+   */
+  private static final long ROOM_BYTES_MIN = 512L << 20;
+
+  /**
+   * A replica that lags by less than this counts as in sync, regardless of the polling interval.
+   */
+  private static final long LAG_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** The commit index of a group at two polls that were at least {@link #LAG_NANOS} apart. */
+  record Committed(long older, long newer, long nanos) {
+    Committed then(Committed now) {
+      return now.nanos - nanos < LAG_NANOS ? this : new Committed(newer, now.newer, now.nanos);
+    }
+  }
+
+  /** Another member's disk usage, and whether that member is in sync. */
+  record ReplicaDisk(Level disk, boolean keepsUp) {}
+
+  /**
+   * What the other members of a group have reported; see {@link PeerDisks}.
+   *
+   * @param usedBytes this node's {@link #usedBytes()} at the time of the poll
+   */
+  record Reports(List<Level> all, List<Level> needed, long usedBytes) {
+    private static final Comparator<ReplicaDisk> BEST_FIRST =
+        Comparator.comparing(ReplicaDisk::keepsUp)
+            .thenComparingLong(copy -> copy.disk().writableBytes())
+            .reversed();
+
+    /**
+     * Combines the members' disk reports. Lagging replicas are ignored unless they are needed for a
+     * majority, because topic owners would otherwise keep deleting messages. An in-sync replica is
+     * allowed to run out of space only if the remaining replicas form a majority and have ample
+     * space.
+     *
+     * @param others the number of other members
+     * @return empty if too few members responded to form a majority
+     */
+    static Optional<Reports> of(Level own, List<ReplicaDisk> copies, int others, long usedBytes) {
+      int needed = (others + 1) / 2;
+      if (copies.size() < needed) {
+        return Optional.empty();
+      }
+      long counted = Math.max(needed, copies.stream().filter(ReplicaDisk::keepsUp).count());
+      List<Level> all =
+          copies.stream().sorted(BEST_FIRST).limit(counted).map(ReplicaDisk::disk).toList();
+      List<Level> majority = all.subList(0, needed);
+      boolean hasRoom =
+          Stream.concat(Stream.of(own), majority.stream())
+              .allMatch(disk -> disk.freeBytes() >= roomBytes(disk.reserveBytes()));
+      return Optional.of(new Reports(all, hasRoom ? majority : all, usedBytes));
+    }
+  }
+
+  private final List<LocalReplica> groups;
+  private final Map<LocalReplica, Reports> reports = new ConcurrentHashMap<>(); // most recent
+  private final Map<LocalReplica, Committed> committed = new HashMap<>(); // polling thread only
+  private final AtomicLong deletedBytes = new AtomicLong();
+  private final Consumer<Throwable> onRepairFailure;
+  private boolean wasOtherShort; // at the last poll; polling thread only
+  private long failingSince; // repair thread only; 0 while the disk is healthy
+  private long intactNanos =
+      System.nanoTime(); // repair thread only: when all logs were last intact
+  private volatile boolean hasRepairFailed; // the last repair failed with a local disk error
+  private volatile boolean hasSyncFailed; // the last sync failed with a local disk error
+  private volatile boolean hasYielded; // topics were failed over because the disk is full
+  private volatile boolean hangs;
+  private volatile boolean isSlow;
+  private volatile long reserveBytes;
+  private volatile long othersFreeBytes; // lowest among the peers; 0 unless a majority has space
+
+  /** {@code onRepairFailure} is called when repairs have been failing for a minute. */
+  public DiskMonitor(List<LocalReplica> groups, Consumer<Throwable> onRepairFailure) {
+    this.groups = groups;
+    this.onRepairFailure = onRepairFailure;
+  }
+
+  /** The state machines of the local replicas. */
+  public List<ReplicaStateMachine> machines() {
+    return groups.stream().flatMap(group -> group.machine().stream()).toList();
+  }
+
+  /** Whether the disk is failing writes, is stalled, or is too full for this node's topics. */
+  public boolean isFailing() {
+    return hasRepairFailed || hasSyncFailed || hangs || hasYielded;
+  }
+
+  private boolean inAnyGroup(Predicate<SlowDiskDetector> test) {
+    return groups.stream().anyMatch(each -> test.test(each.group().pace()) && each.isMember());
+  }
+
+  /** Checks all groups for a stalled or slow disk. Called on the watcher thread. */
+  public void checkPace() {
+    hangs = inAnyGroup(SlowDiskDetector::hangs);
+    boolean wasSlow = isSlow;
+    isSlow = inAnyGroup(SlowDiskDetector::isSlow);
+    if (isSlow && !wasSlow) {
+      LOG.warn(
+          "This node's disk is slow: a write took 2 s, or the disk keeps lagging"
+              + " behind the other nodes. Its topics will move to other nodes until the disk"
+              + " recovers");
+    } else if (wasSlow && !isSlow) {
+      LOG.info(
+          "This node's disk is no longer slow; its topics will move back within a" + " minute");
+    }
+  }
+
+  public boolean isSlow() {
+    return isSlow;
+  }
+
+  public Optional<DiskStatus> status(DiskSpace space) {
+    long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // avoids overflow in sums
+    return space.absence().isPresent()
+        ? Optional.empty()
+        : Optional.of(new DiskStatus(free, reserveBytes, !isFailing()));
+  }
+
+  /** The free space that other nodes must have to justify running without this replica. */
+  private static long roomBytes(long reserveBytes) {
+    return Math.max(ROOM_BYTES_MIN, 2 * reserveBytes);
+  }
+
+  /**
+   * Tracks the space that replicas use. Each change is stored in both the Raft log and the store.
+   */
+  private long usedBytes() {
+    return 2 * groups.stream().mapToLong(LocalReplica::appliedBytes).sum() - deletedBytes.get();
+  }
+
+  /** Polls the other nodes and records the free space on those that replicate this node's data. */
+  public Map<Endpoint, NodeStatus> compareWith(
+      Endpoint self, DiskSpace space, Supplier<Map<Endpoint, NodeStatus>> poll) {
+    long usedBytes = usedBytes();
+    Map<Endpoint, NodeStatus> answers = poll.get();
+    var level = new Level("", space.freeBytes(), reserveBytes);
+    wasOtherShort = false;
+    for (LocalReplica group : groups) {
+      Optional<GroupStatus> part = group.part();
+      if (part.isPresent() && Placement.hasMessages(group.number(), groups.size())) {
+        var now = new Committed(0, part.get().committed(), System.nanoTime());
+        long index = committed.merge(group, now, Committed::then).older();
+        List<ReplicaDisk> copies = copies(group, answers, index);
+        wasOtherShort |= copies.stream().anyMatch(copy -> copy.disk().missingBytes() > 0);
+        Reports.of(level, copies, group.others().size(), usedBytes)
+            .ifPresent(latest -> reports.put(group, latest));
+      }
+    }
+    List<List<Endpoint>> own =
+        groups.stream().map(LocalReplica::nodes).filter(nodes -> nodes.contains(self)).toList();
+    othersFreeBytes =
+        own.stream().anyMatch(nodes -> nodes.size() < Placement.REPLICATION_FACTOR)
+            ? 0
+            : own.stream()
+                .flatMap(List::stream)
+                .filter(node -> !node.equals(self))
+                .map(node -> disk(answers, node))
+                .mapToLong(
+                    disk ->
+                        disk.filter(DiskStatus::takesTopics).map(DiskStatus::freeBytes).orElse(0L))
+                .min()
+                .orElse(0);
+    return answers;
+  }
+
+  /** Excludes members that have stopped replicating, because nothing is stored or deleted there. */
+  private static List<ReplicaDisk> copies(
+      LocalReplica group, Map<Endpoint, NodeStatus> answers, long index) {
+    List<ReplicaDisk> copies = new ArrayList<>();
+    List<RaftMember> others = group.others();
+    for (GroupStatus part : NodeStatus.parts(answers, group.number())) {
+      Endpoint node = part.self().node();
+      boolean keepsUp = part.committed() >= index;
+      disk(answers, node)
+          .filter(any -> others.contains(part.self()))
+          .map(disk -> new Level(node.toString(), disk.freeBytes(), disk.reserveBytes()))
+          .ifPresent(level -> copies.add(new ReplicaDisk(level, keepsUp)));
+    }
+    return copies;
+  }
+
+  private static Optional<DiskStatus> disk(Map<Endpoint, NodeStatus> answers, Endpoint node) {
+    return Optional.ofNullable(answers.get(node)).flatMap(NodeStatus::disk);
+  }
+
+  /**
+   * Whether another replica's disk is low on space, in which case its free space must be polled
+   * more often.
+   */
+  public boolean isPeerLowOnSpace() {
+    return wasOtherShort || all().stream().anyMatch(other -> other.missingBytes() > 0);
+  }
+
+  @Override
+  public List<Level> all() {
+    return estimate(Reports::all);
+  }
+
+  @Override
+  public List<Level> needed() {
+    return estimate(Reports::needed);
+  }
+
+  /** Estimates disk usage for the groups that this node leads, because their topics run here. */
+  private List<Level> estimate(Function<Reports, List<Level>> which) {
+    List<Level> levels = new ArrayList<>();
+    long takenNow = usedBytes();
+    reports.forEach(
+        (group, last) -> {
+          for (Level disk : group.leads() ? which.apply(last) : List.<Level>of()) {
+            long free = disk.freeBytes() - (takenNow - last.usedBytes());
+            levels.add(new Level(disk.node(), free, disk.reserveBytes()));
+          }
+        });
+    return levels;
+  }
+
+  @Override
+  public void deleted(long bytes) {
+    deletedBytes.addAndGet(bytes);
+  }
+
+  /**
+   * Replication keeps writing to the local disk after a failover, so the other nodes must be able
+   * to form a majority without this one. Topics do not move back while the disk is full.
+   */
+  @Override
+  public boolean failOverIf(boolean isFull, long reserveBytes) {
+    this.reserveBytes = reserveBytes;
+    hasYielded = isFull && (hasYielded || othersFreeBytes >= roomBytes(reserveBytes));
+    return hasYielded;
+  }
+
+  /** Fsyncs the store so that the Raft log need not be replayed and can be purged. */
+  public void makeDurable() {
+    boolean hasFailed = false;
+    for (ReplicaStateMachine machine : machines()) {
+      try {
+        machine.makeDurable();
+        machine.purgeLog();
+      } catch (IOException | RuntimeException e) {
+        hasFailed |= e instanceof IOException;
+        LOG.warn("Cannot sync the store to disk; retrying: {}", e.toString());
+      }
+    }
+    hasSyncFailed = hasFailed;
+  }
+
+  /** Repairs damaged logs by copying them from other nodes. */
+  public void repair() {
+    if (machines().stream().allMatch(ReplicaStateMachine::isIntact)) {
+      intactNanos = System.nanoTime();
+      failingSince = 0;
+      hasRepairFailed = false;
+      return;
+    }
+    if (System.nanoTime() - intactNanos > REPORT_NANOS) {
+      machines().forEach(ReplicaStateMachine::reportDamage);
+    }
+    boolean hasFailed = false;
+    for (LocalReplica group : groups) {
+      try {
+        boolean isKnown =
+            !group.members().isEmpty(); // otherwise an unknown member may have a better replica
+        if (isKnown && group.machine().isPresent()) {
+          group.machine().get().repair(group.others());
+        }
+      } catch (IOException e) {
+        hasFailed = true;
+        if (failingSince == 0) {
+          failingSince = System.nanoTime();
+          LOG.warn(
+              "Cannot repair this node's replica because its disk is failing ({});"
+                  + " retrying for a minute",
+              e.getMessage());
+        } else if (System.nanoTime() - failingSince > TIMEOUT_NANOS) {
+          onRepairFailure.accept(e);
+        }
+      } catch (RuntimeException e) {
+        LOG.debug("cannot repair group {} yet", group.number(), e);
+      }
+    }
+    hasRepairFailed = hasFailed;
+  }
+}

@@ -1,0 +1,216 @@
+package io.herald.persistence.replicated.disk;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.journal.RestoreMark;
+import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.NodeStatus;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.AppliedState;
+import io.herald.persistence.replicated.raft.Proposal;
+import io.herald.persistence.replicated.raft.StoredEntry;
+import io.herald.persistence.replicated.raft.transport.StatusExchange;
+import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Before Raft starts, checks this node's disk identity and verifies that each replica still has all
+ * the entries it acknowledged. A replica that has lost data is quarantined: it neither votes nor
+ * counts toward a quorum, and retains its data until it can rejoin its group ({@code
+ * Admission.Step.RESIGN}). The node's other replicas are not affected.
+ */
+public record StartupDiskCheck(
+    ReplicaSettings settings, EmbeddedStore store, StatusExchange statuses) {
+  private static final Logger LOG = LoggerFactory.getLogger(StartupDiskCheck.class);
+
+  /**
+   * Reads or creates this node's identity, and quarantines its damaged replicas.
+   *
+   * @throws IllegalStateException with a message for the operator, if the node cannot be a member
+   */
+  public DiskIdentity identify() throws IOException {
+    Path directory = settings.directory();
+    Endpoint self = settings.self();
+    Map<Endpoint, NodeStatus> answers = statuses.pollTransitively(self, others());
+    int bytesMax = // anything the others have stored must fit into the local Raft log
+        IntStream.concat(
+                IntStream.of(settings.changeBytesMax()),
+                answers.values().stream().mapToInt(NodeStatus::changeBytesMax))
+            .max()
+            .getAsInt();
+    if (Files.notExists(directory)) {
+      return create(bytesMax, answers);
+    }
+    PrivateDirectory.create(directory);
+    DiskIdentity known = DiskIdentity.read(directory);
+    if (!known.self().node().equals(self)) {
+      throw new IllegalStateException(
+          ("%s belongs to %s, but this node is %s. Start it with that"
+                  + " --cluster-address, or move its data directory aside so that it copies"
+                  + " everything from the other nodes")
+              .formatted(directory, known.self().node(), self));
+    }
+    DiskIdentity own = known.taking(bytesMax);
+    if (hasNothing(own)
+        && store.ids().isEmpty()
+        && (own.cluster().isPresent()
+            || Admission.hasLostEntries(own.self(), 0, -1, answers.values()))) {
+      deleteGroups(own);
+      own = own.alone(ThreadLocalRandom.current());
+    }
+    own = checkReplicas(own, answers.values());
+    own.write(directory);
+    return own;
+  }
+
+  /** Creates the identity for a new disk. The directory is created atomically. */
+  private DiskIdentity create(int bytesMax, Map<Endpoint, NodeStatus> answers) throws IOException {
+    Path directory = settings.directory();
+    RaftMember self = RaftMember.create(settings.self(), ThreadLocalRandom.current());
+    var first = new DiskIdentity(self, bytesMax, Optional.empty(), false);
+    if (!store.ids().isEmpty()) {
+      Admission.Entry entry =
+          Admission.enter(
+              first.status(
+                  settings.cluster(), settings.zone(), Optional.empty(), List.of(), Set.of()),
+              true,
+              settings.members(),
+              answers);
+      DiskIdentity.Cluster founded =
+          entry.cluster().orElseThrow(() -> new IllegalStateException(entry.reason()));
+      first = first.in(founded.restoredAt(RestoreMark.millis(directory.getParent())));
+    }
+    Path next = directory.resolveSibling(directory.getFileName() + ".new");
+    PrivateDirectory.create(next);
+    first.write(next);
+    Files.move(next, directory, StandardCopyOption.ATOMIC_MOVE);
+    PrivateDirectory.sync(directory.getParent());
+    return first;
+  }
+
+  private List<Endpoint> others() {
+    return settings.members().stream().filter(each -> !each.equals(settings.self())).toList();
+  }
+
+  /**
+   * Checks all replicas and returns the identity. A node that has lost data no longer bootstraps
+   * groups.
+   */
+  private DiskIdentity checkReplicas(DiskIdentity own, Collection<NodeStatus> others)
+      throws IOException {
+    List<Path> groups = files(own);
+    Map<Integer, String> losses = new HashMap<>();
+    if (!groups.isEmpty() && hasNothing(own)) {
+      losses.put(0, "the Raft logs are missing in " + settings.directory());
+    }
+    List<Integer> acknowledgedMore = new ArrayList<>();
+    for (int number = 0; number < groups.size(); number++) {
+      try {
+        if (Files.notExists(RaftFiles.quarantine(groups.get(number)))
+            && Admission.hasLostEntries(own.self(), number, check(groups.get(number)), others)) {
+          acknowledgedMore.add(number);
+        }
+      } catch (RaftFiles.DamagedException damaged) {
+        losses.put(number, damaged.getMessage());
+      }
+    }
+    // If the disk was rolled back, votes and entries may be missing from every group.
+    boolean isRestored = acknowledgedMore.stream().anyMatch(any -> Files.exists(groups.get(any)));
+    for (int number = 0; number < groups.size(); number++) {
+      if (acknowledgedMore.contains(number) || (isRestored && Files.exists(groups.get(number)))) {
+        losses.putIfAbsent(
+            number,
+            "this disk is missing data that it acknowledged, possibly because of a" + " restore");
+      }
+    }
+    if (losses.isEmpty()) {
+      return own;
+    }
+    own.begun().write(settings.directory());
+    for (Map.Entry<Integer, String> loss : losses.entrySet()) {
+      quarantine(loss.getKey(), groups.get(loss.getKey()), loss.getValue());
+    }
+    return own.begun();
+  }
+
+  /**
+   * Checks the files of a group and sets the expected lengths of its logs in the store.
+   *
+   * @return the index of the last entry; −1 if there is none
+   */
+  private long check(Path group) throws IOException {
+    if (RaftFiles.hasNeverStarted(group)) {
+      RaftFiles.deleteAll(group);
+    }
+    RaftFiles.restoreVote(group);
+    AppliedState applied = AppliedState.read(group);
+    Map<String, Long> lengths = new HashMap<>(applied.lengths());
+    // The logs that later entries purge may already be deleted.
+    long last =
+        StoredEntry.readAll(
+            group,
+            applied,
+            applied.index(),
+            entry ->
+                entry
+                    .proposal()
+                    .map(Proposal::purgedIds)
+                    .ifPresent(ids -> ids.forEach(lengths::remove)));
+    lengths.forEach(store::expect);
+    return last;
+  }
+
+  private void quarantine(int number, Path group, String reason) throws IOException {
+    LOG.warn(
+        "This node's replica of Raft group {} is damaged: {}. It rejoins the group and catches up"
+            + " as soon as the other members have a leader. Do not delete any data directory. If"
+            + " those members are lost permanently, see herald cluster detach",
+        number,
+        reason);
+    if (Files.exists(group)) {
+      Files.move(group, RaftFiles.quarantine(group), StandardCopyOption.ATOMIC_MOVE);
+    } else {
+      Files.createDirectories(RaftFiles.quarantine(group));
+    }
+    PrivateDirectory.sync(settings.directory());
+  }
+
+  private List<Path> files(DiskIdentity own) {
+    return own.cluster().map(all -> all.directories(settings.directory())).orElse(List.of());
+  }
+
+  private void deleteGroups(DiskIdentity own) throws IOException {
+    for (Path files : files(own)) {
+      RaftFiles.deleteAll(files);
+    }
+  }
+
+  /** Whether this node has no replicas on disk and is not about to bootstrap any. */
+  private boolean hasNothing(DiskIdentity own) throws IOException {
+    for (Path files : files(own)) {
+      if (own.begins()
+          || Files.exists(RaftFiles.quarantine(files))
+          || (Files.exists(files) && !RaftFiles.hasNeverStarted(files))) {
+        return false;
+      }
+    }
+    return true;
+  }
+}

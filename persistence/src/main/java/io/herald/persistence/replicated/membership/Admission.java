@@ -1,0 +1,340 @@
+package io.herald.persistence.replicated.membership;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The rules for adding replicas to and removing them from the Raft groups. They depend only on the
+ * status that each node reports, never on a clock.
+ *
+ * <ul>
+ *   <li>In a new cluster, no node has data. The first seed bootstraps the cluster once all seeds
+ *       have responded, so a second cluster is never created while the disks of the first are
+ *       merely offline.
+ *   <li>A node that already has a store bootstraps a cluster alone. The others copy its store.
+ *   <li>A node with a new disk copies the data from the existing members and then joins through a
+ *       configuration change, which removes the member for its old disk, if any. Until then it has
+ *       no vote and does not count toward a quorum.
+ *   <li>A member that has lost its replica of a group is first removed from that group and then
+ *       rejoins as a new member, so no node relies on the entries and votes that were lost.
+ * </ul>
+ */
+public final class Admission {
+  private Admission() {}
+
+  /**
+   * The decision for a node that has no cluster yet.
+   *
+   * @param cluster the cluster to join; empty if the node must wait or is rejected
+   * @param isRefused whether the rejection is permanent
+   * @param reason a message for the operator, if there is no cluster
+   */
+  public record Entry(Optional<Cluster> cluster, boolean isRefused, String reason) {
+    private static Entry into(Cluster cluster) {
+      return new Entry(Optional.of(cluster), false, "");
+    }
+
+    private static Entry refused(String reason) {
+      return new Entry(Optional.empty(), true, reason);
+    }
+
+    private static Entry waiting(String reason) {
+      return new Entry(Optional.empty(), false, reason);
+    }
+  }
+
+  /** A node's next step for its replica of a group. */
+  public enum Step {
+    /** The node is already a member. */
+    STAY,
+    /** The node has not found a leader for the group. */
+    WAIT,
+    /** The node copies the data and asks the leader to add it as a member. */
+    COPY,
+    /** The node has lost its replica and asks the leader to remove it from the group. */
+    RESIGN,
+    /** The group has enough replicas on other nodes. */
+    PASS,
+    /** A committed configuration no longer includes the node. */
+    LEAVE
+  }
+
+  /**
+   * Chooses the cluster for a node that has not joined one yet.
+   *
+   * @param hasStore whether it has data from running as a single node
+   * @param seeds all replica nodes, according to this node's settings
+   * @param others the status of each other node that has responded
+   */
+  public static Entry enter(
+      NodeStatus own, boolean hasStore, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
+    Optional<Entry> foreignCluster = otherCluster(own.name(), Optional.empty(), others);
+    if (foreignCluster.isPresent()) {
+      return foreignCluster.get();
+    }
+    Optional<NodeStatus> clustered =
+        others.values().stream().filter(other -> other.cluster().isPresent()).findFirst();
+    if (clustered.isPresent()) {
+      Cluster cluster = clustered.get().cluster().orElseThrow();
+      Endpoint node = clustered.get().self().node();
+      if (hasStore) {
+        return Entry.refused(bothHaveData(node));
+      }
+      return cluster.founders().contains(own.self())
+              || parts(cluster, others.values())
+                  .anyMatch(part -> part.leads() && part.number() == 0)
+          ? Entry.into(cluster)
+          : Entry.waiting(
+              "This node will join once the cluster that %s belongs to has a leader. %s"
+                  .formatted(node, whyNoLeader(own, 0, List.of(), seeds, others)));
+    } else if (hasStore) {
+      return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
+    }
+    List<Endpoint> missing =
+        seeds.stream()
+            .filter(seed -> !seed.equals(own.self().node()) && !others.containsKey(seed))
+            .toList();
+    if (!missing.isEmpty()) {
+      return Entry.waiting(
+          "Waiting for "
+              + names(missing, " and ")
+              + ": a new cluster needs a response from every seed");
+    }
+    List<RaftMember> founders =
+        seeds.stream()
+            .map(seed -> seed.equals(own.self().node()) ? own.self() : others.get(seed).self())
+            .toList();
+    if (Set.copyOf(founders).size() < founders.size()) { // DNS may still return old addresses
+      return Entry.waiting(
+          "Waiting until " + names(seeds, " and ") + " resolve to different nodes");
+    }
+    RaftMember
+        first = // sort by self-reported address, because other nodes may use a different form of it
+        founders.stream()
+                .min(Comparator.comparing(founder -> founder.node().toString()))
+                .orElseThrow();
+    Map<RaftMember, String> zones = new HashMap<>(Map.of(own.self(), own.zone()));
+    others.values().forEach(other -> zones.put(other.self(), other.zone()));
+    List<RaftMember> ring = Placement.ring(founders, zones);
+    return first.equals(own.self())
+        ? Entry.into(Cluster.begin(own.name(), own.self(), ring, seeds.size()))
+        : Entry.waiting("Waiting for " + first.node() + " to bootstrap the cluster");
+  }
+
+  private static String bothHaveData(Endpoint other) {
+    return ("this node and %s both have data, and only one node can bring data into a"
+            + " cluster. No data has been changed. To keep this node's data, stop the"
+            + " other nodes, move their data directories aside, and restart them after"
+            + " this node. To keep their data, move this node's data directory aside")
+        .formatted(other);
+  }
+
+  /**
+   * Finds a node that belongs to another cluster.
+   *
+   * @param cluster this node's cluster; empty if it has none
+   */
+  public static Optional<Entry> otherCluster(
+      String name, Optional<Cluster> cluster, Map<Endpoint, NodeStatus> others) {
+    Optional<Cluster> known =
+        cluster.or(
+            () -> others.values().stream().flatMap(each -> each.cluster().stream()).findFirst());
+    return others.entrySet().stream()
+        .filter(
+            other ->
+                !other.getValue().name().equals(name)
+                    || other
+                        .getValue()
+                        .cluster()
+                        .filter(theirs -> !theirs.id().equals(known.orElseThrow().id()))
+                        .isPresent())
+        .findFirst()
+        .map(
+            other ->
+                Entry.refused(
+                    ("%s belongs to another cluster (%s instead of %s). Check --cluster-name and"
+                            + " --cluster-seed. If the data on either node is not needed, move that data"
+                            + " directory aside")
+                        .formatted(
+                            other.getKey(),
+                            other
+                                .getValue()
+                                .cluster()
+                                .map(Cluster::id)
+                                .orElse(other.getValue().name()),
+                            known.map(Cluster::id).orElse(name))));
+  }
+
+  /**
+   * The statuses of the nodes in the same cluster. Other clusters must be ignored: otherwise this
+   * node would delete its replica because their groups do not list it as a member.
+   */
+  public static Map<Endpoint, NodeStatus> peers(
+      String name, Cluster cluster, Map<Endpoint, NodeStatus> others) {
+    return others.entrySet().stream()
+        .filter(other -> other.getValue().name().equals(name))
+        .filter(other -> other.getValue().cluster().equals(Optional.of(cluster)))
+        .collect(Collectors.toUnmodifiableMap(Map.Entry::getKey, Map.Entry::getValue));
+  }
+
+  /**
+   * Decides a node's next step for its replica of a group.
+   *
+   * @param own the status of its replica; empty if it has none
+   * @param others the statuses of the replicas on other nodes
+   * @param isWanted whether it should have a replica according to {@link Placement}
+   */
+  public static Step next(
+      RaftMember self,
+      Optional<GroupStatus> own,
+      Collection<GroupStatus> others,
+      boolean isWanted) {
+    if (own.isPresent() && own.get().hasMember(self)) {
+      return others.stream().anyMatch(other -> other.excludes(self, own.get()))
+          ? Step.LEAVE
+          : Step.STAY;
+    }
+    Optional<GroupStatus> leader = leader(others);
+    if (leader.isEmpty()) {
+      return Step.WAIT;
+    } else if (own.isEmpty() && !leader.get().hasReleased(self)) {
+      return leader.get().members().contains(self) ? Step.RESIGN : Step.WAIT;
+    }
+    return own.isPresent() || isWanted || replacesLostDisk(self, leader.get().members())
+        ? Step.COPY
+        : Step.PASS;
+  }
+
+  /**
+   * Whether a member is missing entries that it acknowledged, because its disk was restored from a
+   * backup or writes were lost. The other members may rely on these entries.
+   *
+   * @param last the index of its last entry; −1 if it has none
+   */
+  public static boolean hasLostEntries(
+      RaftMember self, int number, long last, Collection<NodeStatus> others) {
+    return others.stream()
+        .flatMap(other -> other.parts().stream())
+        .anyMatch(part -> part.number() == number && part.hasConfirmed(self, last + 1));
+  }
+
+  private static Stream<GroupStatus> parts(Cluster cluster, Collection<NodeStatus> others) {
+    return others.stream()
+        .filter(other -> other.cluster().equals(Optional.of(cluster)))
+        .flatMap(other -> other.parts().stream());
+  }
+
+  /**
+   * Whether a node without data is waiting for a cluster whose data no longer exists on any seed.
+   * The node may then join another cluster.
+   */
+  public static boolean isGone(
+      NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
+    return own.cluster().isEmpty()
+        && seeds.stream()
+            .allMatch(seed -> seed.equals(own.self().node()) || others.containsKey(seed))
+        && others.values().stream().allMatch(other -> other.cluster().isEmpty());
+  }
+
+  /**
+   * The leader of a group, if any. If two nodes claim leadership, the one with the lower commit
+   * index has been deposed.
+   */
+  public static Optional<GroupStatus> leader(Collection<GroupStatus> parts) {
+    return parts.stream()
+        .filter(GroupStatus::leads)
+        .max(Comparator.comparingLong(GroupStatus::committed));
+  }
+
+  /** Whether the group's configuration still lists this node under its old disk ID. */
+  static boolean replacesLostDisk(RaftMember self, List<RaftMember> members) {
+    return !members.contains(self)
+        && members.stream().anyMatch(member -> member.node().equals(self.node()));
+  }
+
+  /**
+   * The members of a group after adding this member, which replaces any member with the same node
+   * address and an older disk.
+   */
+  public static List<RaftMember> with(RaftMember self, List<RaftMember> members) {
+    List<RaftMember> all =
+        members.stream()
+            .filter(member -> !member.node().equals(self.node()))
+            .collect(Collectors.toList());
+    all.add(self);
+    return all;
+  }
+
+  /**
+   * Explains why a group has no leader, so that the operator does not delete the best replica.
+   *
+   * @param known the members of the group; empty if this node does not know them
+   * @param answers the statuses of the reachable nodes
+   */
+  public static String whyNoLeader(
+      NodeStatus own,
+      int number,
+      List<RaftMember> known,
+      List<Endpoint> seeds,
+      Map<Endpoint, NodeStatus> answers) {
+    List<RaftMember> members =
+        Stream.concat(
+                Stream.of(known),
+                NodeStatus.parts(answers, number).stream().map(GroupStatus::members))
+            .filter(each -> !each.isEmpty())
+            .findFirst()
+            .orElseGet(() -> seeds.stream().map(seed -> new RaftMember("", seed)).toList());
+    List<Endpoint> silent = new ArrayList<>();
+    List<Endpoint> renewed = new ArrayList<>();
+    for (RaftMember member : members) {
+      NodeStatus answer =
+          member.node().equals(own.self().node()) ? own : answers.get(member.node());
+      if (answer == null) {
+        silent.add(member.node());
+      } else if (answer.quarantined().contains(number)
+          || (!member.disk().isEmpty() && !member.equals(answer.self()))) {
+        renewed.add(member.node());
+      }
+    }
+    return whyNoLeader(members.size(), silent, renewed);
+  }
+
+  private static String whyNoLeader(int members, List<Endpoint> silent, List<Endpoint> renewed) {
+    int quorum = members / 2 + 1;
+    int missing = quorum - (members - silent.size() - renewed.size());
+    if (missing <= 0) {
+      return "Waiting for the replicas to elect a leader";
+    }
+    String lost =
+        "%s came back with a new or damaged disk and cannot vote. Do not delete any data directory"
+            .formatted(names(renewed, " and "));
+    if (missing > silent.size()) {
+      return "No leader can be elected: %s; see herald cluster detach".formatted(lost);
+    }
+    String awaited =
+        missing == 1
+            ? names(silent, " or ")
+            : (missing < silent.size() ? missing + " of " : "") + names(silent, " and ");
+    return renewed.isEmpty()
+        ? "Waiting for %s: a leader needs the votes of %d of the %d replicas"
+            .formatted(awaited, quorum, members)
+        : "Waiting for %s, which may have data that the running nodes lack: %s"
+            .formatted(awaited, lost);
+  }
+
+  public static String names(Collection<Endpoint> nodes, String last) {
+    String all = nodes.stream().map(Endpoint::toString).collect(Collectors.joining(", "));
+    int comma = all.lastIndexOf(", ");
+    return comma < 0 ? all : all.substring(0, comma) + last + all.substring(comma + 2);
+  }
+}

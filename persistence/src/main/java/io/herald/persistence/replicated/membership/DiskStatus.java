@@ -1,0 +1,9 @@
+package io.herald.persistence.replicated.membership;
+
+/**
+ * The status of a node's disk.
+ *
+ * @param reserveBytes the space that the node keeps free
+ * @param takesTopics whether the disk is healthy, so that topics can fail over to this node
+ */
+public record DiskStatus(long freeBytes, long reserveBytes, boolean takesTopics) {}

@@ -1,0 +1,120 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
+import io.herald.persistence.replicated.raft.workarounds.RaftFiles.DamagedException;
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.zip.CRC32C;
+import org.apache.ratis.server.storage.RaftStorageDirectory;
+
+/**
+ * How much of a group's Raft log is durable in the store. After a crash, the log is replayed from
+ * this point.
+ *
+ * <pre>
+ *  0  checksum  8  CRC32C of the rest
+ *  8  term      8
+ * 16  index     8
+ * 24  {@link GroupState}, {@link Lengths}, and the catch-up index (8; absent in older files)
+ * </pre>
+ *
+ * @param term the term of the last entry that is durable in the store
+ * @param index the index of that entry; −1 if there is none
+ * @param state the state after that entry
+ * @param lengths the minimum expected highest sequence number of each log, by persistence ID
+ * @param catchUpIndex the target index of the latest {@link CatchUp}; −1 if there was none
+ */
+public record AppliedState(
+    long term, long index, GroupState state, Map<String, Long> lengths, long catchUpIndex) {
+  private static final String FILE = "applied";
+
+  /** Earlier versions deleted their data before a catch-up and kept this file until it finished. */
+  private static final String LEGACY_CATCH_UP = "copying";
+
+  public static AppliedState initial() {
+    return new AppliedState(0, -1, new GroupState(), Map.of(), -1);
+  }
+
+  /**
+   * Reads the state in a group's directory, or returns the initial state if none has been written.
+   *
+   * @throws DamagedException if the file is corrupt
+   */
+  public static AppliedState read(Path group) throws IOException {
+    Path file = file(group);
+    if (Files.exists(file.resolveSibling(LEGACY_CATCH_UP))) {
+      throw new DamagedException("an earlier version was stopped while replacing " + group);
+    } else if (Files.notExists(file)) {
+      return initial();
+    }
+    byte[] content = Files.readAllBytes(file);
+    if (content.length < Long.BYTES || ByteBuffer.wrap(content).getLong() != checksum(content)) {
+      throw new DamagedException(file + " is corrupt");
+    }
+    try (var in = new DataInputStream(new ByteArrayInputStream(content))) {
+      in.skipNBytes(Long.BYTES);
+      long term = in.readLong();
+      long index = in.readLong();
+      GroupState state = GroupState.read(in);
+      Map<String, Long> lengths = Lengths.from(in).byId();
+      return new AppliedState(term, index, state, lengths, in.available() > 0 ? in.readLong() : -1);
+    }
+  }
+
+  /** Replaces the state in a group's directory, atomically and durably. */
+  public void write(Path group) throws IOException {
+    byte[] bytes = state.toBytes();
+    byte[] logs = new Lengths(index, lengths).toBytes();
+    ByteBuffer content = ByteBuffer.allocate(4 * Long.BYTES + bytes.length + logs.length);
+    content.putLong(0).putLong(term).putLong(index).put(bytes).put(logs).putLong(catchUpIndex);
+    content.putLong(0, checksum(content.array()));
+    Path file = file(group);
+    Files.createDirectories(file.getParent());
+    PrivateDirectory.replace(file, content.array());
+    PrivateDirectory.sync(file.getParent());
+  }
+
+  private static Path file(Path group) {
+    return group.resolve(RaftStorageDirectory.STATE_MACHINE_DIR_NAME).resolve(FILE);
+  }
+
+  private static long checksum(byte[] content) {
+    var checksum = new CRC32C();
+    checksum.update(content, Long.BYTES, content.length - Long.BYTES);
+    return checksum.getValue();
+  }
+
+  /**
+   * The state at the start of a catch-up.
+   *
+   * @param obsolete logs that are about to be deleted and must not count as lost after a crash
+   */
+  AppliedState catchingUp(long toIndex, Collection<String> obsolete) {
+    Map<String, Long> kept = new HashMap<>(lengths);
+    obsolete.forEach(kept::remove);
+    return new AppliedState(term, index, state, kept, toIndex);
+  }
+
+  /**
+   * Whether a catch-up is incomplete. Some logs may then be ahead of others, so the store cannot be
+   * used without Raft.
+   */
+  public boolean isCatchingUp() {
+    return index < catchUpIndex;
+  }
+
+  /**
+   * Whether this index was reached by a catch-up, in which case the Raft log may not contain it.
+   */
+  public boolean isFromCatchUp() {
+    return index >= 0 && index == catchUpIndex;
+  }
+}

@@ -1,0 +1,409 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.transport.RaftPeers;
+import io.herald.persistence.replicated.raft.transport.RaftTransport;
+import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.GroupManagementRequest;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftGroup;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.rpc.CallId;
+import org.apache.ratis.server.RaftConfiguration;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+
+/**
+ * Manages this node's replica of one Raft group. The Raft configuration determines whether this
+ * replica is a member; {@link Admission} decides when it joins and leaves.
+ *
+ * <pre>
+ *            Step.COPY            change committed
+ *  nothing ───────────► copying ─────────────────────► member
+ *    ▲ ▲                   │                             │
+ *    │ └───────────────────┘ Step.PASS                   │
+ *    └───────────────────────────────────────────────────┘ Step.LEAVE, or enough other replicas
+ * </pre>
+ *
+ * <p>A quarantined replica ({@code StartupDiskCheck}) counts as absent and rejoins after
+ * Step.RESIGN.
+ */
+public final class LocalReplica {
+  /**
+   * The leader responds only after it has transferred its entire store, and serves one node at a
+   * time.
+   */
+  private static final long ASK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+  private final int number;
+  private final ReplicaGroup group;
+  private final RaftMember self;
+  private final EmbeddedStore store;
+  private final Predicate<String> isMine;
+  private final Path files;
+  private volatile boolean isQuarantined;
+  private RaftTransport transport;
+  private volatile RaftServer server; // null until Raft has started
+  private volatile Optional<ReplicaStateMachine> machine = Optional.empty(); // of the local replica
+  private volatile Optional<GroupStatus> seenLeader =
+      Optional.empty(); // used while this replica is not a member
+  private volatile Admission.Step step =
+      Admission.Step.WAIT; // the last step chosen while there was a leader
+  private volatile boolean hasWithdrawn;
+  private long formerBytes; // guarded by this
+  private long askedNanos = System.nanoTime() - ASK_AGAIN_NANOS;
+
+  /**
+   * Creates an instance that is inactive until {@link #start}.
+   *
+   * @param isMine selects the persistence IDs of the group
+   * @param directory contains the Raft logs of all groups
+   */
+  public LocalReplica(
+      ReplicaGroup group,
+      RaftMember self,
+      EmbeddedStore store,
+      Predicate<String> isMine,
+      Path directory) {
+    this.number = group.number();
+    this.store = store;
+    this.isMine = isMine;
+    this.files = directory.resolve(group.id().getUuid().toString());
+    this.isQuarantined = Files.exists(RaftFiles.quarantine(files));
+    this.group = group;
+    this.self = self;
+  }
+
+  void start(RaftServer started, RaftTransport others) {
+    transport = others;
+    server = started;
+    group.start(started, others);
+  }
+
+  public int number() {
+    return number;
+  }
+
+  public ReplicaGroup group() {
+    return group;
+  }
+
+  public Optional<ReplicaStateMachine> machine() {
+    return machine;
+  }
+
+  /** Sets the state machine; null if the group no longer runs on this node. */
+  public synchronized void machine(ReplicaStateMachine created) {
+    formerBytes = appliedBytes();
+    machine = Optional.ofNullable(created);
+  }
+
+  /**
+   * The total size of the entries that this process has applied, including entries of replicas that
+   * have since been deleted.
+   */
+  public synchronized long appliedBytes() {
+    return formerBytes + machine.map(ReplicaStateMachine::appliedBytes).orElse(0L);
+  }
+
+  RaftServer.Division division() throws IOException {
+    return server.getDivision(group.id());
+  }
+
+  /** Whether this node has a replica or has started to create one. */
+  public boolean isJoined() {
+    for (RaftGroupId known : server.getGroupIds()) {
+      if (known.equals(group.id())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** The status of the local replica; empty if there is none. */
+  public Optional<GroupStatus> part() {
+    if (hasWithdrawn || server == null) {
+      return Optional.empty();
+    }
+    try {
+      RaftServer.Division own = division();
+      RaftConfiguration members = own.getRaftConf();
+      long committed =
+          own.getRaftLog()
+              .getLastCommittedIndex(); // read this first, before followers acknowledge more
+      // entries
+      return Optional.of(
+          new GroupStatus(
+              number,
+              self,
+              committed,
+              own.getInfo().isLeaderReady(),
+              // Departing members are included until the configuration change completes.
+              members.getAllPeers().stream().map(RaftPeers::member).toList(),
+              joining(members),
+              members.getLogEntryIndex(),
+              confirmed(own)));
+    } catch (IOException | IllegalStateException notJoined) { // or Raft is about to read its log
+      return Optional.empty();
+    }
+  }
+
+  private static List<RaftMember> joining(RaftConfiguration members) {
+    Collection<RaftPeer> before = members.getPreviousPeers();
+    return members.getCurrentPeers().stream()
+        .filter(peer -> !before.isEmpty() && !before.contains(peer))
+        .map(RaftPeers::member)
+        .toList();
+  }
+
+  /**
+   * The last index that each member is known to have stored: its commit index or, if this node is
+   * the leader, its match index.
+   */
+  static Map<String, Long> confirmed(RaftServer.Division own) {
+    Map<String, Long> confirmed = new HashMap<>();
+    own.getCommitInfos()
+        .forEach(other -> confirmed.put(name(other.getServer().getId()), other.getCommitIndex()));
+    long[] matching =
+        own.getInfo().getFollowerMatchIndices(); // null unless this node is the leader
+    List<ServerRpcProto> followers =
+        matching == null
+            ? List.of()
+            : own.getInfo().getRoleInfoProto().getLeaderInfo().getFollowerInfoList();
+    for (int i = 0; i < followers.size() && i < matching.length; i++) {
+      confirmed.merge(name(followers.get(i).getId().getId()), matching[i], Math::max);
+    }
+    return confirmed;
+  }
+
+  private static String name(ByteString peer) {
+    return RaftPeerId.valueOf(peer).toString();
+  }
+
+  /** Whether this replica is a voting member. */
+  public boolean isMember() {
+    return part().filter(own -> own.hasMember(self)).isPresent();
+  }
+
+  /**
+   * Whether this replica is joining or leaving. Ratis closes it if the leader fails during the
+   * transition, but the next leader may need its vote, so {@link #update} restarts it.
+   */
+  public boolean isInTransition() throws IOException {
+    return !isMember()
+        || !division().getRaftConf().getCurrentPeers().contains(RaftPeers.peer(self));
+  }
+
+  private boolean isClosed() throws IOException {
+    return division().getInfo().getLifeCycleState().isClosingOrClosed();
+  }
+
+  /** Whether the local replica is damaged and waiting to be removed from the group. */
+  public boolean isQuarantined() {
+    return isQuarantined;
+  }
+
+  /** Whether the group has enough replicas on other nodes, and none on this one. */
+  public boolean isElsewhere() {
+    return step == Admission.Step.PASS;
+  }
+
+  /** Whether this replica was removed from the group while it was offline. */
+  public boolean isExcluded() {
+    return step == Admission.Step.LEAVE;
+  }
+
+  /** Whether the group has a leader and more than one member, or does not need this node. */
+  public boolean hasPlace() {
+    return isElsewhere() || (!isQuarantined && members().size() > 1 && leader().isPresent());
+  }
+
+  /** Turns this node into an observer of the group after it has stopped replicating. */
+  public void withdraw() {
+    hasWithdrawn = true;
+    step = Admission.Step.PASS;
+    group.onLeaderChanged("");
+  }
+
+  /** The known members, in the same order on all nodes. */
+  public List<RaftMember> members() {
+    return part()
+        .filter(own -> own.hasMember(self))
+        .or(() -> seenLeader)
+        .map(GroupStatus::members)
+        .orElse(List.of())
+        .stream()
+        .sorted(Comparator.comparing(member -> member.node().toString()))
+        .toList();
+  }
+
+  /** The members' node addresses; empty if unknown. */
+  public List<Endpoint> nodes() {
+    return members().stream().map(RaftMember::node).toList();
+  }
+
+  /** All members except this one. */
+  public List<RaftMember> others() {
+    return members().stream().filter(each -> !each.equals(self)).toList();
+  }
+
+  public RaftMember member(Endpoint node) {
+    return members().stream()
+        .filter(member -> member.node().equals(node))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  /** The group's leader; empty if there is currently none. */
+  public Optional<RaftMember> leader() {
+    String known = group.leader();
+    return isMember()
+        ? members().stream().filter(member -> member.disk().equals(known)).findFirst()
+        : seenLeader.map(GroupStatus::self);
+  }
+
+  public boolean leads() {
+    return group.leader().equals(self.disk());
+  }
+
+  public boolean hasLeader() {
+    return isMember() ? group.hasLeader() : leader().isPresent();
+  }
+
+  /** Records the statuses of the other replicas, and joins the group if necessary. */
+  public void update(Collection<GroupStatus> others, boolean isWanted) throws IOException {
+    seenLeader = Admission.leader(others);
+    if (hasWithdrawn) {
+      return;
+    }
+    if (isJoined() && isInTransition() && isClosed()) {
+      stopGroup();
+      startGroup(List.of());
+    }
+    Admission.Step next = Admission.next(self, part(), others, isWanted || isQuarantined);
+    if (next == Admission.Step.PASS && step != next) {
+      leave(); // the node may have stopped while deleting its logs
+    }
+    if (next != Admission.Step.WAIT) { // replica placement does not change while there is no leader
+      step = next;
+    }
+    if (next == Admission.Step.RESIGN) {
+      remove(self.node());
+    } else if (next == Admission.Step.COPY) {
+      if (!isJoined()) {
+        RaftFiles.deleteAll(RaftFiles.quarantine(files)); // retain the logs for the catch-up
+        isQuarantined = false;
+        join(List.of());
+      }
+      requestMembership();
+    }
+  }
+
+  /**
+   * Starts the group in this node's Raft server.
+   *
+   * @param founders the initial members, if this replica is one of them. Otherwise it receives
+   *     entries but cannot vote until the configuration includes it
+   */
+  public void join(List<RaftMember> founders) throws IOException {
+    if (RaftFiles.hasNoEntries(files)) {
+      RaftFiles.deleteAll(files); // left over from a failed attempt, and still locked by Ratis
+    }
+    startGroup(founders);
+  }
+
+  private void startGroup(List<RaftMember> founders) throws IOException {
+    RaftGroup all = RaftGroup.valueOf(group.id(), peers(founders));
+    check(
+        server.groupManagement(
+            GroupManagementRequest.newAdd(ClientId.randomId(), server.getId(), 0, all, false)));
+  }
+
+  /** Stops the group but retains its files. */
+  private void stopGroup() throws IOException {
+    machine.ifPresent(own -> own.backups().endAll());
+    machine(null);
+    check(
+        server.groupManagement(
+            GroupManagementRequest.newRemove(
+                ClientId.randomId(), server.getId(), 0, group.id(), false, false)));
+  }
+
+  private static List<RaftPeer> peers(Collection<RaftMember> members) {
+    return members.stream().map(RaftPeers::peer).toList();
+  }
+
+  private static void check(RaftClientReply reply) throws IOException {
+    if (reply.getException() != null) {
+      throw reply.getException();
+    }
+  }
+
+  /** Deletes this node's replica after it has been removed from the group. */
+  public void leave() throws IOException {
+    step =
+        Admission.Step
+            .PASS; // set first, or the replica would be reported as lagging in the meantime
+    if (isJoined()) {
+      stopGroup();
+    }
+    RaftFiles.deleteAll(files);
+    for (String id : ReplicaStateMachine.allIds(store, isMine)) {
+      store.purgeHere(id).join();
+    }
+  }
+
+  /** Asks the leader to add this replica as a member once it has caught up. */
+  private void requestMembership() throws IOException {
+    long now = System.nanoTime();
+    Optional<GroupStatus> leader = seenLeader;
+    if (leader.isPresent() && now - askedNanos >= ASK_AGAIN_NANOS) {
+      askedNanos = now;
+      List<RaftMember> members = leader.get().members();
+      change(members, Admission.with(self, members), leader.get().self());
+    }
+  }
+
+  /** Asks the leader to remove a node, unless the configuration has changed in the meantime. */
+  public void remove(Endpoint node) throws IOException {
+    List<RaftMember> members = members();
+    RaftMember leader = leader().orElseThrow(() -> new IOException("the Raft group has no leader"));
+    change(members, members.stream().filter(each -> !each.node().equals(node)).toList(), leader);
+  }
+
+  private void change(List<RaftMember> from, List<RaftMember> to, RaftMember leader)
+      throws IOException {
+    var request =
+        new SetConfigurationRequest(
+            ClientId.randomId(),
+            RaftPeers.id(leader),
+            group.id(),
+            CallId.getAndIncrement(),
+            SetConfigurationRequest.Arguments.newBuilder()
+                .setServersInCurrentConf(peers(from))
+                .setServersInNewConf(peers(to))
+                .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)
+                .build());
+    check(transport.changeMembers(leader, request));
+  }
+}

@@ -1,0 +1,158 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.NodeStatus;
+import io.herald.persistence.replicated.raft.transport.RaftConnections;
+import io.herald.persistence.replicated.raft.transport.RaftPeers;
+import io.herald.persistence.replicated.raft.transport.RaftTransport;
+import io.herald.persistence.replicated.raft.transport.StatusExchange;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.apache.ratis.RaftConfigKeys;
+import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.util.SizeInBytes;
+import org.apache.ratis.util.TimeDuration;
+
+/** This node's Ratis server, which runs all of its replicas. */
+public final class LocalServer {
+  private static final long SEGMENT_BYTES = 32L << 20;
+
+  /** The pause before a failed request to a follower is repeated. */
+  private static final long RETRY_MILLIS = 100;
+
+  private final ReplicaSettings settings;
+  private final RaftTransport transport;
+  private volatile RaftServer server;
+
+  /**
+   * Creates an instance that is inactive until {@link #start}.
+   *
+   * @param status supplies the response for {@link StatusExchange}
+   */
+  public LocalServer(
+      ReplicaSettings settings, RaftConnections connections, Supplier<NodeStatus> status) {
+    this.settings = settings;
+    this.transport =
+        new RaftTransport(
+            settings.listen(), connections, () -> StatusExchange.answer(status.get()));
+  }
+
+  /**
+   * Listens on the Raft port and resumes the replicas that exist on disk.
+   *
+   * @param groups all groups; filled later if this node does not know its cluster yet
+   * @param machines creates the state machine whenever a replica starts
+   */
+  public void start(
+      DiskIdentity identity,
+      List<LocalReplica> groups,
+      Function<LocalReplica, ReplicaStateMachine> machines)
+      throws IOException {
+    server =
+        RaftServer.newBuilder()
+            .setServerId(RaftPeers.id(identity.self()))
+            .setProperties(properties(identity.changeBytesMax()))
+            .setParameters(transport.parameters())
+            .setOption(RaftStorage.StartupOption.RECOVER)
+            .setStateMachineRegistry(id -> machines.apply(find(groups, id)))
+            .build();
+    for (RaftGroupId id : server.getGroupIds()) {
+      checkLog(id);
+    }
+    server.start();
+    for (RaftGroupId id : server.getGroupIds()) {
+      long last = server.getDivision(id).getRaftLog().getNextIndex() - 1;
+      find(groups, id).machine().ifPresent(machine -> machine.appliedBefore(last));
+    }
+  }
+
+  private static LocalReplica find(List<LocalReplica> groups, RaftGroupId id) {
+    return groups.stream().filter(each -> each.group().id().equals(id)).findFirst().orElseThrow();
+  }
+
+  private void checkLog(RaftGroupId id) throws IOException {
+    try {
+      var unused = server.getDivision(id);
+    } catch (IOException damaged) {
+      server.close();
+      throw new IOException("Raft cannot read its files in " + id, damaged);
+    }
+  }
+
+  /** Lets a group use this server, which must have started. */
+  public void attach(LocalReplica group) {
+    group.start(server, transport);
+  }
+
+  public boolean hasStarted() {
+    return server != null;
+  }
+
+  /** Stops all replicas. The server must have started. */
+  public void close() throws IOException {
+    server.close();
+  }
+
+  /**
+   * The Ratis configuration.
+   *
+   * @param largestBytes the largest change that this node has ever accepted
+   */
+  private RaftProperties properties(int largestBytes) {
+    var properties = new RaftProperties();
+    RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
+    RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().toFile()));
+    long silence = settings.failureAfter().toMillis();
+    // Heartbeats are sent after half of the minimum, and a leader steps down after the maximum. A
+    // follower notices a silent leader after one to two timeouts. See decision 37.
+    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence * 2 / 5));
+    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence * 2 / 3));
+    // A leader that has lost its quorum may have the longest log, so it must run again soon.
+    RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, millis(silence));
+    RaftServerConfigKeys.Rpc.setSleepTime(properties, millis(RETRY_MILLIS));
+    long first = settings.usualSilenceMillis(); // a node that is starting has no leader yet
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(first / 3));
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(first / 2));
+    // Do not shut down after a long JVM pause.
+    RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(1000, TimeUnit.DAYS));
+    RaftServerConfigKeys.RetryCache.setExpiryTime(properties, TimeDuration.ONE_SECOND);
+    int buffer = ReplicaSettings.bufferBytes(largestBytes);
+    RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
+    RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
+    long heap = Runtime.getRuntime().maxMemory();
+    long segment = // the Raft log is purged one segment at a time
+        Math.min(Math.min(SEGMENT_BYTES, settings.keptLogBytes()), Math.max(1 << 20, heap / 64));
+    RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segment));
+    RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf(segment / 8));
+    // By default, Ratis caches 200 MB of each group's log and queues 64 MB for the disk, regardless
+    // of heap size.
+    RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 2);
+    RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(2 * segment));
+    RaftServerConfigKeys.Log.setQueueByteLimit(
+        properties, SizeInBytes.valueOf(Math.max(heap / 32, buffer)));
+    // A power failure may leave the last entries partially written, in any order. They were never
+    // acknowledged.
+    RaftServerConfigKeys.Log.setCorruptionPolicy(
+        properties, RaftServerConfigKeys.Log.CorruptionPolicy.WARN_AND_RETURN);
+    RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
+    RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, false);
+    // The transport keeps appends in order. Ratis would start a thread for each one.
+    RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
+    // Otherwise each entry would be followed by a metadata entry with a separate fsync.
+    RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
+    RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
+    return properties;
+  }
+
+  private static TimeDuration millis(long count) {
+    return TimeDuration.valueOf(count, TimeUnit.MILLISECONDS);
+  }
+}

@@ -1,0 +1,132 @@
+package io.herald.persistence.replicated.raft;
+
+import akka.Done;
+import io.herald.persistence.journal.StoreChange;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+
+/**
+ * A batch of changes that is replicated as one Raft log entry, with a future for the result of
+ * each.
+ *
+ * <pre>
+ *  0  term     8  in which the changes were made; see {@link GroupState#apply}
+ *  8  number   8  negated; of the first change, counted since the proposing node started
+ * 16  changes: length 4, then a store change or a removal marker
+ * </pre>
+ *
+ * <p>Earlier versions wrote a process ID and a positive number instead ({@link LegacyLeases}).
+ */
+public final class Proposal implements Message {
+  static final int HEADER_BYTES = 16;
+
+  private final long term;
+  private final List<Change> changes;
+  private final ByteString content;
+
+  /** A change, and the future that completes when this node has applied it. */
+  public record Change(
+      long number, ByteBuffer bytes, long sinceNanos, CompletableFuture<Done> outcome) {
+    int size() {
+      return Integer.BYTES + bytes.remaining();
+    }
+  }
+
+  public Proposal(long term, List<Change> changes) {
+    this.term = term;
+    this.changes = List.copyOf(changes);
+    int size = HEADER_BYTES + changes.stream().mapToInt(Change::size).sum();
+    ByteBuffer all = ByteBuffer.allocate(size).putLong(term).putLong(-number());
+    for (Change change : changes) {
+      all.putInt(change.bytes().remaining()).put(change.bytes().duplicate());
+    }
+    this.content = UnsafeByteOperations.unsafeWrap(all.flip());
+  }
+
+  public static long term(ByteBuffer entry) {
+    return entry.getLong(0);
+  }
+
+  public long term() {
+    return term;
+  }
+
+  static long number(ByteBuffer entry) {
+    return -entry.getLong(Long.BYTES);
+  }
+
+  long number() {
+    return changes.get(0).number();
+  }
+
+  static boolean isLegacy(ByteBuffer entry) {
+    return number(entry) <= 0;
+  }
+
+  static List<ByteBuffer> changes(ByteBuffer entry) {
+    return split(entry.slice(HEADER_BYTES, entry.limit() - HEADER_BYTES));
+  }
+
+  List<Change> changes() {
+    return changes;
+  }
+
+  /** The persistence IDs that a Raft log entry purges; empty if the entry is unreadable. */
+  public static List<String> purgedIds(ByteBuffer entry) {
+    try {
+      return changes(entry).stream()
+          .filter(StoreChange::isPurge)
+          .map(StoreChange::persistenceId)
+          .toList();
+    } catch (BufferUnderflowException
+        | IndexOutOfBoundsException
+        | IllegalArgumentException malformed) {
+      return List.of();
+    }
+  }
+
+  /** Splits the rest of a buffer into parts, each prefixed with a 4-byte length. */
+  static List<ByteBuffer> split(ByteBuffer rest) {
+    List<ByteBuffer> changes = new ArrayList<>();
+    while (rest.hasRemaining()) {
+      int bytes = rest.getInt();
+      changes.add(rest.slice(rest.position(), bytes));
+      rest.position(rest.position() + bytes);
+    }
+    return changes;
+  }
+
+  int bytes() {
+    return content.size();
+  }
+
+  @Override
+  public ByteString getContent() {
+    return content;
+  }
+
+  /** Completes a committed change's future with the result of applying it locally. */
+  public void complete(int index, CompletableFuture<?> applying) {
+    CompletableFuture<Done> waiting = changes.get(index).outcome();
+    var unused =
+        applying.whenComplete(
+            (result, failure) -> {
+              if (failure == null) {
+                waiting.complete(Done.getInstance());
+              } else {
+                waiting.completeExceptionally(failure);
+              }
+            });
+  }
+
+  /** Fails all changes. They may or may not have been committed. */
+  void failed(Throwable cause) {
+    changes.forEach(change -> change.outcome().completeExceptionally(cause));
+  }
+}

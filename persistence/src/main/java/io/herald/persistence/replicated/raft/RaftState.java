@@ -1,0 +1,24 @@
+package io.herald.persistence.replicated.raft;
+
+import java.io.IOException;
+import java.util.Locale;
+import org.apache.ratis.server.DivisionInfo;
+
+/** The state of a replica as Ratis reports it. */
+public record RaftState(String role, long term, boolean isLed, long applied) {
+  public static final RaftState NONE = new RaftState("follower", 0, false, -1);
+
+  public static RaftState of(LocalReplica group) {
+    try {
+      DivisionInfo info = group.division().getInfo();
+      return new RaftState(
+          info.getCurrentRole().name().toLowerCase(Locale.ROOT),
+          info.getCurrentTerm(),
+          info.getLeaderId() != null
+              && info.getLeaderId().toString().equals(group.group().leader()),
+          info.getLastAppliedIndex());
+    } catch (IOException | IllegalStateException notRunning) {
+      return NONE;
+    }
+  }
+}

@@ -1,0 +1,215 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.persistence.journal.LogChecksum;
+import io.herald.persistence.journal.StoreCopy.Page;
+import io.herald.persistence.journal.StoreCopy.Position;
+import io.herald.persistence.journal.StoreCopy.Progress;
+import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
+import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
+import io.herald.persistence.replicated.raft.ReplicaComparison.Piece;
+import io.herald.persistence.replicated.raft.ReplicaStateMachine.Snapshot;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.stream.LongStream;
+
+/**
+ * A client for the replica of a group on another node.
+ *
+ * @param isWorthWaiting polled while waiting for a response; if false, the request fails
+ */
+public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSupplier isWorthWaiting) {
+  private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+  public RemoteReplica(ReplicaGroup group, RaftMember member) {
+    this(group, member, () -> true);
+  }
+
+  /** The health of a replica. */
+  public enum Fitness {
+    FIT,
+    /** The replica's disk is slow, or its node is still joining other groups. */
+    SLOW,
+    /**
+     * The replica is damaged or incomplete, its disk is full, failing or stalled, or its node is
+     * shutting down.
+     */
+    UNFIT;
+
+    public boolean countsAsReplica() {
+      return this != UNFIT;
+    }
+  }
+
+  private enum Kind {
+    FITNESS,
+    SNAPSHOT,
+    HAS_LOG,
+    PAGE,
+    PIECE,
+    LENGTHS,
+    LACKS,
+    IDS,
+    BACKUP,
+    END_BACKUP,
+    MARK_LEAVING
+  }
+
+  /** A query to another node. The numbers are the arguments of the method with the same name. */
+  private record Query(Kind kind, String id, List<Long> numbers, List<Position> positions) {}
+
+  /** Serves a query from another node. An empty response means that it should retry later. */
+  static ByteBuffer answer(ByteBuffer query, ReplicaStateMachine machine) throws IOException {
+    Query asked = Json.read(query, Query.class);
+    String id = asked.id();
+    List<Long> numbers = asked.numbers();
+    try {
+      Object answer =
+          switch (asked.kind()) {
+            case FITNESS -> machine.fitness();
+            case SNAPSHOT -> machine.snapshot();
+            case HAS_LOG -> machine.hasLog(id, numbers.get(0), numbers.get(1));
+            case PAGE -> encode(machine.page(asked.positions(), numbers.get(0)));
+            case PIECE -> machine.piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
+            case LENGTHS -> machine.lengths();
+            case LACKS -> machine.lacks(id, numbers.get(0));
+            case IDS -> machine.ids();
+            case BACKUP -> machine.backups().answer(numbers.get(0), numbers.get(1), id);
+            case END_BACKUP -> machine.backups().end(numbers.get(0));
+            case MARK_LEAVING -> machine.markLeaving(Endpoint.parse(id));
+          };
+      return answer instanceof ByteBuffer page ? page : ByteBuffer.wrap(Json.write(answer));
+    } catch (BehindException behind) {
+      return ByteBuffer.allocate(0);
+    }
+  }
+
+  /**
+   * Retries a query until it succeeds.
+   *
+   * @param isRetryable selects the failures to retry
+   */
+  public static <T> T withRetries(
+      Blocking<T> attempt, long timeoutNanos, Predicate<Exception> isRetryable) throws IOException {
+    long begun = System.nanoTime();
+    while (true) {
+      try {
+        return attempt.run();
+      } catch (IOException | RuntimeException failure) {
+        boolean isLate = System.nanoTime() - begun > timeoutNanos;
+        if (!isRetryable.test(failure)
+            || Thread.currentThread().isInterrupted()
+            || (isLate && failure instanceof BehindException)) {
+          throw failure;
+        } else if (isLate) {
+          throw new IOException(
+              "cannot use another node's replica: " + failure.getMessage(), failure);
+        }
+        LockSupport.parkNanos(PAUSE_NANOS);
+      }
+    }
+  }
+
+  private ByteBuffer ask(Kind kind, String id, long... numbers) throws IOException {
+    return ask(new Query(kind, id, LongStream.of(numbers).boxed().toList(), List.of()));
+  }
+
+  private ByteBuffer ask(Query query) throws IOException {
+    return group.queryStateMachine(member, ByteBuffer.wrap(Json.write(query)), isWorthWaiting);
+  }
+
+  private <T> T ask(Class<T> type, Kind kind, String id, long... numbers) throws IOException {
+    ByteBuffer answer = ask(kind, id, numbers);
+    if (!answer.hasRemaining()) {
+      throw new BehindException();
+    }
+    return Json.read(answer, type);
+  }
+
+  public Fitness fitness() throws IOException {
+    return ask(Fitness.class, Kind.FITNESS, "");
+  }
+
+  /** Calls {@link ReplicaStateMachine#snapshot} remotely. */
+  Snapshot snapshot() throws IOException {
+    return ask(Snapshot.class, Kind.SNAPSHOT, "");
+  }
+
+  /** Calls {@link ReplicaStateMachine#hasLog} remotely. */
+  boolean hasLog(String id, long highest, long index) throws IOException {
+    return ask(Boolean.class, Kind.HAS_LOG, id, highest, index);
+  }
+
+  /** Calls {@link ReplicaStateMachine#page} remotely. */
+  Page page(List<Position> positions, long index) throws IOException {
+    List<ByteBuffer> parts =
+        Proposal.split(ask(new Query(Kind.PAGE, "", List.of(index), positions)));
+    if (parts.isEmpty()) {
+      throw new BehindException();
+    }
+    return new Page(parts.subList(1, parts.size()), Json.read(parts.get(0), Progress.class));
+  }
+
+  /** Encodes the progress as JSON, followed by the changes, each prefixed with a 4-byte length. */
+  private static ByteBuffer encode(Page page) {
+    List<ByteBuffer> parts = new ArrayList<>(page.changes());
+    parts.add(0, ByteBuffer.wrap(Json.write(page.progress())));
+    var all =
+        ByteBuffer.allocate(
+            parts.stream().mapToInt(part -> Integer.BYTES + part.remaining()).sum());
+    parts.forEach(part -> all.putInt(part.remaining()).put(part));
+    return all.flip();
+  }
+
+  /** Fails unless the other replica can read the entire log. */
+  void verify(String id) throws IOException {
+    LogChecksum read = piece(id, 1, Long.MAX_VALUE, 0).sum();
+    while (read.to() < read.highest()) {
+      read = piece(id, read.to() + 1, Long.MAX_VALUE, 0).sum();
+    }
+  }
+
+  /** Calls {@link ReplicaStateMachine#piece} remotely. */
+  Piece piece(String id, long from, long to, long index) throws IOException {
+    return ask(Piece.class, Kind.PIECE, id, from, to, index);
+  }
+
+  /** Calls {@link ReplicaStateMachine#lengths} remotely. */
+  Lengths lengths() throws IOException {
+    return ask(Lengths.class, Kind.LENGTHS, "");
+  }
+
+  /** Calls {@link ReplicaStateMachine#ids} remotely. */
+  public List<String> ids() throws IOException {
+    return List.of(ask(String[].class, Kind.IDS, ""));
+  }
+
+  /** Notifies the node that it is missing the end of a log. */
+  void lacks(String id, long highest) throws IOException {
+    var unused = ask(Boolean.class, Kind.LACKS, id, highest);
+  }
+
+  /** Calls {@link ReplicaStateMachine#markLeaving} remotely. */
+  public boolean markLeaving(Endpoint node) throws IOException {
+    return ask(Boolean.class, Kind.MARK_LEAVING, node.toString());
+  }
+
+  /** See {@link RemoteBackupPart}. */
+  ByteBuffer backup(long backup, long request, String topics) throws IOException {
+    return ask(Kind.BACKUP, topics, backup, request);
+  }
+
+  /** Asks the node to delete the checkpoints of a backup. */
+  void endBackup(long backup) throws IOException {
+    var unused = ask(Boolean.class, Kind.END_BACKUP, "", backup);
+  }
+}

@@ -1,0 +1,257 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.LogChecksum;
+import io.herald.persistence.lease.RaftGroups.ComparisonResult;
+import io.herald.persistence.lease.RaftGroups.ReplicaDifference;
+import io.herald.persistence.replicated.membership.RaftMember;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.apache.ratis.protocol.exceptions.StateMachineException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares the groups that this node leads with their replicas on other nodes, a few megabytes at a
+ * time, and retains the latest result. Writes continue during the comparison, so the second node
+ * responds only after it has applied at least as much as the first, and must then have every event
+ * that the first has. Missing events may have been deleted in between, so they are compared again.
+ */
+public final class ReplicaComparison {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicaComparison.class);
+  private static final int DIFFERENCES_MAX = 1000;
+  private static final int ATTEMPTS_MAX = 3;
+  private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private final Endpoint self;
+  private final List<LocalReplica> groups;
+  private final Executor thread; // may be busy for hours
+  private ComparisonResult last = new ComparisonResult(true, List.of(), List.of());
+
+  /** Thrown when the node has not yet applied a required Raft log entry. */
+  public static final class BehindException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    BehindException() {
+      super("this node is behind the requesting node");
+    }
+  }
+
+  /**
+   * A chunk of a log as stored on one node.
+   *
+   * @param index the last Raft log entry that the node had applied before reading the chunk
+   */
+  record Piece(long index, LogChecksum sum) {
+    /**
+     * Whether this chunk contains exactly the same events as a chunk read earlier on another node.
+     */
+    boolean hasAllOf(Piece earlier, long from) {
+      return sum.checksum() == earlier.sum.checksum()
+          && sum.highest() >= earlier.sum.to()
+          && Math.max(from, sum.deletedTo() + 1) == Math.max(from, earlier.sum.deletedTo() + 1);
+    }
+  }
+
+  /**
+   * The highest sequence number of each log on a node.
+   *
+   * @param index the last Raft log entry that the node had applied beforehand
+   */
+  record Lengths(long index, Map<String, Long> byId) {
+    byte[] toBytes() throws IOException {
+      var bytes = new ByteArrayOutputStream();
+      try (var out = new DataOutputStream(bytes)) {
+        out.writeLong(index);
+        out.writeInt(byId.size());
+        for (Map.Entry<String, Long> log : byId.entrySet()) {
+          out.writeUTF(log.getKey());
+          out.writeLong(log.getValue());
+        }
+      }
+      return bytes.toByteArray();
+    }
+
+    static Lengths from(DataInputStream in) throws IOException {
+      long index = in.readLong();
+      Map<String, Long> byId = new HashMap<>();
+      for (int left = in.readInt(); left > 0; left--) {
+        byId.put(in.readUTF(), in.readLong());
+      }
+      return new Lengths(index, byId);
+    }
+  }
+
+  public ReplicaComparison(Endpoint self, List<LocalReplica> groups, Executor thread) {
+    this.self = self;
+    this.groups = groups;
+    this.thread = thread;
+  }
+
+  /** See {@link io.herald.persistence.lease.RaftGroups#compareReplicas}. */
+  public synchronized ComparisonResult run(boolean isNew) {
+    if (isNew && last.isComplete()) {
+      last = new ComparisonResult(false, List.of(), List.of());
+      thread.execute(this::compareAll);
+    }
+    return last;
+  }
+
+  private void compareAll() {
+    try {
+      for (LocalReplica group : groups) {
+        for (RaftMember other : group.leads() ? group.others() : List.<RaftMember>of()) {
+          var remote = new RemoteReplica(group.group(), other);
+          try {
+            compare(group.machine().orElseThrow(), remote);
+          } catch (IOException | RuntimeException e) {
+            LOG.warn(
+                "Cannot compare this node's replicas with those on {}: {}",
+                name(remote),
+                e.toString());
+            addResult(false, Optional.of(name(remote)), Optional.empty());
+          }
+        }
+      }
+    } finally { // otherwise no further comparison could start
+      addResult(true, Optional.empty(), Optional.empty());
+    }
+  }
+
+  private static String name(RemoteReplica remote) {
+    return remote.member().node().toString();
+  }
+
+  private String self() {
+    return self.toString();
+  }
+
+  /** Compares all logs, throttled to a 50% duty cycle. */
+  private void compare(ReplicaStateMachine local, RemoteReplica remote) throws IOException {
+    Map<String, Long> missing = missing(local, remote);
+    if (!missing.isEmpty()) { // unless they were deleted in the meantime
+      missing.keySet().retainAll(missing(local, remote).keySet());
+    }
+    for (Map.Entry<String, Long> log : missing.entrySet()) {
+      long from = local.highest(log.getKey()) + 1;
+      LogChecksum theirs = remote.piece(log.getKey(), from, Long.MAX_VALUE, 0).sum();
+      report(difference(self(), log.getKey(), from, theirs, "missing"));
+      local.lacks(log.getKey(), log.getValue());
+    }
+    for (String id : local.lengths().byId().keySet()) {
+      for (long from = 1; from > 0; ) {
+        long begun = System.nanoTime();
+        from = compare(local, remote, id, from);
+        LockSupport.parkNanos(System.nanoTime() - begun);
+      }
+    }
+  }
+
+  /** The logs that are longer on the other node, with their highest sequence numbers. */
+  private static Map<String, Long> missing(ReplicaStateMachine local, RemoteReplica remote)
+      throws IOException {
+    Lengths theirs = remote.lengths();
+    awaitApplied(local, theirs.index());
+    Map<String, Long> missing = new TreeMap<>(theirs.byId());
+    missing
+        .entrySet()
+        .removeIf(
+            log -> {
+              long own = local.highest(log.getKey());
+              return own < 0 || own >= log.getValue(); // damaged logs are already being repaired
+            });
+    return missing;
+  }
+
+  private static void awaitApplied(ReplicaStateMachine local, long index) throws IOException {
+    var unused =
+        RemoteReplica.withRetries(
+            () -> local.appliedTo(index), TIMEOUT_NANOS, BehindException.class::isInstance);
+  }
+
+  /** Compares one chunk and returns the start of the next, or 0 at the end. */
+  private long compare(ReplicaStateMachine local, RemoteReplica remote, String id, long from)
+      throws IOException {
+    Piece mine = null;
+    Piece theirs = null;
+    for (int attempt = 0;
+        attempt < ATTEMPTS_MAX && (attempt == 0 || !theirs.hasAllOf(mine, from));
+        attempt++) {
+      long index = attempt == 0 ? 0 : theirs.index();
+      awaitApplied(local, index);
+      Piece first;
+      try {
+        first = local.piece(id, from, Long.MAX_VALUE, index);
+      } catch (IOException damaged) {
+        report(new ReplicaDifference(self(), id, from, 0, -1, -1, damaged.getMessage()));
+        return 0;
+      }
+      mine = first;
+      try {
+        theirs =
+            RemoteReplica.withRetries(
+                () -> remote.piece(id, from, first.sum().to(), first.index()),
+                TIMEOUT_NANOS,
+                BehindException.class::isInstance);
+      } catch (StateMachineException damaged) {
+        report(new ReplicaDifference(name(remote), id, from, 0, -1, -1, damaged.getMessage()));
+        return 0;
+      }
+    }
+    LogChecksum sum = mine.sum();
+    if (theirs.sum().highest() < sum.to()) {
+      report(difference(name(remote), id, theirs.sum().highest() + 1, sum, "missing"));
+      remote.lacks(id, sum.highest());
+      return 0;
+    } else if (!theirs.hasAllOf(mine, from)) {
+      report(difference(name(remote), id, from, sum, "differs from the replica on " + self()));
+    }
+    return sum.to() < sum.highest() ? sum.to() + 1 : 0;
+  }
+
+  /**
+   * Describes a difference. Each segment event starts with the offset of its first message and the
+   * message count.
+   */
+  private static ReplicaDifference difference(
+      String node, String id, long from, LogChecksum events, String what) {
+    boolean hasOffsets = id.startsWith("segment|");
+    long first = hasOffsets ? events.begin().getLong(0) : -1;
+    long last = hasOffsets ? events.end().getLong(0) + events.end().getInt(Long.BYTES) - 1 : -1;
+    return new ReplicaDifference(node, id, from, events.to(), first, last, what);
+  }
+
+  private void report(ReplicaDifference difference) {
+    LOG.error(
+        "Replicas differ: {} on {}, from event {}: {}. Run herald verify --replicas"
+            + " to list all differences",
+        difference.persistenceId(),
+        difference.node(),
+        difference.fromEvent(),
+        difference.what());
+    addResult(false, Optional.empty(), Optional.of(difference));
+  }
+
+  private synchronized void addResult(
+      boolean isComplete, Optional<String> silent, Optional<ReplicaDifference> difference) {
+    last =
+        new ComparisonResult(
+            isComplete,
+            Stream.concat(last.silent().stream(), silent.stream()).distinct().toList(),
+            Stream.concat(last.differences().stream(), difference.stream())
+                .distinct() // this node is compared with each of the others
+                .limit(DIFFERENCES_MAX)
+                .toList());
+  }
+}

@@ -1,0 +1,445 @@
+package io.herald.persistence.replicated.raft;
+
+import akka.Done;
+import io.herald.persistence.journal.DaemonThread;
+import io.herald.persistence.replicated.membership.KnownLeader;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
+import io.herald.persistence.replicated.raft.transport.RaftPeers;
+import io.herald.persistence.replicated.raft.transport.RaftTransport;
+import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
+import org.apache.ratis.protocol.exceptions.NotLeaderException;
+import org.apache.ratis.rpc.CallId;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftConfiguration;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One of the Raft groups across which topics and partitions are distributed. Tracks the leader and
+ * submits the proposals of its {@link ProposalQueue} to the local Raft server.
+ */
+public final class ReplicaGroup {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicaGroup.class);
+  private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
+  private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
+  private static final long TRANSFER_MILLIS = 3000;
+  private static final int IN_SYNC_CHECKS = 10;
+  private static final long IN_SYNC_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  /** A healthy disk stores an entry within this time. */
+  private static final long FLUSH_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+  private final int number;
+  private final RaftGroupId id;
+  private final ProposalQueue queue;
+  private final long answeredMillis; // a follower that responded within this time is alive
+  private final long electionNanos;
+  private final Runnable leaderHasChanged;
+  private final ClientId directClient = ClientId.randomId();
+  private final SlowDiskDetector pace = new SlowDiskDetector();
+  private final ExecutorService proposer; // one thread
+
+  private volatile RaftServer server;
+  private volatile RaftServer.Division division; // null until Raft has started a replica
+  private RaftTransport transport;
+  private volatile boolean isDiskFailing;
+  private volatile boolean isDiskSlow;
+  private volatile boolean isAdmitted;
+  private volatile boolean isStopping;
+  private volatile String leader = "";
+  private volatile long leaderSince;
+  private final AtomicLong readyTerm = new AtomicLong(); // the last in which this node could lead
+
+  public ReplicaGroup(
+      int number, UUID id, int entryBytesMax, Duration failureAfter, Runnable leaderHasChanged) {
+    this.number = number;
+    this.id = RaftGroupId.valueOf(id);
+    this.queue = new ProposalQueue(number, entryBytesMax);
+    this.answeredMillis = failureAfter.toMillis() / 2; // more than two heartbeat intervals
+    this.electionNanos = 2 * failureAfter.toNanos();
+    this.leaderSince = System.nanoTime() - electionNanos;
+    this.leaderHasChanged = leaderHasChanged;
+    this.proposer =
+        new ThreadPoolExecutor(
+            1,
+            1,
+            0,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            new DaemonThread("herald-replica-" + number),
+            new ThreadPoolExecutor.DiscardPolicy());
+  }
+
+  void start(RaftServer started, RaftTransport others) {
+    transport = others;
+    server = started;
+  }
+
+  public ProposalQueue queue() {
+    return queue;
+  }
+
+  public int number() {
+    return number;
+  }
+
+  RaftGroupId id() {
+    return id;
+  }
+
+  /** The leader's {@code RaftMember.disk}; empty if there is no leader. */
+  String leader() {
+    return leader;
+  }
+
+  /** Whether there is a leader or a new one is being elected. */
+  boolean hasLeader() {
+    return !leader.isEmpty() || System.nanoTime() - leaderSince < electionNanos;
+  }
+
+  /**
+   * Polls for the leader, because Ratis reports a new leader but not the loss of one.
+   *
+   * @return false if Ratis has closed the group on this node, after an error or because the node is
+   *     no longer a member
+   */
+  public boolean refreshLeader() throws IOException {
+    DivisionInfo info = server.getDivision(id).getInfo();
+    boolean isRunning = !info.getLifeCycleState().isClosingOrClosed();
+    String now = isRunning && info.getLeaderId() != null ? info.getLeaderId().toString() : "";
+    if (!now.equals(leader)) {
+      onLeaderChanged(now);
+    }
+    return isRunning;
+  }
+
+  public void onLeaderChanged(String peer) {
+    leaderSince = System.nanoTime();
+    leader = peer;
+    leaderHasChanged.run();
+  }
+
+  /** Called once this node leads in a term and its store has all entries of earlier terms. */
+  void onLeaderReady(long term) {
+    readyTerm.accumulateAndGet(term, Math::max);
+    leaderHasChanged.run();
+  }
+
+  void onNotLeader() {
+    leaderHasChanged.run();
+  }
+
+  /** The term for {@code LeaderRules.update}. Does not block. */
+  public long leadingTerm() {
+    long term = readyTerm.get();
+    return running()
+        .map(RaftServer.Division::getInfo)
+        .filter(info -> info.isLeaderReady() && info.getCurrentTerm() == term)
+        .map(info -> term)
+        .orElse(0L);
+  }
+
+  /** The leader that the local replica follows or is; empty if it is no member. Does not block. */
+  public Optional<KnownLeader> knownLeader() {
+    return running()
+        .filter(own -> own.getRaftConf().getPeer(own.getId()) != null)
+        .flatMap(
+            own -> {
+              long term = own.getInfo().getCurrentTerm();
+              return Optional.ofNullable(own.getInfo().getLeaderId())
+                  .filter(known -> !known.equals(own.getId()) || own.getInfo().isLeader())
+                  .map(known -> own.getRaftConf().getPeer(known))
+                  .filter(peer -> own.getInfo().getCurrentTerm() == term)
+                  .map(peer -> new KnownLeader(RaftPeers.member(peer), term));
+            });
+  }
+
+  private Optional<RaftServer.Division> running() {
+    return Optional.ofNullable(division)
+        .filter(own -> !own.getInfo().getLifeCycleState().isClosingOrClosed());
+  }
+
+  /** Called when Raft starts the local replica. */
+  void onStarted(RaftServer.Division own) {
+    division = own;
+  }
+
+  /** Completes when the change is committed and applied here; fails unless this node leads. */
+  public CompletableFuture<Done> replicate(ByteBuffer change) {
+    CompletableFuture<Done> outcome = queue.add(change, System.nanoTime());
+    proposeLater();
+    return outcome;
+  }
+
+  /** Queries the state machine of this group on another node. */
+  ByteBuffer queryStateMachine(RaftMember other, ByteBuffer query, BooleanSupplier isWorthWaiting)
+      throws IOException {
+    RaftClientRequest request =
+        request(
+            RaftPeers.id(other),
+            // Works even if the replica does not know the commit index yet.
+            RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX),
+            Message.valueOf(UnsafeByteOperations.unsafeWrap(query)));
+    RaftClientReply reply =
+        RemoteReplica.withRetries(
+            () -> transport.ask(other, request, isWorthWaiting),
+            RETRY_NANOS,
+            failure -> failure instanceof IOException && isWorthWaiting.getAsBoolean());
+    if (reply.getException() != null) {
+      throw reply.getException();
+    }
+    return reply.getMessage().getContent().asReadOnlyByteBuffer();
+  }
+
+  /** Whether this node has led the group for at least the given time. */
+  public boolean hasLedFor(long nanos) {
+    return leader.equals(server.getId().toString()) && System.nanoTime() - leaderSince >= nanos;
+  }
+
+  /**
+   * The first candidate that is responsive, in sync and has the given fitness. Empty unless this
+   * node leads and can transfer leadership, which Ratis refuses while members join or leave.
+   */
+  public Optional<RaftMember> successor(List<RaftMember> candidates, Fitness wanted) {
+    return candidates.stream().filter(other -> maySucceed(other, wanted)).findFirst();
+  }
+
+  private boolean maySucceed(RaftMember other, Fitness wanted) {
+    long begun = System.nanoTime();
+    var remote = new RemoteReplica(this, other, () -> System.nanoTime() - begun < RETRY_NANOS);
+    try {
+      return isResponsive(other) && isInSync(other) && isStable() && remote.fitness() == wanted;
+    } catch (IOException e) {
+      LOG.debug("Cannot check whether {} can lead", other, e);
+      return false;
+    }
+  }
+
+  /** A joining member is a follower before it is in the configuration. */
+  private boolean isStable() throws IOException {
+    RaftServer.Division own = server.getDivision(id);
+    RaftConfiguration members = own.getRaftConf();
+    return own.getInfo().isLeaderReady()
+        && members.getPreviousPeers().isEmpty()
+        && followers().count() < members.getCurrentPeers().size();
+  }
+
+  /** Blocks, and returns whether the transfer succeeded. Only {@code RaftLeadership} calls this. */
+  public boolean transferLeadership(RaftMember to) throws IOException {
+    var request =
+        new TransferLeadershipRequest(
+            directClient, server.getId(), id, 0, RaftPeers.id(to), TRANSFER_MILLIS);
+    return server.transferLeadership(request).isSuccess();
+  }
+
+  /**
+   * Whether a follower has all committed entries, or gets them within a moment. A transfer blocks
+   * writes until it does.
+   */
+  private boolean isInSync(RaftMember follower) throws IOException {
+    RaftServer.Division own = server.getDivision(id);
+    long committed =
+        own.getRaftLog()
+            .getLastCommittedIndex(); // read this first, before followers acknowledge more entries
+    for (int check = 0; check < IN_SYNC_CHECKS; check++) {
+      if (LocalReplica.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed) {
+        return true;
+      }
+      LockSupport.parkNanos(IN_SYNC_PAUSE_NANOS);
+    }
+    return false;
+  }
+
+  /**
+   * Checks whether this node's disk keeps up with the Raft log ({@link SlowDiskDetector}).
+   *
+   * @param isFailing whether the disk is rejecting writes or stalled in any group
+   * @param isSlow whether any group considers the disk slow
+   */
+  public void watchDisk(boolean isFailing, boolean isSlow) throws IOException {
+    RaftServer.Division own = server.getDivision(id);
+    RaftLog log = own.getRaftLog();
+    TermIndex last = log.getLastEntryTermIndex();
+    long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
+    boolean isLate = isLate(own, written);
+    pace.check(written, log.getFlushIndex(), isLate);
+    isDiskFailing = isFailing || pace.hangs();
+    isDiskSlow = isSlow || pace.isSlow();
+  }
+
+  /**
+   * Whether the local fsync of an entry is late. On the leader, an entry is late only if a quorum
+   * of followers has already stored it, because transferring leadership does not help if all disks
+   * are slow. A follower has nothing to compare with, so it only checks whether a disk already
+   * flagged as slow is still slow.
+   */
+  private boolean isLate(RaftServer.Division own, long entry) {
+    boolean leads = own.getInfo().isLeader();
+    if (own.getRaftLog().getFlushIndex() >= entry || !(leads || pace.isSlow())) {
+      return false;
+    }
+    LockSupport.parkNanos(FLUSH_NANOS);
+    long[] followers =
+        own.getInfo().getFollowerMatchIndices(); // null unless this node is the leader
+    return own.getRaftLog().getFlushIndex() < entry
+        && (followers == null
+            || 2 * Arrays.stream(followers).filter(index -> index >= entry).count()
+                > followers.length + 1);
+  }
+
+  /** May be called only by the thread that calls {@link #watchDisk}. */
+  public SlowDiskDetector pace() {
+    return pace;
+  }
+
+  /**
+   * Whether this node's disk is failing or was recently slow, which delays the groups that it
+   * leads.
+   */
+  public boolean hasBadDisk() {
+    return isDiskFailing || isDiskSlow;
+  }
+
+  public boolean isDiskFailing() {
+    return isDiskFailing;
+  }
+
+  /** This node's fitness, assuming that its replica is intact. */
+  public Fitness fitness() {
+    if (isDiskFailing || isStopping) {
+      return Fitness.UNFIT;
+    }
+    return isDiskSlow || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
+  }
+
+  /** Records that this node has joined all of its groups. It runs no topics before that. */
+  public void admit() {
+    isAdmitted = true;
+  }
+
+  /** Marks this node as shutting down, so that other nodes no longer transfer leadership to it. */
+  public void retire() {
+    isStopping = true;
+  }
+
+  /** Whether a follower has responded recently. */
+  public boolean isResponsive(RaftMember follower) throws IOException {
+    return followers()
+        .anyMatch(
+            each ->
+                each.getId().getId().equals(RaftPeers.id(follower).toByteString())
+                    && isResponsive(each));
+  }
+
+  private boolean isResponsive(ServerRpcProto follower) {
+    return follower.getLastRpcElapsedTimeMs() < answeredMillis
+        && !transport.isRefusing(RaftPeerId.valueOf(follower.getId().getId()));
+  }
+
+  /** Empty unless this node is the leader. */
+  private Stream<ServerRpcProto> followers() throws IOException {
+    return server
+        .getDivision(id)
+        .getInfo()
+        .getRoleInfoProto()
+        .getLeaderInfo()
+        .getFollowerInfoList()
+        .stream();
+  }
+
+  private void proposeLater() {
+    if (queue.hasWaiting()) {
+      proposer.execute(this::propose);
+    }
+  }
+
+  /** Ratis appends on the calling thread, so the log has the proposals in this order. */
+  private void propose() {
+    for (Proposal next = queue.next(); next != null; next = queue.next()) {
+      Proposal proposal = next;
+      var unused =
+          submit(RaftClientRequest.writeRequestType(), proposal)
+              .whenComplete(
+                  (reply, failure) ->
+                      onReply(proposal, failure == null ? reply.getException() : failure));
+    }
+  }
+
+  private void onReply(Proposal proposal, Throwable failure) {
+    if (failure instanceof NotLeaderException) {
+      return; // it may still be committed, and fails when the ownership ends
+    } else if (failure != null) {
+      proposal.failed(new IOException("Raft has rejected the write: " + failure, failure));
+    }
+    queue.ended(proposal);
+    proposeLater();
+  }
+
+  private CompletableFuture<RaftClientReply> submit(RaftClientRequest.Type type, Message message) {
+    try {
+      return RatisInternals.forClients(server.getDivision(id))
+          .submitClientRequestAsync(request(server.getId(), type, message));
+    } catch (IOException | RuntimeException failure) {
+      return CompletableFuture.failedFuture(failure);
+    }
+  }
+
+  /** Completes when this node has applied everything that was committed before the call. */
+  public CompletableFuture<Done> catchUp() {
+    return submit(RaftClientRequest.readRequestType(), Message.EMPTY)
+        .thenApply(
+            reply -> {
+              if (reply.getException() != null) {
+                throw new CompletionException(reply.getException());
+              }
+              return Done.getInstance();
+            })
+        .orTimeout(TIMEOUT_NANOS, TimeUnit.NANOSECONDS);
+  }
+
+  private RaftClientRequest request(RaftPeerId to, RaftClientRequest.Type type, Message message) {
+    return RaftClientRequest.newBuilder()
+        .setClientId(directClient)
+        .setServerId(to)
+        .setGroupId(id)
+        .setCallId(CallId.getAndIncrement())
+        .setType(type)
+        .setMessage(message)
+        .build();
+  }
+
+  public void close() {
+    queue.close();
+    proposer.shutdown();
+  }
+}

@@ -1,0 +1,786 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.LocalBackupPart;
+import io.herald.persistence.journal.DaemonThread;
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.LogChecksum;
+import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.journal.StoreChange.UnreadableException;
+import io.herald.persistence.journal.StoreCopy;
+import io.herald.persistence.journal.StoreCopy.Page;
+import io.herald.persistence.journal.StoreCopy.Position;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
+import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
+import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
+import io.herald.persistence.replicated.raft.ReplicaComparison.Piece;
+import io.herald.persistence.replicated.raft.transport.RaftPeers;
+import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.statemachine.SnapshotInfo;
+import org.apache.ratis.statemachine.TransactionContext;
+import org.apache.ratis.statemachine.impl.BaseStateMachine;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+import org.apache.ratis.util.LifeCycle;
+import org.apache.ratis.util.ProtoUtils;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The Raft state machine: applies committed entries to the local store. There are no separate Raft
+ * snapshots, because the store itself serves as one. The store is fsynced periodically, and a file
+ * records the last Raft log entry that it contains. After a crash, the log is replayed from that
+ * entry.
+ */
+public final class ReplicaStateMachine extends BaseStateMachine {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicaStateMachine.class);
+  private static final int COPIED_MAX = 99; // the size estimate is not exact
+  private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  /** A catch-up is considered finished when the replica has not requested a page for this long. */
+  private static final long CATCH_UP_IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  /**
+   * How long {@link #close} waits for a catch-up to stop. Stopping takes longer only if the disk is
+   * stalled.
+   */
+  private static final long CLOSE_SECONDS = 5;
+
+  /** The minimum amount of the Raft log to retain, unless a lower limit is configured. */
+  private static final long LOG_BYTES_MIN = 4 << 20;
+
+  /** The number of {@link #purgeLog} calls between measurements of the store's size. */
+  private static final int TRIMS_PER_MEASUREMENT = 60;
+
+  private final EmbeddedStore store;
+  private final ReplicaGroup group;
+  private final Predicate<String> isMine;
+  private final Consumer<Throwable> diskHasFailed;
+  private final long keptLogBytes;
+  private final List<RaftMember> founders;
+  private volatile GroupState state = new GroupState();
+  private final RemoteBackupPart.Source backups = new RemoteBackupPart.Source(this::part);
+  private final Object order = new Object(); // held while changes are applied or logs are copied
+  private final Object marking = new Object();
+  private volatile RaftServer.Division started; // null until Raft has started it
+  private RaftFiles files;
+  private Path directory;
+  private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
+  private final AtomicLong bytes = new AtomicLong(); // total size of all applied entries
+  private volatile long bytesDurable; // total size up to the last durable entry
+  private long bytesAtTrim; // total size up to the next purge index
+  private long bytesTrimmed;
+  private long nextTrim = RaftLog.INVALID_LOG_INDEX;
+  private int trims; // used by one thread
+  private volatile long storeBytes;
+  private volatile IntSupplier copiedPercent = () -> 0;
+  private volatile LongSupplier fetchedBytes = () -> 0;
+  private volatile long pageServedNanos = System.nanoTime() - CATCH_UP_IDLE_NANOS;
+  private long catchUpIndex; // see AppliedState; guarded by marking
+  private volatile CompletableFuture<TermIndex> catchingUp =
+      CompletableFuture.completedFuture(null);
+  private volatile boolean hasCatchUpFailed; // reset by a successful catch-up
+  private volatile boolean isClosed;
+  private volatile TermIndex durable; // null if nothing is durable
+  private volatile boolean isCopying;
+  private volatile long appliedBefore = RaftLog.INVALID_LOG_INDEX;
+
+  /**
+   * Creates the state machine of a group.
+   *
+   * @param isMine selects the persistence IDs of the group
+   * @param founders the initial members, if this node bootstraps the group. A single member
+   *     bootstraps it with the store's existing data
+   */
+  public ReplicaStateMachine(
+      EmbeddedStore store,
+      ReplicaGroup group,
+      Predicate<String> isMine,
+      long keptLogBytes,
+      List<RaftMember> founders,
+      Consumer<Throwable> diskHasFailed) {
+    this.store = store;
+    this.group = group;
+    this.isMine = isMine;
+    this.keptLogBytes = keptLogBytes;
+    this.founders = founders;
+    this.diskHasFailed = diskHasFailed;
+  }
+
+  @Override
+  public void initialize(RaftServer server, RaftGroupId id, RaftStorage storage)
+      throws IOException {
+    super.initialize(server, id, storage);
+    started = server.getDivision(id);
+    directory = storage.getStorageDir().getRoot().toPath();
+    files = new RaftFiles(directory, PrivateDirectory::sync);
+    files.makeDurable();
+    files.begin(founders.stream().map(RaftPeers::peer).toList());
+    if (founders.size() == 1 && AppliedState.read(directory).index() < 0) {
+      // Start the Raft log after the existing data, so that other nodes fetch that data as a
+      // snapshot.
+      new AppliedState(0, 0, state, lengths().byId(), -1).write(directory);
+    }
+    getLifeCycle().startAndTransition(this::readMark, IOException.class);
+    group.onStarted(started);
+  }
+
+  /** Works even before Raft has started this state machine. */
+  @Override
+  public RaftGroupId getGroupId() {
+    return group.id();
+  }
+
+  @Override
+  public DataApi data() {
+    return files;
+  }
+
+  private void readMark() throws IOException {
+    synchronized (marking) {
+      AppliedState stored = AppliedState.read(directory);
+      catchUpIndex = stored.catchUpIndex();
+      if (stored.index() >= 0) {
+        state = stored.state();
+        durable = TermIndex.valueOf(stored.term(), stored.index());
+        setLastAppliedTermIndex(durable);
+      }
+    }
+  }
+
+  @Override
+  public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
+    synchronized (order) {
+      return apply(transaction.getLogEntry());
+    }
+  }
+
+  /**
+   * Applies an entry atomically: state that is stored or copied must match the last applied entry.
+   */
+  private synchronized CompletableFuture<Message> apply(LogEntryProto entry) {
+    ByteBuffer content = entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer();
+    Proposal own = null;
+    List<CompletableFuture<?>> all = List.of();
+    try {
+      own = group.queue().proposalOf(content);
+      all = state.apply(entry.getTerm(), content, store::apply);
+      for (int i = 0; i < all.size(); i++) {
+        var unused = all.get(i).whenComplete(this::logUnreadable);
+        if (own != null) {
+          own.complete(i, all.get(i));
+        }
+      }
+    } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
+      skipped(malformed);
+      if (own != null) {
+        own.failed(malformed);
+      }
+    }
+    CompletableFuture<?> whole =
+        CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
+            .exceptionally(refused -> null); // the sender handles the failure
+    bytes.addAndGet(content.capacity());
+    applying = applying.isDone() ? whole : applying.thenCombine(whole, (one, other) -> null);
+    updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
+    return whole.thenApply(done -> Message.EMPTY);
+  }
+
+  private void logUnreadable(Object done, Throwable failure) {
+    if (failure instanceof UnreadableException) {
+      skipped(failure);
+    }
+  }
+
+  private void skipped(Throwable malformed) {
+    LOG.error(
+        "Skipped an unreadable change in the Raft log of {} ({}). If this node runs"
+            + " an older release than the others, upgrade it",
+        getGroupId(),
+        malformed.toString());
+  }
+
+  /** The nodes that are marked for removal. */
+  public Set<Endpoint> leaving() {
+    return state.leaving();
+  }
+
+  /** Marks a node for removal. Blocks, and fails unless this node is the leader. */
+  public boolean markLeaving(Endpoint node) {
+    var unused = group.replicate(GroupState.marker(node, true)).join();
+    return true;
+  }
+
+  /** Completes when all entries so far have been applied to the store, snapshots included. */
+  synchronized CompletableFuture<?> applied() {
+    return applying;
+  }
+
+  /** All persistence IDs of the group. */
+  List<String> ids() throws IOException {
+    return store.ids().stream().filter(isMine).toList();
+  }
+
+  /** The state after a Raft log entry. The store reaches it when {@code applying} completes. */
+  private record State(
+      TermIndex applied, CompletableFuture<?> applying, byte[] group, long bytes) {}
+
+  private synchronized State state() {
+    return new State(getLastAppliedTermIndex(), applying, state.toBytes(), bytes.get());
+  }
+
+  /** Fsyncs the store and records the last entry that it contains. */
+  public void makeDurable() throws IOException {
+    long before;
+    synchronized (marking) {
+      before = catchUpIndex;
+    }
+    State now = state();
+    TermIndex applied = now.applied();
+    if (applied.getIndex() < 0 || applied.equals(durable) || isCopying || !isIntact()) {
+      return;
+    }
+    now.applying().join();
+    Map<String, Long> lengths = lengths().byId();
+    store.syncAll();
+    boolean isInLog = // a leader may have applied entries that only its followers have fsynced
+        division().getRaftLog().getFlushIndex() >= applied.getIndex();
+    synchronized (marking) {
+      // A catch-up may have deleted some of these logs in the meantime.
+      if (isInLog && isIntact() && !isCopying && catchUpIndex == before) {
+        writeMark(applied, now.group(), lengths);
+        bytesDurable = now.bytes();
+      }
+    }
+  }
+
+  /** The length of each log, used to detect a truncated log after a crash. */
+  Lengths lengths() {
+    long index = getLastAppliedTermIndex().getIndex();
+    Map<String, Long> byId = store.highestSequenceNrs();
+    byId.keySet().removeIf(isMine.negate());
+    return new Lengths(index, byId);
+  }
+
+  /** Does nothing if a catch-up has advanced further in the meantime. */
+  private void writeMark(TermIndex applied, byte[] serialized, Map<String, Long> lengths)
+      throws IOException {
+    synchronized (marking) {
+      if (durable == null || applied.compareTo(durable) >= 0) {
+        new AppliedState(
+                applied.getTerm(),
+                applied.getIndex(),
+                GroupState.of(serialized),
+                lengths,
+                catchUpIndex)
+            .write(directory);
+        durable = applied;
+      }
+    }
+  }
+
+  /**
+   * Purges Raft log entries that recovery no longer needs, if the log has grown large. Ratis purges
+   * on a snapshot, but only if something was stored since the previous one.
+   */
+  public void purgeLog() throws IOException {
+    backups.endSilent();
+    long end;
+    boolean isMeasuring = trims++ % TRIMS_PER_MEASUREMENT == 0;
+    if (isMeasuring) {
+      storeBytes = StoreCopy.bytes(store, ids());
+    }
+    // Copying a small store costs no more than reading the same amount of log.
+    long enough = Math.min(keptLogBytes, Math.max(LOG_BYTES_MIN, storeBytes));
+    // A replica that is catching up needs the log from the point where it started.
+    boolean isSource = System.nanoTime() - pageServedNanos < CATCH_UP_IDLE_NANOS;
+    long kept = isSource ? Math.max(enough, storeBytes) : enough;
+    synchronized (this) {
+      boolean isLong =
+          bytes.get() - bytesAtTrim >= kept
+              || (isMeasuring && bytes.get() - bytesTrimmed >= 2 * kept);
+      // Ratis would treat the copied state as committed and search for its entries forever.
+      if (durable == null || !isLong || isCopying || awaitsResume()) {
+        return;
+      }
+      bytesTrimmed = bytesAtTrim;
+      bytesAtTrim = bytesDurable;
+      end = nextTrim;
+      nextTrim = durable.getIndex();
+    }
+    var unused = division().getRaftLog().purge(end);
+  }
+
+  /** The total size of all entries that this state machine has applied. Does not block. */
+  long appliedBytes() {
+    return bytes.get();
+  }
+
+  /** Completes once this node has applied all previously committed entries. */
+  @Override
+  public CompletableFuture<Message> query(Message nothing) {
+    return CompletableFuture.completedFuture(Message.EMPTY);
+  }
+
+  /** Serves queries from a {@link RemoteReplica} on another node. */
+  @Override
+  public CompletableFuture<Message> queryStale(Message queryBytes, long minIndex) {
+    try {
+      ByteBuffer answer =
+          RemoteReplica.answer(queryBytes.getContent().asReadOnlyByteBuffer(), this);
+      return CompletableFuture.completedFuture(
+          Message.valueOf(UnsafeByteOperations.unsafeWrap(answer)));
+    } catch (IOException | RuntimeException failure) {
+      return CompletableFuture.failedFuture(failure);
+    }
+  }
+
+  /**
+   * The state that another replica reaches by a {@link CatchUp} from this one. Entries applied here
+   * during the catch-up are replayed after it.
+   *
+   * @param term the term of the last entry known to be in the store
+   * @param index the index of that entry
+   * @param bytes the approximate size of the group's logs
+   * @param state the {@link GroupState} after that entry
+   * @param ids the persistence IDs of the group
+   */
+  public record Snapshot(long term, long index, long bytes, ByteBuffer state, List<String> ids) {}
+
+  /** Describes this replica's state to a replica that is about to catch up from it. */
+  public Snapshot snapshot() throws IOException {
+    if (isCopying || !isIntact()) {
+      throw new IOException("this node's own replica is incomplete and must be repaired first");
+    }
+    State now = state();
+    now.applying().join();
+    Set<String> ids = new TreeSet<>(ids());
+    ids.addAll(
+        lengths().byId().keySet()); // a log that is missing locally must not be treated as deleted
+    pageServedNanos = System.nanoTime();
+    storeBytes = StoreCopy.bytes(store, ids);
+    return new Snapshot(
+        now.applied().getTerm(),
+        now.applied().getIndex(),
+        storeBytes,
+        ByteBuffer.wrap(now.group()),
+        List.copyOf(ids));
+  }
+
+  /** Whether a log is intact and reaches {@code highest}, once {@code index} is applied. */
+  boolean hasLog(String id, long highest, long index) throws IOException {
+    var unused = appliedTo(index);
+    return highest(id) >= highest;
+  }
+
+  /**
+   * Creates a backup part for the given topics, or all topics, that includes every committed entry.
+   */
+  public LocalBackupPart part(Collection<String> topics) {
+    Predicate<String> isWanted = LocalBackupPart.ofTopics(topics);
+    return new LocalBackupPart(
+        store,
+        id -> isMine.test(id) && isWanted.test(id),
+        () -> group.catchUp().thenCompose(done -> applied()).join());
+  }
+
+  /** The checkpoints for backups run by other nodes. */
+  public RemoteBackupPart.Source backups() {
+    return backups;
+  }
+
+  /**
+   * Reads the data that another replica is missing.
+   *
+   * @param index the Raft log index that this replica must have applied
+   * @throws BehindException if that index has not been applied, for example because this node
+   *     restarted and lost the end of its logs
+   */
+  public Page page(List<Position> positions, long index) throws IOException {
+    var unused = appliedTo(index);
+    pageServedNanos = System.nanoTime();
+    Page page = StoreCopy.read(store, positions);
+    checkIsOpen(); // a node that has left the group deletes its logs
+    return page;
+  }
+
+  /** The highest sequence number of a log; −1 if it is damaged. */
+  long highest(String id) {
+    return store.highestSequenceNr(id).exceptionally(damaged -> -1L).join();
+  }
+
+  /** The last applied Raft log index, which must be at least {@code index}. */
+  long appliedTo(long index) throws BehindException {
+    TermIndex last;
+    CompletableFuture<?> before;
+    synchronized (this) {
+      last = getLastAppliedTermIndex();
+      before = applying;
+    }
+    if (last.getIndex() < index) {
+      throw new BehindException();
+    }
+    before.join();
+    return last.getIndex();
+  }
+
+  /** Reads a chunk of a log once the given Raft log entry has been applied. */
+  Piece piece(String id, long from, long to, long index) throws IOException {
+    return new Piece(appliedTo(index), LogChecksum.of(store, id, from, to));
+  }
+
+  /** Marks a log for repair, because it is longer on another node. */
+  boolean lacks(String id, long highest) {
+    store.lacks(id, highest);
+    return true;
+  }
+
+  /**
+   * Catches up from the leader's store, because the leader's log no longer has the entries that
+   * this replica needs.
+   */
+  @Override
+  public CompletableFuture<TermIndex> notifyInstallSnapshotFromLeader(
+      RoleInfoProto role, TermIndex firstInLog) {
+    RaftMember leader =
+        RaftPeers.member(ProtoUtils.toRaftPeer(role.getFollowerInfo().getLeaderInfo().getId()));
+    catchingUp =
+        CompletableFuture.supplyAsync(
+            () -> {
+              synchronized (order) { // waits for a repair that is running
+                isCopying = true;
+              }
+              try {
+                return catchUpFrom(leader);
+              } catch (IOException | RuntimeException e) {
+                onCatchUpFailed(leader, e);
+                throw new CompletionException(e);
+              } finally {
+                isCopying = false;
+              }
+            },
+            task -> new DaemonThread("herald-replica-catch-up").newThread(task).start());
+    return catchingUp;
+  }
+
+  /** Backs off, because the leader retries immediately. */
+  private void onCatchUpFailed(RaftMember leader, Exception cause) {
+    if (!isClosed) {
+      if (!hasCatchUpFailed) {
+        LOG.warn(
+            "The catch-up of Raft group {} from {} was interrupted ({}); resuming it",
+            group.number(),
+            leader.node(),
+            (cause instanceof CompletionException ? cause.getCause() : cause).getMessage());
+      }
+      hasCatchUpFailed = true;
+      LockSupport.parkNanos(RETRY_NANOS);
+    }
+  }
+
+  private TermIndex catchUpFrom(RaftMember leader) throws IOException {
+    awaitApplied();
+    var remote =
+        new RemoteReplica(group, leader, () -> !isClosed && group.leader().equals(leader.disk()));
+    Snapshot snapshot = remote.snapshot();
+    if (snapshot.index() < getLastAppliedTermIndex().getIndex()) {
+      throw new IOException("the leader has applied fewer entries than this replica");
+    }
+    deleteObsolete(snapshot);
+    long kept = StoreCopy.bytes(store, snapshot.ids());
+    if (!hasCatchUpFailed) {
+      LOG.info(
+          "Raft group {} is catching up from {}: this node has {} of about {} KiB",
+          group.number(),
+          leader.node(),
+          kept >> 10,
+          snapshot.bytes() >> 10);
+    }
+    var catchUp = new CatchUp(store, source(remote, snapshot.index()));
+    long total = Math.max(1, snapshot.bytes());
+    copiedPercent = () -> (int) Math.min(COPIED_MAX, 100 * (kept + catchUp.bytes()) / total);
+    fetchedBytes = catchUp::bytes;
+    catchUp.fetch(snapshot.ids());
+    Map<String, Long> lengths = lengths().byId();
+    store.syncAll();
+    checkIsOpen();
+    if (!isIntact()) {
+      throw new IOException("this node's disk failed during the catch-up");
+    }
+    var reached = TermIndex.valueOf(snapshot.term(), snapshot.index());
+    writeMark(reached, snapshot.state().array(), lengths);
+    hasCatchUpFailed = false;
+    LOG.info("Raft group {} has caught up: fetched {} bytes", group.number(), catchUp.bytes());
+    return reached;
+  }
+
+  /** Records the start of a catch-up and frees space by deleting logs that the leader deleted. */
+  private void deleteObsolete(Snapshot snapshot) throws IOException {
+    Set<String> obsolete = allIds(store, isMine);
+    snapshot.ids().forEach(obsolete::remove);
+    synchronized (marking) {
+      checkIsOpen();
+      AppliedState.read(directory).catchingUp(snapshot.index(), obsolete).write(directory);
+      catchUpIndex = snapshot.index();
+    }
+    for (String id : obsolete) {
+      checkIsOpen();
+      store.purgeHere(id).join();
+    }
+  }
+
+  private CatchUp.Source source(RemoteReplica remote, long index) {
+    return new CatchUp.Source() {
+      @Override
+      public Page read(List<Position> positions) throws IOException {
+        Page page = remote.page(positions, index);
+        checkIsOpen();
+        return page;
+      }
+
+      @Override
+      public void verify(String id) throws IOException {
+        remote.verify(id);
+        checkIsOpen();
+      }
+    };
+  }
+
+  private void checkIsOpen() throws IOException {
+    if (isClosed) {
+      throw new IOException("Raft group " + group.number() + " has stopped on this node");
+    }
+  }
+
+  /** Waits for in-progress entries, which would otherwise modify the newer copied state. */
+  private void awaitApplied() throws IOException {
+    RaftLog log = division().getRaftLog();
+    long last = Math.min(log.getLastCommittedIndex(), log.getNextIndex() - 1);
+    var unused =
+        RemoteReplica.withRetries(
+            () -> appliedTo(last), TIMEOUT_NANOS, BehindException.class::isInstance);
+  }
+
+  /** Resumes replication after a catch-up; see {@code RatisInternals.resumeAfter}. */
+  public void resume() throws IOException {
+    if (!isCopying && awaitsResume()) {
+      RatisInternals.resumeAfter(division(), durable);
+    }
+  }
+
+  /** Whether a store has been copied but Ratis has not been notified yet. */
+  private boolean awaitsResume() {
+    return durable != null && durable.compareTo(getLastAppliedTermIndex()) > 0;
+  }
+
+  /** Fails after this node has left the group. */
+  public RaftServer.Division division() throws IOException {
+    if (started == null) { // permanently, if its files could not be opened
+      throw new IllegalStateException("Raft has not started " + getGroupId());
+    }
+    return started.getRaftServer().getDivision(getGroupId());
+  }
+
+  /** The logs of a group that a store has, or should have. */
+  static Set<String> allIds(EmbeddedStore store, Predicate<String> isMine) throws IOException {
+    Set<String> all = new HashSet<>(store.ids());
+    all.addAll(store.damaged().keySet());
+    all.addAll(store.highestSequenceNrs().keySet());
+    all.removeIf(isMine.negate());
+    return all;
+  }
+
+  /** The progress of a catch-up as a percentage, from 0 to 99. */
+  public int copiedPercent() {
+    return copiedPercent.getAsInt();
+  }
+
+  /** The number of bytes that the latest catch-up has fetched so far. */
+  public long fetchedBytes() {
+    return fetchedBytes.getAsLong();
+  }
+
+  /** Whether a snapshot is being fetched, during which this replica cannot accept entries. */
+  public boolean isCopying() {
+    return isCopying;
+  }
+
+  public Fitness fitness() {
+    return !isCopying && isIntact() ? group.fitness() : Fitness.UNFIT;
+  }
+
+  /** Whether all of the group's logs on this node are complete and undamaged. */
+  public boolean isIntact() {
+    return damaged().isEmpty();
+  }
+
+  public void reportDamage() {
+    damaged().keySet().forEach(store::reportDamage);
+  }
+
+  private Map<String, Long> damaged() {
+    Map<String, Long> damaged = store.damaged();
+    damaged.keySet().removeIf(isMine.negate());
+    return damaged;
+  }
+
+  /**
+   * Sets the last Raft log index that may have been applied before this process started. Until
+   * replay reaches it, a log that was later deleted may appear damaged.
+   */
+  void appliedBefore(long index) {
+    appliedBefore = index;
+  }
+
+  /**
+   * Repairs this node's damaged logs by copying them from other nodes.
+   *
+   * @throws IOException if this node's disk keeps failing
+   */
+  public void repair(List<RaftMember> others) throws IOException {
+    if (isIntact()) {
+      return;
+    }
+    String leader = group.leader(); // the leader is in sync and most likely to respond
+    List<RaftMember> sources =
+        others.stream()
+            .sorted(Comparator.comparing(other -> !other.disk().equals(leader)))
+            .toList();
+    long last = division().getRaftLog().getNextIndex() - 1;
+    if (isCopying || getLastAppliedTermIndex().getIndex() < Math.min(appliedBefore, last)) {
+      return;
+    }
+    applied().join(); // a deletion may still be in progress
+    reportDamage();
+    for (Map.Entry<String, Long> log : damaged().entrySet()) {
+      synchronized (order) { // keeps the copy consistent; later changes are applied on top
+        applying.join();
+        if (isCopying || !isRepaired(log.getKey(), log.getValue(), sources)) {
+          return;
+        }
+      }
+    }
+  }
+
+  private boolean isRepaired(String id, long highest, List<RaftMember> others) throws IOException {
+    long index = getLastAppliedTermIndex().getIndex();
+    int damaged = 0;
+    for (RaftMember other : others) {
+      var remote = new RemoteReplica(group, other);
+      try {
+        if (!remote.hasLog(id, highest, index)) {
+          damaged++;
+        } else {
+          new CatchUp(store, source(remote, index)).replace(id, highest);
+          LOG.info("Repaired {} with a copy from {}", id, other.node());
+          return true;
+        }
+      } catch (IOException | UncheckedIOException silent) {
+        LOG.info("Cannot copy {} from {} yet: {}", id, other.node(), silent.getMessage());
+      } catch (CompletionException failure) {
+        if (failure.getCause() instanceof IOException disk) {
+          throw disk;
+        }
+        LOG.info("Cannot copy {} from {} yet: {}", id, other.node(), failure.getCause().toString());
+      }
+    }
+    if (damaged == others.size()) {
+      store.accept(id);
+    }
+    return damaged == others.size();
+  }
+
+  /** Called when the Raft log cannot be written. */
+  @Override
+  public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
+    diskHasFailed.accept(cause);
+  }
+
+  /** Stops any catch-up. Ratis closes the log next. */
+  @Override
+  public void close() {
+    isClosed = true;
+    catchingUp
+        .handle((reached, failure) -> null)
+        .completeOnTimeout(null, CLOSE_SECONDS, TimeUnit.SECONDS)
+        .join();
+    RatisInternals.stopEviction(started.getRaftLog());
+  }
+
+  @Override
+  public void pause() {
+    getLifeCycle().transition(LifeCycle.State.PAUSING);
+    getLifeCycle().transition(LifeCycle.State.PAUSED);
+  }
+
+  @Override
+  public void reinitialize() throws IOException {
+    getLifeCycle().startAndTransition(this::readMark, IOException.class);
+  }
+
+  @Override
+  public SnapshotInfo getLatestSnapshot() {
+    TermIndex known = durable;
+    return known == null ? null : files.snapshot(known);
+  }
+
+  /** On a new leader, Ratis calls this before the leader accepts writes. */
+  @Override
+  public void notifyLeaderChanged(RaftGroupMemberId member, RaftPeerId leader) {
+    if (member.getPeerId().equals(leader)) {
+      try {
+        files.syncVote();
+      } catch (IOException e) {
+        diskHasFailed.accept(e);
+        throw new UncheckedIOException(e);
+      }
+    }
+    group.onLeaderChanged(leader == null ? "" : leader.toString());
+  }
+
+  /** Ratis has passed on all entries of earlier terms, but the store may still be writing them. */
+  @Override
+  public void notifyLeaderReady() {
+    long term = started.getInfo().getCurrentTerm();
+    var unused = applied().thenRun(() -> group.onLeaderReady(term));
+  }
+
+  @Override
+  public void notifyNotLeader(Collection<TransactionContext> pending) {
+    group.onNotLeader();
+  }
+}

@@ -1,0 +1,466 @@
+package io.herald.persistence.replicated.raft.transport;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.DaemonThread;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.settings.RaftTls;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.UnknownHostException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import java.util.Deque;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * RPC between replica nodes over pooled connections. Each call has exclusive use of a connection:
+ * the calling thread writes the request and reads the response, and a single thread on the other
+ * node reads, handles and responds to it. No other thread has to wake up (decision 37).
+ *
+ * <pre>
+ *  0  kind     1  of a request: {@link Kind}; of a response: 0, 1 = an error, 2 = the wrong node
+ *  1  length   4
+ *  5  message     Protocol Buffers
+ * </pre>
+ *
+ * <p>A connection starts with the addresses of the caller and the intended target. DNS may be out
+ * of date, for example when pods have swapped their IP addresses. A node that is not the intended
+ * target responds to the first request with its own address instead of handling it, and both sides
+ * close the connection, so that the next call resolves the name again.
+ *
+ * <p>Socket timeouts do not apply to writes, so a watchdog thread closes overdue connections
+ * instead.
+ */
+public final class RaftConnections implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(RaftConnections.class);
+
+  /** The timeout for calls that neither transfer much data nor wait for a slow disk. */
+  static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(3);
+
+  /** The timeout for all other calls. */
+  static final Duration LONG_TIMEOUT = Duration.ofSeconds(30);
+
+  /**
+   * Allows one SYN retransmission; after that, reconnecting is faster than waiting for the next
+   * one.
+   */
+  private static final Duration CONNECT_LIMIT = Duration.ofMillis(1500);
+
+  private static final Duration HANDSHAKE_LIMIT = Duration.ofSeconds(10);
+  private static final Duration IDLE_LIMIT = Duration.ofMinutes(2);
+
+  /**
+   * The port is open to unauthenticated peers. Above this many pending handshakes, the oldest is
+   * aborted.
+   */
+  static final int HANDSHAKES_MAX = 64;
+
+  private static final int CONNECTIONS_MAX = 2000;
+  private static final int MESSAGE_BYTES = 64 << 20;
+  private static final int HEAD_BYTES = 5;
+  private static final int RECORD_BYTES = 16 << 10; // the TLS record size
+  private static final int ANSWERED = 0;
+  private static final int FAILED = 1;
+  private static final int WRONG_NODE = 2;
+  private static final long PAUSE_NANOS = Duration.ofMillis(20).toNanos();
+
+  /** The request type. Sent as its ordinal, so append new types at the end. */
+  enum Kind {
+    /** Opens a connection with the caller's and callee's addresses. Has no response. */
+    HELLO,
+    STATUS,
+    ENTRIES,
+    HEARTBEAT,
+    VOTE,
+    SNAPSHOT,
+    ELECTION,
+    READ_INDEX,
+    REQUEST,
+    MEMBERS;
+
+    @SuppressWarnings("EnumOrdinal") // see above
+    int code() {
+      return ordinal();
+    }
+  }
+
+  /** Handles calls from other nodes; may block. */
+  interface Service {
+    MessageLite answer(Kind kind, byte[] request) throws IOException;
+  }
+
+  private record Frame(int kind, byte[] message) {}
+
+  private final Endpoint self;
+  private final Optional<RaftTls> tls;
+  private final long tickNanos;
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(new DaemonThread("herald-replica-call"));
+  private final Set<Connection> open = ConcurrentHashMap.newKeySet();
+  private final Set<Connection> incoming = ConcurrentHashMap.newKeySet();
+  private final BlockingQueue<Connection> handshakes = new LinkedBlockingQueue<>();
+  private final Map<Endpoint, Deque<Connection>> idle = new ConcurrentHashMap<>();
+  private final Set<Endpoint> refusing = ConcurrentHashMap.newKeySet();
+
+  /** Nodes whose address last resolved to a different node, each with an explanatory message. */
+  private final Map<Endpoint, String> misdirected = new ConcurrentHashMap<>();
+
+  private volatile CompletableFuture<Void> accepting = CompletableFuture.completedFuture(null);
+  private volatile long messageBytesMax = MESSAGE_BYTES;
+  private volatile ServerSocketChannel listener; // null until this node starts listening
+
+  /**
+   * Creates an instance that can make outgoing calls immediately.
+   *
+   * @param self this node's cluster address, like all addresses here
+   * @param tick how often timeouts are checked
+   */
+  public RaftConnections(Endpoint self, Optional<RaftTls> tls, Duration tick) {
+    this.self = self;
+    this.tls = tls;
+    this.tickNanos = tick.toNanos();
+    threads.execute(this::watch);
+  }
+
+  /** Calls a node. Fails on timeout or if the thread is interrupted. */
+  byte[] call(Endpoint node, Kind kind, MessageLite request, Duration limit) throws IOException {
+    return call(node, kind, request, limit, () -> true);
+  }
+
+  /**
+   * Calls a node, with a check that can abort the call early. The request may be handled twice.
+   *
+   * @param isWorthWaiting polled about once per tick while waiting for the response; may block
+   */
+  byte[] call(
+      Endpoint node, Kind kind, MessageLite request, Duration limit, BooleanSupplier isWorthWaiting)
+      throws IOException {
+    Deque<Connection> unused = idle.computeIfAbsent(node, first -> new ConcurrentLinkedDeque<>());
+    for (Connection old = unused.pollFirst(); ; old = unused.pollFirst()) {
+      var call = new Call(System.nanoTime(), isWorthWaiting, new AtomicBoolean());
+      Connection connection;
+      try {
+        connection = old == null ? connect(node, call) : old;
+      } catch (IOException failure) { // callers in Ratis depend on the exception type
+        misdirected.remove(node);
+        throw failure;
+      }
+      Frame answer;
+      try {
+        connection.endAfter(limit);
+        connection.call = call;
+        connection.write(kind.code(), request);
+        answer = connection.read(messageBytesMax);
+      } catch (IOException | RuntimeException failure) {
+        connection.close();
+        // A restart of the peer closes all idle connections in the pool.
+        boolean isStale = old != null && !connection.isAborted;
+        if (isStale && !Thread.currentThread().isInterrupted()) {
+          continue;
+        }
+        if (System.nanoTime() - connection.deadline > 0) {
+          unused.forEach(Connection::close); // they may all be dead
+        }
+        throw new IOException(node + " is not responding", failure);
+      }
+      if (answer.kind() == WRONG_NODE) {
+        throw onWrongNode(node, connection, answer);
+      }
+      misdirected.remove(node);
+      refusing.remove(node);
+      connection.call = null;
+      connection.endAfter(IDLE_LIMIT);
+      unused.addFirst(connection);
+      if (answer.kind() != ANSWERED) {
+        throw new IOException(StringValue.parseFrom(answer.message()).getValue());
+      }
+      return answer.message();
+    }
+  }
+
+  private IOException onWrongNode(Endpoint node, Connection connection, Frame answer)
+      throws IOException {
+    String ip = connection.channel.socket().getInetAddress().getHostAddress();
+    connection.close();
+    String reason =
+        "%s resolves to %s, but the node at that address is %s"
+            .formatted(node, ip, StringValue.parseFrom(answer.message()).getValue());
+    if (!reason.equals(misdirected.put(node, reason))) {
+      LOG.warn(
+          "{}; resolving the name again and reconnecting. If this persists, check DNS"
+              + " and make sure that each --cluster-seed exactly matches that node's"
+              + " --cluster-address",
+          reason);
+    }
+    return new IOException(reason);
+  }
+
+  /** Describes the addresses that currently resolve to the wrong node; empty if there are none. */
+  public Optional<String> misdirected() {
+    return misdirected.values().stream().sorted().reduce((one, next) -> one + "; " + next);
+  }
+
+  /** Runs calls on another thread. */
+  public <T> CompletableFuture<T> async(Blocking<T> calls) {
+    try {
+      return CompletableFuture.supplyAsync(
+          () -> {
+            try {
+              return calls.run();
+            } catch (IOException e) {
+              throw new CompletionException(e);
+            }
+          },
+          threads);
+    } catch (RejectedExecutionException | OutOfMemoryError noThread) {
+      return CompletableFuture.failedFuture(new IOException(noThread));
+    }
+  }
+
+  /** Whether a node refused the last connection, meaning that nothing is listening on its port. */
+  boolean isRefusing(Endpoint node) {
+    return refusing.contains(node);
+  }
+
+  private Connection connect(Endpoint node, Call call) throws IOException {
+    Connection connection = reach(node, call);
+    try {
+      connection.endAfter(HANDSHAKE_LIMIT);
+      Socket plain = connection.channel.socket();
+      connection.use(
+          tls.isEmpty() ? plain : tls.get().connect(plain, RaftMember.raftAddress(node)));
+      connection.write(Kind.HELLO.code(), StringValue.of(self + " " + node));
+      return connection;
+    } catch (IOException | RuntimeException failure) {
+      connection.close();
+      throw failure;
+    }
+  }
+
+  private Connection reach(Endpoint node, Call call) throws IOException {
+    InetSocketAddress address = RaftMember.raftAddress(node).socketAddress();
+    if (address.isUnresolved()) {
+      throw new UnknownHostException(node.host());
+    }
+    var connection = new Connection(SocketChannel.open(), CONNECT_LIMIT);
+    connection.call = call;
+    try {
+      connection.channel.connect(address);
+      refusing.remove(node);
+      return connection;
+    } catch (IOException failure) {
+      connection.close();
+      var unused = failure instanceof ConnectException ? refusing.add(node) : refusing.remove(node);
+      throw failure;
+    }
+  }
+
+  /**
+   * Starts serving calls.
+   *
+   * @param entriesBytes the maximum size of the Raft log entries in a request
+   */
+  void listen(Endpoint address, long entriesBytes, Service service) throws IOException {
+    messageBytesMax = MESSAGE_BYTES + entriesBytes;
+    Endpoint raft = RaftMember.raftAddress(address);
+    listener = ServerSocketChannel.open();
+    try {
+      listener.bind(raft.socketAddress(), CONNECTIONS_MAX);
+    } catch (IOException e) {
+      listener.close();
+      throw new IOException("cannot listen on " + raft + " for Raft: " + e.getMessage(), e);
+    }
+    accepting = CompletableFuture.runAsync(() -> accept(service), threads);
+  }
+
+  private void accept(Service service) {
+    while (listener.isOpen()) {
+      try {
+        var connection = new Connection(listener.accept(), HANDSHAKE_LIMIT);
+        incoming.add(connection);
+        handshakes.add(connection);
+        if (handshakes.size() > HANDSHAKES_MAX) {
+          Optional.ofNullable(handshakes.poll()).ifPresent(Connection::close);
+        }
+        if (incoming.size() > CONNECTIONS_MAX) {
+          connection.close();
+        } else {
+          threads.execute(() -> serve(connection, service));
+        }
+      } catch (IOException
+          | RuntimeException
+          | OutOfMemoryError e) { // out of file descriptors or threads
+        LOG.debug("cannot accept a connection", e);
+        LockSupport.parkNanos(PAUSE_NANOS);
+      }
+    }
+  }
+
+  /** Serves requests until the connection closes. */
+  private void serve(Connection connection, Service service) {
+    try {
+      Socket plain = connection.channel.socket();
+      connection.use(tls.isEmpty() ? plain : tls.get().accept(plain));
+      String[] hello =
+          StringValue.parseFrom(connection.read(RECORD_BYTES).message()).getValue().split(" ", 2);
+      if (!hello[1].equals(self.toString())) {
+        var unused = connection.read(messageBytesMax); // unread data would reset the connection
+        connection.write(WRONG_NODE, StringValue.of(self.toString()));
+        return;
+      }
+      handshakes.remove(connection);
+      while (true) {
+        connection.endAfter(
+            IDLE_LIMIT.plus(LONG_TIMEOUT.multipliedBy(2))); // normally closed by the caller
+        Frame request = connection.read(messageBytesMax);
+        int outcome = ANSWERED;
+        MessageLite answer;
+        try {
+          answer = service.answer(Kind.values()[request.kind()], request.message());
+        } catch (IOException | RuntimeException failure) {
+          outcome = FAILED;
+          answer = StringValue.of(self + ": " + failure);
+        }
+        connection.write(outcome, answer);
+      }
+    } catch (IOException | RuntimeException e) {
+      LOG.trace("An incoming connection was closed", e);
+    } finally {
+      connection.close();
+    }
+  }
+
+  private void watch() {
+    while (!threads.isShutdown()) {
+      LockSupport.parkNanos(tickNanos);
+      long now = System.nanoTime();
+      for (Connection connection : open) {
+        Call call = connection.call;
+        if (now - connection.deadline > 0) {
+          connection.isAborted = call != null;
+          connection.close();
+        } else if (call != null && now - call.since() > tickNanos / 2) {
+          check(connection, call);
+        }
+      }
+    }
+    open.forEach(Connection::close); // connections opened just before the shutdown
+  }
+
+  private void check(Connection connection, Call call) {
+    if (call.isChecking().compareAndSet(false, true)) {
+      var unused =
+          async(call.isWorthWaiting()::getAsBoolean)
+              .whenComplete(
+                  (isWorthWaiting, failure) -> {
+                    if (failure == null && !isWorthWaiting && call.equals(connection.call)) {
+                      connection.isAborted = true;
+                      connection.close();
+                    }
+                    call.isChecking().set(false);
+                  });
+    }
+  }
+
+  /** Stops serving calls. Outgoing calls still work. */
+  void stopListening() throws IOException {
+    if (listener != null) {
+      listener.close();
+      accepting.join(); // the port is released only when this thread exits
+    }
+    incoming.forEach(Connection::close);
+  }
+
+  /** Does not interrupt threads, because an interrupt would close the files they are reading. */
+  @Override
+  public void close() throws IOException {
+    stopListening();
+    threads.shutdown();
+    open.forEach(Connection::close);
+  }
+
+  private record Call(long since, BooleanSupplier isWorthWaiting, AtomicBoolean isChecking) {}
+
+  /** Used by one thread at a time, but any thread may close it. */
+  private final class Connection {
+    final SocketChannel channel; // unlike a plain socket, it is interruptible
+    volatile long deadline;
+    volatile Call call; // null unless this node is waiting for a response
+    volatile boolean isAborted;
+    private final ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
+    private DataInputStream in;
+    private OutputStream out;
+
+    Connection(SocketChannel channel, Duration limit) throws IOException {
+      this.channel = channel;
+      endAfter(limit);
+      open.add(this);
+      channel.socket().setTcpNoDelay(true);
+    }
+
+    void endAfter(Duration limit) {
+      deadline = System.nanoTime() + limit.toNanos();
+    }
+
+    void use(Socket socket) throws IOException {
+      in = new DataInputStream(socket.getInputStream());
+      out = new BufferedOutputStream(socket.getOutputStream(), RECORD_BYTES);
+    }
+
+    void write(int kind, MessageLite message) throws IOException {
+      out.write(head.clear().put((byte) kind).putInt(message.getSerializedSize()).array());
+      message.writeTo(out);
+      out.flush();
+    }
+
+    Frame read(long bytesMax) throws IOException {
+      in.readFully(head.array());
+      int length = head.getInt(1);
+      if (length < 0 || length > bytesMax) {
+        throw new IOException("a message of " + length + " bytes is too large");
+      }
+      var frame = new Frame(head.get(0), new byte[length]);
+      in.readFully(frame.message());
+      return frame;
+    }
+
+    /** Closes without sending close_notify, which could block. */
+    void close() {
+      open.remove(this);
+      incoming.remove(this);
+      handshakes.remove(this);
+      idle.values().forEach(unused -> unused.remove(this));
+      try {
+        channel.close();
+      } catch (IOException e) {
+        LOG.debug("closing a connection", e);
+      }
+    }
+  }
+}

@@ -1,0 +1,376 @@
+package io.herald.persistence.replicated.raft.transport;
+
+import static io.herald.persistence.replicated.raft.transport.RaftConnections.LONG_TIMEOUT;
+import static io.herald.persistence.replicated.raft.transport.RaftConnections.RESPONSE_TIMEOUT;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.transport.RaftConnections.Kind;
+import io.herald.persistence.replicated.raft.workarounds.AppenderCalls;
+import io.herald.persistence.replicated.raft.workarounds.IncomingRequests;
+import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import org.apache.ratis.client.impl.ClientProtoUtils;
+import org.apache.ratis.conf.Parameters;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientReplyProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.SetConfigurationRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.rpc.RpcFactory;
+import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.RaftServerRpc;
+import org.apache.ratis.server.ServerFactory;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.util.ProtoUtils;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Carries Ratis requests over {@link RaftConnections} and makes no Raft decisions. Rejects requests
+ * addressed to an old disk ID of this node, because their senders would assume that the entries on
+ * the old disk still exist.
+ */
+public final class RaftTransport
+    implements ServerFactory, RaftServerRpc, RaftServerAsynchronousProtocol {
+  private static final Logger LOG = LoggerFactory.getLogger(RaftTransport.class);
+
+  private final Endpoint listen;
+  private final RaftConnections connections;
+  private final Supplier<MessageLite> status;
+  private final Map<RaftGroupMemberId, LogAppender> appenders = new ConcurrentHashMap<>();
+  private final Map<RaftPeerId, Endpoint> nodes = new ConcurrentHashMap<>();
+  private final Map<List<?>, CompletableFuture<ReadIndexReplyProto>> nextReads =
+      new ConcurrentHashMap<>();
+  private final Map<List<?>, Object> readLocks = new ConcurrentHashMap<>();
+  private final IncomingRequests incoming = new IncomingRequests(RESPONSE_TIMEOUT, LONG_TIMEOUT);
+  private volatile RaftServer server;
+
+  /**
+   * The transport is inactive until Ratis starts it.
+   *
+   * @param status supplies the response for {@link StatusExchange}
+   */
+  public RaftTransport(Endpoint listen, RaftConnections connections, Supplier<MessageLite> status) {
+    this.listen = listen;
+    this.connections = connections;
+    this.status = status;
+  }
+
+  /** Loaded by Ratis by class name. Looks up the transport in {@link #parameters}. */
+  public static final class Type implements RpcType {
+    @Override
+    public String name() {
+      return Type.class.getName();
+    }
+
+    @Override
+    public RpcFactory newFactory(Parameters parameters) {
+      return parameters.getNonNull(name(), RaftTransport.class);
+    }
+  }
+
+  public Parameters parameters() {
+    var parameters = new Parameters();
+    parameters.put(getRpcType().name(), this, RaftTransport.class);
+    return parameters;
+  }
+
+  @Override
+  public RpcType getRpcType() {
+    return new Type();
+  }
+
+  @Override
+  public RaftServerRpc newRaftServerRpc(RaftServer created) {
+    server = created;
+    return this;
+  }
+
+  @Override
+  public LogAppender newLogAppender(Division own, LeaderState leader, FollowerInfo follower) {
+    LogAppender appender = ServerFactory.super.newLogAppender(own, leader, follower);
+    appenders.values().removeIf(old -> !old.getServer().getInfo().isAlive());
+    appenders.put(
+        RaftGroupMemberId.valueOf(follower.getId(), own.getMemberId().getGroupId()), appender);
+    return appender;
+  }
+
+  @Override
+  public void start() throws IOException {
+    var entries = RaftServerConfigKeys.Log.Appender.bufferByteLimit(server.getProperties());
+    connections.listen(listen, entries.getSize(), this::answer);
+  }
+
+  @Override
+  public InetSocketAddress getInetSocketAddress() {
+    return RaftMember.raftAddress(listen).socketAddress();
+  }
+
+  @Override
+  public void addRaftPeers(Collection<RaftPeer> peers) {
+    peers.forEach(peer -> nodes.put(peer.getId(), RaftPeers.member(peer).node()));
+  }
+
+  /** A failed connection is never reused, so there is nothing to do. */
+  @Override
+  public void handleException(RaftPeerId peer, Exception failure, boolean reconnect) {}
+
+  @Override
+  public void close() throws IOException {
+    connections.stopListening();
+  }
+
+  /** Whether the last connection to a member's port was refused. */
+  public boolean isRefusing(RaftPeerId member) {
+    Endpoint node = nodes.get(member);
+    return node != null && connections.isRefusing(node);
+  }
+
+  private Endpoint node(RaftRpcRequestProto request) throws IOException {
+    Endpoint node = nodes.get(RaftPeerId.valueOf(request.getReplyId()));
+    if (node == null) {
+      throw new IOException("this node does not know the member's address");
+    }
+    return node;
+  }
+
+  /** Uses a long timeout to tolerate a slow disk or network, as long as the follower is alive. */
+  @Override
+  public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
+      throws IOException {
+    LogAppender appender = appender(request.getServerRequest());
+    BooleanSupplier isAlive = () -> AppenderCalls.keepAlive(appender, this::heartbeat);
+    try {
+      Endpoint node = node(request.getServerRequest());
+      return AppendEntriesReplyProto.parseFrom(
+          connections.call(node, Kind.ENTRIES, request, LONG_TIMEOUT, isAlive));
+    } catch (IOException e) {
+      AppenderCalls.checkJoining(appender);
+      throw new IOException(e); // a subclass such as SocketTimeoutException would end the appender
+    }
+  }
+
+  private LogAppender appender(RaftRpcRequestProto to) throws IOException {
+    LogAppender appender =
+        appenders.get(RaftGroupMemberId.valueOf(RaftPeerId.valueOf(to.getReplyId()), group(to)));
+    if (appender == null) {
+      throw new IOException("the group has stopped on this node");
+    }
+    return appender;
+  }
+
+  /** Sends a request without entries that bypasses the group's request queue. */
+  private AppendEntriesReplyProto heartbeat(AppendEntriesRequestProto request) throws IOException {
+    return AppendEntriesReplyProto.parseFrom(
+        call(request.getServerRequest(), Kind.HEARTBEAT, request));
+  }
+
+  @Override
+  public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+    return RequestVoteReplyProto.parseFrom(call(request.getServerRequest(), Kind.VOTE, request));
+  }
+
+  @Override
+  public InstallSnapshotReplyProto installSnapshot(InstallSnapshotRequestProto request)
+      throws IOException {
+    LogAppender appender = appender(request.getServerRequest());
+    try {
+      return RaftServerConfigKeys.Log.Appender.installSnapshotEnabled(server.getProperties())
+          ? sendSnapshot(request)
+          : AppenderCalls.notifyOfSnapshot(appender, this::sendSnapshot);
+    } catch (IOException e) {
+      AppenderCalls.checkJoining(appender);
+      throw new IOException(e); // see appendEntries
+    }
+  }
+
+  private InstallSnapshotReplyProto sendSnapshot(InstallSnapshotRequestProto request)
+      throws IOException {
+    return InstallSnapshotReplyProto.parseFrom(
+        call(request.getServerRequest(), Kind.SNAPSHOT, request));
+  }
+
+  /**
+   * Reports a failure as a rejection. After an immediate exception, Ratis sets no timeout on the
+   * leadership transfer, and this leader would reject writes for the rest of its term.
+   */
+  @Override
+  public StartLeaderElectionReplyProto startLeaderElection(
+      StartLeaderElectionRequestProto request) {
+    try {
+      return StartLeaderElectionReplyProto.parseFrom(
+          call(request.getServerRequest(), Kind.ELECTION, request));
+    } catch (IOException | RuntimeException e) {
+      LOG.debug("Cannot ask a follower to start an election", e);
+      return StartLeaderElectionReplyProto.getDefaultInstance();
+    }
+  }
+
+  private byte[] call(RaftRpcRequestProto to, Kind kind, MessageLite request) throws IOException {
+    return connections.call(node(to), kind, request, RESPONSE_TIMEOUT);
+  }
+
+  @Override
+  public RaftServerAsynchronousProtocol async() {
+    return this;
+  }
+
+  @Override
+  public CompletableFuture<AppendEntriesReplyProto> appendEntriesAsync(
+      AppendEntriesRequestProto request) {
+    return connections.async(() -> appendEntries(request));
+  }
+
+  /** Reads that arrive while a request to the leader is in flight share the next request. */
+  @Override
+  public CompletableFuture<ReadIndexReplyProto> readIndexAsync(ReadIndexRequestProto request) {
+    RaftRpcRequestProto to = request.getServerRequest();
+    List<?> leader = List.of(to.getRaftGroupId(), to.getReplyId());
+    Blocking<ReadIndexReplyProto> read =
+        () -> {
+          synchronized (readLocks.computeIfAbsent(leader, first -> new Object())) {
+            nextReads.compute(
+                leader, (same, begun) -> null); // blocks until computeIfAbsent has returned
+            return ReadIndexReplyProto.parseFrom(callLeader(to, Kind.READ_INDEX, request));
+          }
+        };
+    return nextReads.computeIfAbsent(leader, first -> connections.async(read));
+  }
+
+  /** Aborts as soon as the group's leader changes. */
+  private byte[] callLeader(RaftRpcRequestProto to, Kind kind, MessageLite request)
+      throws IOException {
+    Division own = server.getDivision(group(to));
+    RaftPeerId leader = RaftPeerId.valueOf(to.getReplyId());
+    return connections.call(
+        node(to),
+        kind,
+        request,
+        RESPONSE_TIMEOUT,
+        () -> leader.equals(own.getInfo().getLeaderId()));
+  }
+
+  /** Queries the state machine on another node, which may involve large reads. */
+  public RaftClientReply ask(
+      RaftMember other, RaftClientRequest request, BooleanSupplier isWorthWaiting)
+      throws IOException {
+    MessageLite proto = ClientProtoUtils.toRaftClientRequestProto(request);
+    return reply(connections.call(other.node(), Kind.REQUEST, proto, LONG_TIMEOUT, isWorthWaiting));
+  }
+
+  /**
+   * Requests a configuration change from the leader, which may be this node. The change continues
+   * even if this call times out.
+   */
+  public RaftClientReply changeMembers(RaftMember leader, SetConfigurationRequest request)
+      throws IOException {
+    // Behind NAT, a node may be unable to reach its own advertised address.
+    if (RaftPeers.id(leader).equals(server.getId())) {
+      return IncomingRequests.await(server.setConfigurationAsync(request), RESPONSE_TIMEOUT);
+    }
+    MessageLite proto = ClientProtoUtils.toSetConfigurationRequestProto(request);
+    return reply(connections.call(leader.node(), Kind.MEMBERS, proto, RESPONSE_TIMEOUT));
+  }
+
+  private static RaftClientReply reply(byte[] answer) throws IOException {
+    return ClientProtoUtils.toRaftClientReply(RaftClientReplyProto.parseFrom(answer));
+  }
+
+  private MessageLite answer(Kind kind, byte[] request) throws IOException {
+    return switch (kind) {
+      case HELLO, STATUS -> status.get();
+      case ENTRIES, HEARTBEAT -> append(AppendEntriesRequestProto.parseFrom(request), kind);
+      case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
+      case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));
+      case ELECTION -> stand(StartLeaderElectionRequestProto.parseFrom(request));
+      case READ_INDEX -> readIndex(ReadIndexRequestProto.parseFrom(request));
+      case REQUEST -> submit(RaftClientRequestProto.parseFrom(request));
+      case MEMBERS -> change(SetConfigurationRequestProto.parseFrom(request));
+    };
+  }
+
+  private MessageLite append(AppendEntriesRequestProto request, Kind kind) throws IOException {
+    Division own = division(request.getServerRequest());
+    return kind == Kind.ENTRIES ? incoming.append(own, request) : incoming.heartbeat(own, request);
+  }
+
+  private MessageLite vote(RequestVoteRequestProto request) throws IOException {
+    return incoming.vote(division(request.getServerRequest()), request);
+  }
+
+  private MessageLite copy(InstallSnapshotRequestProto request) throws IOException {
+    Division own = division(request.getServerRequest());
+    return incoming.inOrder(own, () -> server.installSnapshot(request));
+  }
+
+  private StartLeaderElectionReplyProto stand(StartLeaderElectionRequestProto request)
+      throws IOException {
+    Division own = division(request.getServerRequest());
+    return incoming.inOrder(own, () -> server.startLeaderElection(request));
+  }
+
+  private MessageLite readIndex(ReadIndexRequestProto request) throws IOException {
+    var own = RatisInternals.forMembers(division(request.getServerRequest()));
+    return IncomingRequests.await(own.readIndexAsync(request), RESPONSE_TIMEOUT);
+  }
+
+  private MessageLite submit(RaftClientRequestProto request) throws IOException {
+    var own = RatisInternals.forClients(division(request.getRpcRequest()));
+    return ClientProtoUtils.toRaftClientReplyProto(
+        IncomingRequests.await(
+            own.submitClientRequestAsync(ClientProtoUtils.toRaftClientRequest(request)),
+            RESPONSE_TIMEOUT));
+  }
+
+  private MessageLite change(SetConfigurationRequestProto request) throws IOException {
+    var unused = division(request.getRpcRequest());
+    return ClientProtoUtils.toRaftClientReplyProto(
+        IncomingRequests.await(
+            server.setConfigurationAsync(ClientProtoUtils.toSetConfigurationRequest(request)),
+            RESPONSE_TIMEOUT));
+  }
+
+  private Division division(RaftRpcRequestProto request) throws IOException {
+    if (!request.getReplyId().equals(server.getId().toByteString())) {
+      throw new IOException("this node's disk has been replaced");
+    }
+    return server.getDivision(group(request));
+  }
+
+  private static RaftGroupId group(RaftRpcRequestProto request) {
+    return ProtoUtils.toRaftGroupId(request.getRaftGroupId());
+  }
+}

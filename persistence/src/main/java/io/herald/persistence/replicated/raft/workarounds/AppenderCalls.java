@@ -1,0 +1,109 @@
+package io.herald.persistence.replicated.raft.workarounds;
+
+import java.io.IOException;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.util.function.CheckedFunction;
+
+/**
+ * What the default log appender of Ratis needs from a transport, beyond delivering its requests.
+ * The appender alone decides which entries are sent, and Ratis decides what is committed.
+ */
+public final class AppenderCalls {
+  /** The appender repeats a snapshot request immediately, until the follower has the snapshot. */
+  private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(50).toNanos();
+
+  private AppenderCalls() {}
+
+  /**
+   * Limits the commit index of a request without a previous entry to the entries that it carries
+   * (Raft paper, section 5.3). Ratis would commit one more, which may be a deposed leader's.
+   */
+  static AppendEntriesRequestProto withVerifiedCommit(AppendEntriesRequestProto request) {
+    if (request.hasPreviousLog()) {
+      return request;
+    }
+    int count = request.getEntriesCount();
+    long last = count == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(count - 1).getIndex();
+    return request.toBuilder().setLeaderCommit(Math.min(request.getLeaderCommit(), last)).build();
+  }
+
+  /**
+   * Sends a heartbeat while the appender waits for a slow disk or link, as the gRPC appender does.
+   * It may overtake entries, so it says nothing about the log.
+   *
+   * @return whether the follower is still worth waiting for
+   */
+  public static boolean keepAlive(
+      LogAppender appender,
+      CheckedFunction<AppendEntriesRequestProto, AppendEntriesReplyProto, IOException> send) {
+    FollowerInfo follower = appender.getFollower();
+    try {
+      var heartbeat =
+          appender.getLeaderState().newAppendEntriesRequestProto(follower, List.of(), null, 0);
+      if (send.apply(heartbeat).getResult() == AppendResult.NOT_LEADER) {
+        return false;
+      }
+      follower.updateLastRpcResponseTime();
+      return true;
+    } catch (IOException failure) {
+      return failure instanceof UnknownHostException; // DNS is down, not the follower
+    }
+  }
+
+  /**
+   * Tells a follower to fetch a snapshot itself, as the gRPC appender does. The default appender
+   * can only send files.
+   *
+   * @return a reply that never reports success, because the appender would then assume that the
+   *     follower has exactly the leader's latest snapshot
+   */
+  public static InstallSnapshotReplyProto notifyOfSnapshot(
+      LogAppender appender,
+      CheckedFunction<InstallSnapshotRequestProto, InstallSnapshotReplyProto, IOException> send)
+      throws IOException {
+    TermIndex first = appender.shouldNotifyToInstallSnapshot();
+    var request = first == null ? null : appender.newInstallSnapshotNotificationRequest(first);
+    if (request == null || !appender.isRunning()) { // a deposed leader's request has the new term
+      throw new IOException("the follower no longer needs a snapshot from this node");
+    }
+    boolean isInstalled = false;
+    try {
+      InstallSnapshotReplyProto reply = send.apply(request);
+      isInstalled =
+          reply.getResult() == InstallSnapshotResult.SNAPSHOT_INSTALLED
+              || reply.getResult() == InstallSnapshotResult.ALREADY_INSTALLED;
+      if (isInstalled) {
+        appender.getFollower().setSnapshotIndex(reply.getSnapshotIndex());
+        appender.getFollower().setAttemptedToInstallSnapshot();
+      }
+      return reply.toBuilder().clearServerReply().build();
+    } finally {
+      if (!isInstalled) {
+        LockSupport.parkNanos(SNAPSHOT_PAUSE_NANOS);
+      }
+    }
+  }
+
+  /**
+   * Makes Ratis check whether a joining follower has timed out, after a call to it has failed. A
+   * busy leader never checks, and would refuse all further membership changes.
+   */
+  public static void checkJoining(LogAppender appender) {
+    if (appender.getLeaderState().isFollowerBootstrapping(appender.getFollower())) {
+      appender.getLeaderState().onFollowerSuccessAppendEntries(appender.getFollower());
+    }
+  }
+}

@@ -1,0 +1,66 @@
+package io.herald.persistence.replicated.raft.workarounds;
+
+import java.io.IOException;
+import java.lang.reflect.Field;
+import org.apache.ratis.client.impl.ClientProtoUtils;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.NotificationProto;
+import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
+import org.apache.ratis.protocol.RaftGroupMemberId;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.util.AwaitToRun;
+
+/** Operations that rely on how Ratis is implemented. */
+public final class RatisInternals {
+  private RatisInternals() {}
+
+  /** Runs client requests on the calling thread. The server would hand each one to a pool. */
+  public static RaftClientAsynchronousProtocol forClients(Division own) {
+    return (RaftClientAsynchronousProtocol) own;
+  }
+
+  /** The same for the requests of other members. */
+  public static RaftServerAsynchronousProtocol forMembers(Division own) {
+    return (RaftServerAsynchronousProtocol) own;
+  }
+
+  /**
+   * Stops the thread that evicts the log from memory. When Ratis closes the log, it waits for that
+   * thread while holding a lock that the thread may be waiting for.
+   */
+  public static void stopEviction(RaftLog log) {
+    try {
+      Field eviction = log.getClass().getDeclaredField("cacheEviction");
+      eviction.setAccessible(true);
+      ((AwaitToRun) eviction.get(log)).close();
+    } catch (ReflectiveOperationException otherRatis) {
+      throw new LinkageError("the internals of the Ratis log have changed", otherRatis);
+    }
+  }
+
+  /**
+   * Makes a follower accept entries after it has fetched a snapshot. Ratis rejects them until the
+   * leader sends another notification, which a new leader may never do, so this node sends one to
+   * itself. Does nothing while there is no leader.
+   */
+  public static void resumeAfter(Division own, TermIndex snapshot) throws IOException {
+    long term = own.getInfo().getCurrentTerm(); // first, so that it is never newer than the leader
+    RaftPeerId leader = own.getInfo().getLeaderId();
+    if (leader == null) {
+      return;
+    }
+    var next = TermIndex.valueOf(snapshot.getTerm(), snapshot.getIndex() + 1);
+    var sender = RaftGroupMemberId.valueOf(leader, own.getMemberId().getGroupId());
+    var request =
+        InstallSnapshotRequestProto.newBuilder()
+            .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(sender, own.getId()))
+            .setLeaderTerm(term)
+            .setNotification(
+                NotificationProto.newBuilder().setFirstAvailableTermIndex(next.toProto()));
+    var unused = own.getRaftServer().installSnapshot(request.build());
+  }
+}

@@ -1,0 +1,59 @@
+package io.herald.persistence.replicated.settings;
+
+import io.herald.config.Endpoint;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The replica nodes and how they communicate.
+ *
+ * @param cluster the cluster name; nodes with a different name are rejected
+ * @param self one of the members
+ * @param zone this node's failure domain; empty if it has none
+ * @param listen the bind address, which may differ from the advertised address
+ * @param members the cluster addresses of all replica nodes. Raft uses each port plus one, and
+ *     likewise for {@code listen}
+ * @param directory for the Raft logs
+ * @param failureAfter the time within which a silent leader is usually replaced
+ * @param changeBytesMax the largest store change
+ * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes; each
+ *     group's log is one to two times this size, or as large as a store that is being copied
+ * @param tls empty for plaintext connections
+ */
+public record ReplicaSettings(
+    String cluster,
+    Endpoint self,
+    String zone,
+    Endpoint listen,
+    List<Endpoint> members,
+    Path directory,
+    Duration failureAfter,
+    int changeBytesMax,
+    long keptLogBytes,
+    Optional<RaftTls> tls) {
+  private static final int BUFFER_BYTES_MIN = 8 << 20;
+
+  /** Headroom for the overhead that Raft adds to an entry. */
+  private static final int ENTRY_OVERHEAD_BYTES = 64 << 10;
+
+  /** The largest change that every node accepts, regardless of its settings. */
+  public static final int CHANGE_BYTES_SAFE = BUFFER_BYTES_MIN - ENTRY_OVERHEAD_BYTES;
+
+  private static final long USUAL_SILENCE_MILLIS = 3000;
+
+  public ReplicaSettings {
+    members = List.copyOf(members);
+  }
+
+  /** The size of a buffer for entries with changes of up to the given size, both in bytes. */
+  public static int bufferBytes(int changeBytes) {
+    return Math.max(BUFFER_BYTES_MIN, changeBytes + ENTRY_OVERHEAD_BYTES);
+  }
+
+  /** The base for timeouts that should not scale with a long failure detection timeout. */
+  public long usualSilenceMillis() {
+    return Math.min(USUAL_SILENCE_MILLIS, failureAfter.toMillis());
+  }
+}

@@ -1,0 +1,2 @@
+/** The settings of the replicated store, including its TLS. */
+package io.herald.persistence.replicated.settings;
