@@ -33,7 +33,7 @@ import java.time.Duration;
  * that every publisher gets a reply even if the other node fails. Each subscription gets a {@link
  * RemoteConsumer}. Other commands are forwarded.
  *
- * <p>Stops soon after its {@link TopicGateway} has given up the partition, and persists nothing.
+ * <p>Stops soon after its {@link TopicGateway} has dropped the partition, and persists nothing.
  */
 public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartition.Command> {
   private static final Duration DEADLINE_CHECK = Duration.ofMillis(250);

@@ -99,7 +99,7 @@ final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command> {
 
   record LeaderChanged(int shard) implements Command {}
 
-  /** Stops all entities for good, because the node is shutting down. */
+  /** Stops all entities permanently, because the node is shutting down. */
   record Stop(CompletableFuture<Done> stopped) implements Command {}
 
   /** An entity is about to stop by itself; later commands are for its successor. */

@@ -36,7 +36,7 @@ import java.util.Set;
  * partitions and follows them when they move. {@link Topics}, its parent, uses it like the topic
  * itself; administrative commands are forwarded to the topic.
  *
- * <p>A partition is given up when its shard has a new leader, its actor stops, or its node stops
+ * <p>A partition is dropped when its shard has a new leader, its actor stops, or its node stops
  * responding. Until it has been located again, publishers use the topic's other partitions.
  *
  * <pre>

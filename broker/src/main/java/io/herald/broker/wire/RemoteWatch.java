@@ -22,9 +22,9 @@ import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Death watch for actors on other nodes. Akka's own would quarantine an unresponsive node, which
- * then cannot reconnect without a restart. Here a timeout only notifies the watchers, who may watch
- * the same actor again.
+ * Death watch for actors on other nodes. Akka death watch would quarantine an unresponsive node,
+ * which then cannot reconnect without a restart. Here a timeout only notifies the watchers, who may
+ * watch the same actor again.
  *
  * <p>Each node has one of these actors. It asks its counterpart to watch the actor locally, and
  * pings it while there are such watches. Both ends count their messages; if one was lost, or the

@@ -203,7 +203,7 @@ class RemotePartitionTest {
   }
 
   @Test
-  void clientsAreNotifiedWhenThePartitionIsGivenUp() {
+  void clientsAreNotifiedWhenThePartitionIsDropped() {
     TestConsumer consumer = consumer();
     world.cutOffOwner();
     append(77, List.of("x".getBytes(US_ASCII)));

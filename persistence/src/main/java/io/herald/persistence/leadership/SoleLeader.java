@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The leadership of the embedded store: one shard, led by whoever has locked the data directory.
+ * The leadership of the embedded store: one shard, led by the node that locked the data directory.
  */
 public enum SoleLeader implements Leadership, Ownership {
   INSTANCE;

@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Leadership for a store that has no leaders of its own. A node leads the shards whose leases the
- * {@link ShardMap} grants to its session, for as long as that session is valid ({@link Sessions}).
- * There is no coordinator; every node runs the same loop:
+ * Leadership for a store that elects no leaders. A node leads the shards whose leases the {@link
+ * ShardMap} grants to its session, for as long as that session is valid ({@link Sessions}). There
+ * is no coordinator; every node runs the same loop:
  *
  * <pre>
  * read the map ─► start and stop own shards ─► propose a change, if any ─► compare-and-set
@@ -133,7 +133,7 @@ public final class LeaseLeadership implements Leadership {
     return joined.isDone() && status == Status.ACTIVE && sessions.isValid();
   }
 
-  /** Whether this node has given up all its shards because of a network partition. */
+  /** Whether this node has released all its shards because of a network partition. */
   public boolean isCutOff() {
     return status == Status.CUT_OFF && held.isEmpty();
   }

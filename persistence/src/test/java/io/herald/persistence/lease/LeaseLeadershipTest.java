@@ -302,12 +302,12 @@ class LeaseLeadershipTest {
   @Test
   void aNodeThatReachesNoneOfTheLiveNodesDoesNotJoin() {
     cluster(1);
-    Node stranger = new Node(1, Duration.ofSeconds(1));
-    stranger.side = 1;
-    nodes.add(stranger);
+    Node outsider = new Node(1, Duration.ofSeconds(1));
+    outsider.side = 1;
+    nodes.add(outsider);
     run(3 * LEASE_NANOS);
-    assertThat(stranger.joined).isNotDone();
-    assertThat(stranger.leadership.nodes()).containsExactly(address(0));
+    assertThat(outsider.joined).isNotDone();
+    assertThat(outsider.leadership.nodes()).containsExactly(address(0));
     assertThat(elections).isEqualTo(SHARDS);
   }
 
