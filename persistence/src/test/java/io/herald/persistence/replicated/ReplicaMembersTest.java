@@ -201,7 +201,7 @@ class ReplicaMembersTest extends ThreeMachines {
     start(2);
     assertThat(
             Await.isMetWithin(
-                Duration.ofSeconds(10),
+                Duration.ofSeconds(6),
                 () ->
                     machines[1].ownership(ID).isPresent() || machines[2].ownership(ID).isPresent()))
         .as("a leader is elected")
