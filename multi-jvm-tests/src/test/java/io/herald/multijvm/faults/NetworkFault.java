@@ -114,10 +114,11 @@ record NetworkFault(String name, ClusterShape shape, Harm harm) implements Fault
     return others;
   }
 
+  /** The node's own connections break so often that its clients may have to use another node. */
   private static List<ClusterNode> reset(Stage stage, ClusterNode leader) throws Exception {
     for (ClusterNode other : stage.cluster().others(leader)) {
       stage.cluster().network().reset(other.index(), leader.index(), RESET_PERCENT);
     }
-    return stage.cluster().nodes();
+    return stage.cluster().others(leader);
   }
 }
