@@ -14,6 +14,7 @@ import akka.pattern.StatusReply;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
+import io.herald.broker.keeper.LeaseLostException;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
@@ -255,6 +256,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private final TopicContext shared;
   private final TopicName name;
   private final TopicSpec defaultSpec;
+  private final Ownership ownership;
   private final Host host;
   private final KeptState<TopicEvent, TopicState> kept;
   private final StashBuffer<Command> early;
@@ -279,6 +281,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     this.shared = shared;
     this.name = name;
     this.defaultSpec = defaultSpec;
+    this.ownership = ownership;
     this.host = host;
     Consumer<EventKeeper.Reply<TopicState>> replies = EventKeeper.replies(context, Kept::new);
     Behavior<EventKeeper.Command<TopicEvent>> keeper =
@@ -745,6 +748,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     boolean isNew = !deleted.get(partition);
     deleted.set(partition);
     if (isNew && deleted.cardinality() == kept.state().partitions()) {
+      LeaseLostException.check(ownership); // the next leader may have re-created the topic
       kept.stopKeeper();
       getContext()
           .pipeToSelf(

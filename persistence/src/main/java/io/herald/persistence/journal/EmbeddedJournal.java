@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import scala.Option;
 import scala.concurrent.Future;
@@ -30,6 +31,9 @@ import scala.concurrent.Promise;
 public final class EmbeddedJournal extends AsyncWriteJournal {
   private final EmbeddedStore store;
   private final LogRecord.Converter converter;
+
+  /** The latest write of each persistence ID, while it is in flight. */
+  private final Map<String, CompletableFuture<Done>> writing = new ConcurrentHashMap<>();
 
   /** Called by Akka. */
   public EmbeddedJournal() {
@@ -63,10 +67,18 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
     for (Map.Entry<String, List<List<LogRecord>>> entry : writes.entrySet()) {
       var batch = new LogRecord.Batch(entry.getKey(), entry.getValue());
       CompletableFuture<Done> one = store.write(batch, durability);
+      track(entry.getKey(), one);
       written = writes.size() == 1 ? one : written.thenCombine(one, (done, too) -> done);
     }
     // Akka treats an empty result as "nothing rejected".
     return answer(written, anyRejected ? rejections : List.of());
+  }
+
+  private void track(String persistenceId, CompletableFuture<Done> write) {
+    if (!write.isDone()) {
+      writing.put(persistenceId, write);
+      var unused = write.whenComplete((done, failure) -> writing.remove(persistenceId, write));
+    }
   }
 
   private static boolean isLazilyStored(AtomicWrite write) {
@@ -78,9 +90,18 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
     return answer(store.deleteTo(persistenceId, toSequenceNr), null);
   }
 
+  /**
+   * Starts a recovery. It waits for the last write of a stopped actor, which the local store does
+   * not know of while it is being replicated. That write may seal the segment that the successor
+   * would otherwise append to.
+   */
   @Override
   public Future<Long> doAsyncReadHighestSequenceNr(String persistenceId, long fromSequenceNr) {
-    return scala(store.afterWrites(persistenceId).thenApply(log -> log.view().highestSequenceNr()));
+    return scala(
+        writing
+            .getOrDefault(persistenceId, CompletableFuture.completedFuture(Done.getInstance()))
+            .exceptionally(failure -> Done.getInstance())
+            .thenCompose(written -> store.highestSequenceNr(persistenceId)));
   }
 
   @Override

@@ -24,13 +24,13 @@ final class StoreSystem implements AutoCloseable {
 
   /** Uses the given storage. The caller closes the directory afterward. */
   StoreSystem(DataDirectory data, Storage storage, Durability durability) {
-    Config config = config(data.path(), durability);
+    this(new EmbeddedStoreSetup(data, storage, Optional.empty()), data.path(), durability);
+  }
+
+  StoreSystem(EmbeddedStoreSetup setup, Path directory, Durability durability) {
+    Config config = config(directory, durability);
     this.system =
-        ActorSystem.create(
-            "store",
-            ActorSystemSetup.create(
-                BootstrapSetup.create(config),
-                new EmbeddedStoreSetup(data, storage, Optional.empty())));
+        ActorSystem.create("store", ActorSystemSetup.create(BootstrapSetup.create(config), setup));
   }
 
   private static Config config(Path directory, Durability durability, String... settings) {
