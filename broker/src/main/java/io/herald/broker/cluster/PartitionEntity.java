@@ -148,8 +148,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return Behaviors.stopped();
     } else if (signal == PostStop.instance()) {
       shared.stats().removePartition(topic, index);
-      if (phase == Phase.LIVE) {
-        shards.closed(topic);
+      if (described != null && described.isLive()) {
+        shards.closed(topic, phase == Phase.LIVE);
       }
     }
     return Behaviors.unhandled();
@@ -162,11 +162,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       shards.tell(topic, index, forward);
       return Behaviors.stopped();
     } else if (command instanceof FromTopic from) {
-      if (from.description() == Topic.NotDescribed.INSTANCE) {
-        return phase == Phase.LIVE ? this : endWithTopic();
-      } else if (phase == Phase.ASKING) {
-        start((Topic.Described) from.description());
-      }
+      return onDescription(from.description());
     } else if (command == AskAgain.INSTANCE) {
       if (phase != Phase.LIVE) {
         describe();
@@ -189,6 +185,20 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       stash(command);
     }
     return this;
+  }
+
+  /** The topic may have been deleted, or even re-created, since its first reply. */
+  private Behavior<Command> onDescription(Topic.Description description) {
+    if (phase == Phase.LIVE) {
+      return this;
+    }
+    if (!(description instanceof Topic.Described answer)) {
+      return endWithTopic();
+    }
+    if (phase == Phase.ASKING) {
+      start(answer);
+    }
+    return answer.incarnation() == described.incarnation() ? this : endWithTopic();
   }
 
   private void passivate() {
@@ -244,6 +254,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private void start(Topic.Described answer) {
     phase = Phase.STARTING;
     described = answer;
+    if (answer.isLive()) {
+      shards.starting(topic);
+    }
     ActorRef<Topic.Command> fromPartition =
         getContext().messageAdapter(Topic.Command.class, FromPartition::new);
     partition =

@@ -62,9 +62,6 @@ final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command> {
   /** Time for entities to flush their state; longer than any normal write. */
   private static final Duration STOPPING_MAX = Duration.ofSeconds(15);
 
-  /** Limits forwarding while the nodes disagree about a leader. */
-  private static final int HOPS_MAX = 3;
-
   private static final Duration TICK = Duration.ofMillis(250);
 
   /** Creates entities, and knows their commands. */
@@ -88,9 +85,11 @@ final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command> {
   /**
    * A command for an entity on any node.
    *
-   * @param hops how often it has been sent to another node
+   * @param epoch in which the sending node takes the receiver for the leader; 0 on the first node.
+   *     It is forwarded only to a later leader, so it cannot loop, and it waits only on a node that
+   *     has yet to learn of a change
    */
-  record Envelope(TopicOrPartition key, NodeMessage command, int hops)
+  record Envelope(TopicOrPartition key, NodeMessage command, long epoch)
       implements Command, NodeMessage {}
 
   record Elected(int shard, Ownership ownership) implements Command {}
@@ -222,19 +221,18 @@ final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command> {
       deliver(shard, command);
       return;
     }
-    Optional<String> leader =
+    Optional<Leadership.Leader> leader =
         leadership
             .leader(number)
-            .map(known -> address(known.node()))
-            .filter(node -> !node.equals(getContext().getSystem().address().toString()));
-    if (leader.isPresent() && envelope.hops() < HOPS_MAX) {
-      NodeActors.on(getContext().getSystem(), leader.get(), NAME)
-          .tell(new Envelope(envelope.key(), envelope.command(), envelope.hops() + 1));
+            .filter(known -> known.epoch() > envelope.epoch())
+            .filter(
+                known ->
+                    !address(known.node()).equals(getContext().getSystem().address().toString()));
+    if (leader.isPresent()) {
+      NodeActors.on(getContext().getSystem(), address(leader.get().node()), NAME)
+          .tell(new Envelope(envelope.key(), envelope.command(), leader.get().epoch()));
     } else {
-      var resendable = new Envelope(envelope.key(), envelope.command(), 0);
-      hold(
-          unrouted.computeIfAbsent(number, key -> new ArrayDeque<>()),
-          new Waiting(resendable, command.sinceNanos()));
+      hold(unrouted.computeIfAbsent(number, key -> new ArrayDeque<>()), command);
     }
   }
 

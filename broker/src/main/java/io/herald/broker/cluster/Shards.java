@@ -23,6 +23,7 @@ import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -38,12 +39,15 @@ import java.util.function.Supplier;
  * Thread-safe.
  */
 public final class Shards implements Topics.ClusterTopics {
+  private static final Duration WAKE_AGAIN = Duration.ofSeconds(3);
+
   private final ActorSystem<?> system;
   private final TopicContext shared;
   private final Leadership leadership;
   private final Supplier<Optional<String>> storeTrouble;
   private final ActorRef<ShardHost.Command> host;
   private final Map<TopicName, Integer> running = new HashMap<>(); // partitions; guards itself
+  private final Map<TopicName, Integer> started = new HashMap<>(); // also unready; same lock
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
 
@@ -70,7 +74,7 @@ public final class Shards implements Topics.ClusterTopics {
     ActorRef<TopicLoader.Command> loader =
         NodeActors.start(
             system,
-            TopicLoader.create(store, leadership::shardOf, this::wake),
+            TopicLoader.create(store, leadership::shardOf, this::wake, WAKE_AGAIN),
             "herald-topic-loader",
             Props.empty());
     leadership.listen(
@@ -118,6 +122,13 @@ public final class Shards implements Topics.ClusterTopics {
     }
   }
 
+  /** Notes that a partition is starting. Its channels register the topic before it is ready. */
+  void starting(TopicName topic) {
+    synchronized (running) {
+      started.merge(topic, 1, Integer::sum);
+    }
+  }
+
   /**
    * Notes that a partition runs on this node. A topic is registered for /lookup with its first
    * partition and removed with its last, so that consumers connect to the nodes that have messages.
@@ -130,10 +141,13 @@ public final class Shards implements Topics.ClusterTopics {
     }
   }
 
-  /** Notes that a partition no longer runs on this node. */
-  void closed(TopicName topic) {
+  /** Notes that a partition has stopped after {@link #starting}. */
+  void closed(TopicName topic, boolean wasOpened) {
     synchronized (running) {
-      if (running.compute(topic, (name, count) -> count == 1 ? null : count - 1) == null) {
+      if (wasOpened) {
+        running.compute(topic, (name, count) -> count == 1 ? null : count - 1);
+      }
+      if (started.compute(topic, (name, count) -> count == 1 ? null : count - 1) == null) {
         shared.listener().topicLeft(topic);
       }
     }

@@ -22,6 +22,7 @@ import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.ToIntFunction;
@@ -73,6 +74,9 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   /** Starts a topic and notifies the given actor when all its partitions are running. */
   private final BiConsumer<TopicName, ActorRef<PartitionReply>> waker;
 
+  /** A command is lost if a node on its way still takes a dead node for the leader. */
+  private final Duration retryInterval;
+
   private final Set<TopicName> waiting = new LinkedHashSet<>();
   private final Set<Integer> led = new HashSet<>();
   private int starting;
@@ -84,12 +88,14 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       TimerScheduler<Command> timers,
       CurrentPersistenceIdsQuery store,
       ToIntFunction<TopicOrPartition> shardOf,
-      BiConsumer<TopicName, ActorRef<PartitionReply>> waker) {
+      BiConsumer<TopicName, ActorRef<PartitionReply>> waker,
+      Duration retryInterval) {
     super(context);
     context.setLoggerName(TopicLoader.class);
     this.timers = timers;
     this.store = store;
     this.waker = waker;
+    this.retryInterval = retryInterval;
     this.shardOf = shardOf;
     timers.startTimerWithFixedDelay(ListTopics.INSTANCE, CHECK_INTERVAL);
   }
@@ -97,11 +103,12 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   static Behavior<Command> create(
       CurrentPersistenceIdsQuery store,
       ToIntFunction<TopicOrPartition> shardOf,
-      BiConsumer<TopicName, ActorRef<PartitionReply>> waker) {
+      BiConsumer<TopicName, ActorRef<PartitionReply>> waker,
+      Duration retryInterval) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
-                timers -> new TopicLoader(context, timers, store, shardOf, waker)));
+                timers -> new TopicLoader(context, timers, store, shardOf, waker, retryInterval)));
   }
 
   @Override
@@ -173,14 +180,16 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       next.remove();
       starting++;
       ActorRef<Command> self = getContext().getSelf();
-      waker.accept(topic, collector(() -> self.tell(Woken.INSTANCE)));
+      waker.accept(topic, collector(topic, () -> self.tell(Woken.INSTANCE)));
     }
   }
 
   /** Runs a task when all partitions of a topic have replied or timed out. */
-  private ActorRef<PartitionReply> collector(Runnable task) {
+  private ActorRef<PartitionReply> collector(TopicName topic, Runnable task) {
     ActorRef<StatusReply<PartitionResults>> woken =
         getContext().spawnAnonymous(Countdown.one(reply -> task.run()));
-    return getContext().spawnAnonymous(ReplyCollector.create(false, TIMEOUT, woken));
+    var retry = new ReplyCollector.Retry(retryInterval, true, to -> waker.accept(topic, to));
+    return getContext()
+        .spawnAnonymous(ReplyCollector.create(false, TIMEOUT, Optional.of(retry), woken));
   }
 }

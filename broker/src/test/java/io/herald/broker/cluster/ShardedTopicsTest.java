@@ -4,9 +4,11 @@ import static io.herald.broker.request.PartitionRequest.ALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
+import akka.actor.DeadLetter;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.StatusReply;
 import akka.persistence.query.PersistenceQuery;
@@ -16,6 +18,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.partition.RevocableOwnership;
+import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
@@ -51,6 +54,7 @@ import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
+import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
@@ -400,11 +404,76 @@ class ShardedTopicsTest {
     assertThat(reply.getError()).hasMessageContaining("Cassandra does not answer");
   }
 
-  /** One shard that has no leader unless the test elects this node. */
+  @Test
+  void aCommandIsForwardedOnlyToALaterLeaderThanItsSenderKnows() {
+    TestProbe<DeadLetter> sent = followAnotherNode(5);
+    ActorRef<ShardHost.Command> host = NodeActors.on(kit.system(), "akka://herald", ShardHost.NAME);
+    var key = TopicOrPartition.of(ORDERS);
+    host.tell(new ShardHost.Envelope(key, new Topic.Delete(), 6));
+    host.tell(new ShardHost.Envelope(key, Topic.Wake.INSTANCE, 4));
+    assertThat(nextEnvelope(sent)).isEqualTo(new ShardHost.Envelope(key, Topic.Wake.INSTANCE, 5));
+
+    leadership.follow(7);
+    assertThat(nextEnvelope(sent)).isEqualTo(new ShardHost.Envelope(key, new Topic.Delete(), 7));
+  }
+
+  @Test
+  void aPartitionOfADeletedTopicMakesWayForThatOfTheRecreatedOne() {
+    TestProbe<DeadLetter> sent = followAnotherNode(5);
+    ActorRef<PartitionEntity.Command> entity = spawnPartition();
+    var describe = (Topic.Describe) nextEnvelope(sent).command();
+    describe.replyTo().tell(described(1, false));
+    describe.replyTo().tell(described(2, true));
+    kit.createTestProbe().expectTerminated(entity, TIMEOUT);
+  }
+
+  @Test
+  void aPartitionThatStopsWhileStartingIsNoLongerAnnounced() {
+    TestProbe<DeadLetter> sent = followAnotherNode(5);
+    ActorRef<PartitionEntity.Command> entity = spawnPartition();
+    announced.topicOpened(ORDERS); // as its first channel does in the lookup registry
+    ((Topic.Describe) nextEnvelope(sent).command()).replyTo().tell(described(1, true));
+    entity.tell(PartitionEntity.Leave.INSTANCE);
+    Await.until("the topic is unregistered", () -> announced.topics().isEmpty());
+  }
+
+  /** Without remoting, the commands for that node become dead letters. */
+  private TestProbe<DeadLetter> followAnotherNode(long epoch) {
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    leadership.follow(epoch);
+    TestProbe<DeadLetter> sent = kit.createTestProbe();
+    Adapter.toClassic(kit.system())
+        .getEventStream()
+        .subscribe(Adapter.toClassic(sent.ref()), DeadLetter.class);
+    return sent;
+  }
+
+  private static ShardHost.Envelope nextEnvelope(TestProbe<DeadLetter> sent) {
+    return sent.receiveMessage(TIMEOUT).message() instanceof ShardHost.Envelope envelope
+        ? envelope
+        : nextEnvelope(sent);
+  }
+
+  private ActorRef<PartitionEntity.Command> spawnPartition() {
+    return kit.spawn(PartitionEntity.create(shared, ORDERS, 0, leadership.ownership, shards));
+  }
+
+  private static Topic.Described described(long incarnation, boolean isLive) {
+    var outline = new TopicOutline(1, Set.of(), false, false, TopicConfig.NONE);
+    return new Topic.Described(incarnation, TopicSpec.of(1), outline, isLive);
+  }
+
+  /** One shard that has no leader unless the test elects one. */
   private static final class ManualLeadership implements Leadership {
     private Listener listener;
     private RevocableOwnership ownership;
     private long epoch;
+    private volatile Optional<Leader> other = Optional.empty();
+
+    void follow(long itsEpoch) {
+      other = Optional.of(new Leader(new Endpoint("other", 1), itsEpoch));
+      listener.leaderChanged(0);
+    }
 
     void elect() {
       ownership = new RevocableOwnership(++epoch);
@@ -427,7 +496,7 @@ class ShardedTopicsTest {
 
     @Override
     public Optional<Leader> leader(int shard) {
-      return Optional.empty();
+      return other;
     }
 
     @Override

@@ -59,11 +59,26 @@ class TopicLoaderTest {
 
   private ActorRef<TopicLoader.Command> loader(
       ToIntFunction<TopicOrPartition> shardOf, TestProbe<Beginning> probe) {
+    return loader(shardOf, probe, TIMEOUT);
+  }
+
+  private ActorRef<TopicLoader.Command> loader(
+      ToIntFunction<TopicOrPartition> shardOf, TestProbe<Beginning> probe, Duration retry) {
     return kit.spawn(
         TopicLoader.create(
             TopicLoaderTest::stored,
             shardOf,
-            (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo))));
+            (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo)),
+            retry));
+  }
+
+  @Test
+  void aLostCommandIsRepeated() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    loader(key -> key.topic().equals("t7") ? 1 : 0, probe, Duration.ofMillis(10))
+        .tell(new TopicLoader.Leads(1, true));
+    Beginning lost = probe.receiveMessage(TIMEOUT);
+    assertThat(probe.receiveMessage(TIMEOUT)).isEqualTo(lost);
   }
 
   @Test
