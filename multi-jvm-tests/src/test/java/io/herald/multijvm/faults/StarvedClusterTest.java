@@ -8,11 +8,13 @@ import io.herald.multijvm.faults.harness.CpuHogs;
 import io.herald.multijvm.faults.harness.TestCluster;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.parallel.Isolated;
 
 /** A replicated cluster with default settings on a machine that has almost no CPU time left. */
 @Tag("long")
 @HeraldOnly("has no replication")
+@EnabledIf(value = "io.herald.testkit.Volume#isLong", disabledReason = "takes up to ten minutes")
 @Isolated("starves all other tests")
 class StarvedClusterTest {
   private static final ClusterShape SHAPE = ClusterShape.THREE_REPLICATED;

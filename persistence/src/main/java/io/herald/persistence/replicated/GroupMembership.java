@@ -140,9 +140,11 @@ record GroupMembership(
   /** Deletes the removal markers of nodes that are no longer members. */
   void forgetRemoved(Placement placement) {
     if (groups.get(0).leads()) {
-      placement.leaving().stream()
-          .filter(gone -> !nodes().contains(gone))
-          .forEach(gone -> groups.get(0).group().replicate(GroupState.marker(gone, false)));
+      for (Endpoint gone : placement.leaving()) {
+        if (!nodes().contains(gone)) { // the next round retries a failure
+          var unused = groups.get(0).group().replicate(GroupState.marker(gone, false));
+        }
+      }
     }
   }
 

@@ -306,8 +306,8 @@ final class RaftLeadership implements Leadership {
             .completeOnTimeout(Done.getInstance(), flushMillis, TimeUnit.MILLISECONDS);
     Supplier<CompletableFuture<Boolean>> transfer =
         () -> connections.async(() -> group.transferLeadership(target));
-    return CompletableFuture.supplyAsync(() -> shard.rules.transfer(deadline, transfer), thread)
-        .thenCompose(Function.identity())
+    return CompletableFuture.completedFuture(shard.rules)
+        .thenComposeAsync(rules -> rules.transfer(deadline, transfer), thread)
         .exceptionally(failure -> false)
         .applyToEither(closed, Function.identity())
         .join();

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -333,7 +334,8 @@ class StockRatisTest {
           (proxy, method, arguments) ->
               switch (method.getName()) {
                 case "getRpcType" -> getRpcType();
-                case "getInetSocketAddress" -> new InetSocketAddress("127.0.0.1", 1);
+                case "getInetSocketAddress" ->
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
                 case "requestVote" -> granted((RequestVoteRequestProto) arguments[0]);
                 case "appendEntries", "installSnapshot" -> {
                   sent.add(arguments[0]);
