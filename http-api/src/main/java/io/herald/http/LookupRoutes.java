@@ -232,6 +232,6 @@ public final class LookupRoutes extends RouteTable {
 
   private CompletionStage<Done> tombstone(Exchange exchange) {
     String topic = exchange.query().require("topic", MISSING_TOPIC);
-    return lookup.tombstone(topic, exchange.query().require("node", "MISSING_ARG_NODE"));
+    return created(lookup.tombstone(topic, exchange.query().require("node", "MISSING_ARG_NODE")));
   }
 }

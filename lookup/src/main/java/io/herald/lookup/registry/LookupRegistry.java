@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -160,7 +161,10 @@ public final class LookupRegistry implements Directory {
    * it.
    */
   public void unregisterOwn(Registration registration) {
-    RegistryChange own = new RegistryChange.Unregister(ProducerId.OWN_BROKER, registration);
+    RegistryChange own =
+        isStoreShared()
+            ? new RegistryChange.Unregister(ProducerId.OWN_BROKER, registration)
+            : new RegistryChange.Retire(registration);
     boolean isEverywhere = // an ephemeral channel is removed from each partition separately
         isStoreShared()
             && !(registration.isChannel()
@@ -348,10 +352,12 @@ public final class LookupRegistry implements Directory {
         .thenApply(found -> found || isJustDeleted(Registration.of(topic, channel)));
   }
 
-  /** {@code POST /topic/tombstone}; ignores an unknown {@code broadcast_address:http_port}. */
-  public CompletionStage<Done> tombstone(String topic, String node) {
-    return apply(topic, new RegistryChange.TombstoneTopic(topic, node))
-        .thenApply(found -> Done.getInstance());
+  /**
+   * {@code POST /topic/tombstone}; false if the registry is full. Ignores an unknown {@code
+   * broadcast_address:http_port}.
+   */
+  public CompletionStage<Boolean> tombstone(String topic, String node) {
+    return apply(topic, new RegistryChange.TombstoneTopic(topic, node));
   }
 
   /** A new serial number for a producer that connects to this node. */
@@ -361,7 +367,8 @@ public final class LookupRegistry implements Directory {
 
   /** Applies changes in order. Completes when they are visible on this node. */
   public CompletionStage<Registry.Applied> apply(List<RegistryChange> changes) {
-    return ask(replyTo -> new Registry.Apply(changes, replyTo));
+    OptionalLong deadline = OptionalLong.of(System.nanoTime() + ASK_TIMEOUT.toNanos());
+    return ask(replyTo -> new Registry.Apply(changes, deadline, replyTo));
   }
 
   private CompletionStage<Registry.Applied> ask(
@@ -374,7 +381,7 @@ public final class LookupRegistry implements Directory {
 
   /** Applies changes in order, without waiting for the result. */
   public void tell(List<RegistryChange> changes) {
-    registry.tell(new Registry.Apply(changes, system.ignoreRef()));
+    registry.tell(new Registry.Apply(changes, OptionalLong.empty(), system.ignoreRef()));
   }
 
   /** Records a PING from a producer that is connected to this node. */

@@ -155,7 +155,7 @@ public final class PartSerializer extends SerializerWithStringManifest {
       for (int left = in.readInt(); left > 0; left--) {
         map.put(read(types[0]), read(types[1]));
       }
-      return Map.copyOf(map);
+      return TopicRows.frozen(map);
     }
 
     private Object components(Class<?> type) throws IOException {

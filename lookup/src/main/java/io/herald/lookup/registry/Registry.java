@@ -21,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -45,8 +46,15 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
 
   public sealed interface Command {}
 
-  /** Applies changes in order and replies when they are visible on this node. */
-  public record Apply(List<RegistryChange> changes, ActorRef<Applied> replyTo) implements Command {}
+  /**
+   * Applies changes in order and replies when they are visible on this node.
+   *
+   * @param deadlineNanos the {@code System.nanoTime()} at which the caller stops waiting. The
+   *     changes are then dropped, or clients that reconnect could grow the mailbox without limit
+   */
+  public record Apply(
+      List<RegistryChange> changes, OptionalLong deadlineNanos, ActorRef<Applied> replyTo)
+      implements Command {}
 
   /** A producer connected to this node sent a PING. */
   public record Heard(long serial) implements Command {}
@@ -178,6 +186,9 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onApply(Apply apply) {
+    if (apply.deadlineNanos().stream().anyMatch(deadline -> System.nanoTime() - deadline > 0)) {
+      return;
+    }
     Instant now = NodeClock.instant();
     List<Boolean> found = new ArrayList<>(apply.changes().size());
     for (RegistryChange change : apply.changes()) {

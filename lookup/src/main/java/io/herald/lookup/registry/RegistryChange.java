@@ -21,6 +21,12 @@ public sealed interface RegistryChange {
    */
   record Purge(Registration registration) implements RegistryChange {}
 
+  /**
+   * This node's broker is deleting a topic or channel. Like {@link Unregister}, but also removes
+   * the name from the registry if too many deleted names are still listed.
+   */
+  record Retire(Registration registration) implements RegistryChange {}
+
   /** POST /topic/create or /channel/create; creating a channel also creates its topic. */
   record Create(Registration registration) implements RegistryChange {}
 

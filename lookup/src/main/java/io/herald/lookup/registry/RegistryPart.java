@@ -46,11 +46,11 @@ record RegistryPart(
     return count;
   }
 
-  /** The number of removed topics and channels whose markers have not been dropped yet. */
+  /** The number of tombstones and markers of removed rows that have not been dropped yet. */
   int markerCount() {
     int count = 0;
     for (TopicRows topic : topics.values()) {
-      count += topic.rows().size();
+      count += topic.rows().size() + topic.tombstones().size();
     }
     return count - rowCount();
   }
@@ -85,7 +85,7 @@ record RegistryPart(
     joined.values().removeIf(TopicRows::isEmpty);
     return new RegistryPart(
         Math.max(horizon, other.horizon),
-        Map.copyOf(joined),
+        TopicRows.frozen(joined),
         TopicRows.union(
             producers,
             horizon,
@@ -114,7 +114,7 @@ record RegistryPart(
     if (kept.equals(topics) && slots.equals(producers)) {
       return this;
     }
-    return new RegistryPart(Math.max(horizon, upTo), Map.copyOf(kept), Map.copyOf(slots));
+    return new RegistryPart(Math.max(horizon, upTo), TopicRows.frozen(kept), Map.copyOf(slots));
   }
 
   private static TopicRows settled(TopicRows topic, long upTo, Predicate<NodeId> gone) {
@@ -135,6 +135,6 @@ record RegistryPart(
                     && (slot.getValue().isEmpty() || gone.test(slot.getKey())));
     Map<ProducerId, TopicRows.Tombstone> tombstones = new HashMap<>(topic.tombstones());
     tombstones.values().removeIf(tombstone -> tombstone.stamp() <= upTo);
-    return new TopicRows(Map.copyOf(rows), Map.copyOf(slots), Map.copyOf(tombstones));
+    return new TopicRows(TopicRows.frozen(rows), Map.copyOf(slots), Map.copyOf(tombstones));
   }
 }

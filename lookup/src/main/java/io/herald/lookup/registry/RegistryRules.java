@@ -23,6 +23,9 @@ public record RegistryRules(
     int rowsMax,
     boolean everyNodeServes) {
 
+  /** With this ratio, a full registry uses about a sixteenth of the heap. */
+  private static final int HEAP_BYTES_PER_ROW = 16 << 10;
+
   /** The nsqlookupd defaults, plus Herald's defaults for the other settings. */
   public static final RegistryRules DEFAULT =
       new RegistryRules(
@@ -30,7 +33,7 @@ public record RegistryRules(
           Duration.ofSeconds(45),
           Duration.ofSeconds(60),
           Duration.ofMinutes(10),
-          100_000,
+          (int) Math.min(100_000, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_ROW),
           false);
 
   /** Checks that markers are kept for as long as they are needed. */

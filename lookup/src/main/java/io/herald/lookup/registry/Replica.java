@@ -1,6 +1,7 @@
 package io.herald.lookup.registry;
 
 import io.herald.lookup.registry.TopicRows.TopicChange;
+import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -9,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
@@ -24,6 +26,15 @@ import java.util.stream.Stream;
 final class Replica {
   /** Registrations are limited to this multiple of the row limit; each uses about 60 bytes. */
   static final int REGISTRATIONS_PER_ROW = 5;
+
+  /**
+   * The limit for the rows of one part, and for its markers. A change copies its part, and clients
+   * can put any number of rows into the same part.
+   */
+  static final int PART_ENTRIES_MAX = 2048;
+
+  /** The number of topics and channels that stay listed after this node's broker deletes them. */
+  static final int OWN_DELETIONS_MAX = 1000;
 
   private final NodeId self;
   private final Map<Integer, RegistryPart> written = new HashMap<>();
@@ -203,6 +214,8 @@ final class Replica {
       return register(register.serial(), register.registration(), now);
     } else if (change instanceof RegistryChange.Unregister unregister) {
       return unregister(unregister.serial(), unregister.registration(), now);
+    } else if (change instanceof RegistryChange.Retire retire) {
+      return retire(retire.registration(), now);
     } else if (change instanceof RegistryChange.Connect connect) {
       ProducerSlot.ProducerState state =
           new ProducerSlot.ProducerState(connect.producer(), now.toEpochMilli(), false);
@@ -254,9 +267,9 @@ final class Replica {
     boolean isEphemeral =
         TopicRows.isEphemeral(registration.topic(), TopicRows.TOPIC)
             || TopicRows.isEphemeral(registration.topic(), registration.channel());
-    if (isEphemeral
-        && isBlockedByMarkers(
-            registration)) { // clients can create these faster than their markers expire
+    // Clients can create and delete names faster than their markers expire. Durable ones have twice
+    // the room, so that churn of other names does not hide them.
+    if (isBlockedByMarkers(registration, isEphemeral ? 1 : 2)) {
       return false;
     }
     TopicChange change = change(registration.topic(), now);
@@ -270,38 +283,73 @@ final class Replica {
 
   private boolean unregister(long serial, Registration registration, Instant now) {
     String topic = registration.topic();
-    Set<String> rows = new TreeSet<>(Set.of(registration.channel()));
-    if (!registration.isChannel()) {
-      rows.addAll(parts.topic(topic).slot(self).rowsOf(serial));
-    }
-    unregister(serial, topic, rows, now);
+    unregister(serial, topic, rowsOf(serial, registration), now);
     dropIfEmptyEphemeral(
         topic, registration.channel(), now); // even if the producer was never registered there
     return true;
   }
 
+  /** The row of a registration and, for a topic, the producer's channels. */
+  private Set<String> rowsOf(long serial, Registration registration) {
+    Set<String> rows = new TreeSet<>(Set.of(registration.channel()));
+    if (!registration.isChannel()) {
+      rows.addAll(parts.topic(registration.topic()).slot(self).rowsOf(serial));
+    }
+    return rows;
+  }
+
+  private boolean retire(Registration registration, Instant now) {
+    String topic = registration.topic();
+    Set<String> rows = rowsOf(ProducerId.OWN_BROKER, registration);
+    unregister(ProducerId.OWN_BROKER, registration, now);
+    boolean isFull = isFull(topic);
+    if (isFull || ownDeletions.size() > OWN_DELETIONS_MAX) {
+      // Anyone can register as an nsqd, so nsqds cannot keep a row in a full registry.
+      Predicate<ProducerId> keeps = id -> id.isBroker() || !isFull;
+      TopicChange change = change(topic, now);
+      for (String row : rows) {
+        if (parts.topic(topic).producers(row, keeps).isEmpty()) {
+          change.removeRow(row);
+          ownDeletions.remove(new Registration(topic, row));
+        }
+      }
+      write(topic, change);
+    }
+    return true;
+  }
+
   private void unregister(long serial, String topic, Set<String> rows, Instant now) {
+    if (rows.isEmpty()) {
+      return;
+    }
     TopicRows before = parts.topic(topic);
     TopicChange change = change(topic, now);
     rows.forEach(row -> change.unregister(id(serial), row));
     write(topic, change);
-    if (serial == ProducerId.OWN_BROKER) {
-      rows.forEach(row -> ownDeletions.put(new Registration(topic, row), change.stamp()));
+    TopicChange emptied = change(topic, now);
+    for (String row : rows) {
+      if (before.isRegistered(id(serial), row) && isEmptyEphemeral(topic, row)) {
+        emptied.removeRow(row);
+      } else if (serial == ProducerId.OWN_BROKER && before.isListed(row)) {
+        ownDeletions.put(new Registration(topic, row), change.stamp());
+      }
     }
-    rows.stream()
-        .filter(row -> before.isRegistered(id(serial), row))
-        .forEach(row -> dropIfEmptyEphemeral(topic, row, now));
+    write(topic, emptied);
+  }
+
+  private boolean isEmptyEphemeral(String topic, String row) {
+    return TopicRows.isEphemeral(topic, row) && producersOf(topic, row).isEmpty();
   }
 
   private void dropIfEmptyEphemeral(String topic, String row, Instant now) {
-    if (TopicRows.isEphemeral(topic, row) && producersOf(topic, row).isEmpty()) {
+    if (isEmptyEphemeral(topic, row)) {
       deleteRow(topic, row, now);
     }
   }
 
   private boolean isFullFor(Registration registration) {
-    return isBlockedByMarkers(registration)
-        || (rowCount >= rowsMax
+    return isBlockedByMarkers(registration, 1)
+        || (isFull(registration.topic())
             && !parts.topic(registration.topic()).isListed(registration.channel()));
   }
 
@@ -310,8 +358,21 @@ final class Replica {
     return markerCount >= rowsMax / 2;
   }
 
-  private boolean isBlockedByMarkers(Registration registration) {
-    return hasTooManyMarkers()
+  private boolean hasTooManyMarkers(String topic, int factor) {
+    return markerCount >= rowsMax / 2 * factor
+        || partOf(topic).markerCount() >= PART_ENTRIES_MAX * factor;
+  }
+
+  private boolean isFull(String topic) {
+    return rowCount >= rowsMax || partOf(topic).rowCount() >= PART_ENTRIES_MAX;
+  }
+
+  private RegistryPart partOf(String topic) {
+    return parts.part(RegistryParts.index(topic));
+  }
+
+  private boolean isBlockedByMarkers(Registration registration, int factor) {
+    return hasTooManyMarkers(registration.topic(), factor)
         && !parts.topic(registration.topic()).rows().containsKey(registration.channel());
   }
 
@@ -365,6 +426,12 @@ final class Replica {
   }
 
   private boolean tombstone(String topic, String node, Instant now) {
+    if (!TopicName.isValid(topic)) {
+      return true; // nothing can be listed under this name, which may be very long
+    }
+    if (hasTooManyMarkers(topic, 1)) {
+      return false;
+    }
     TopicChange change = change(topic, now);
     Stream<ProducerId> brokers = // they can be listed without being registered
         members.stream().map(ProducerId::broker).filter(this::isPresent);

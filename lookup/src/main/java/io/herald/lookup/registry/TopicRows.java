@@ -1,11 +1,13 @@
 package io.herald.lookup.registry;
 
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BinaryOperator;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
@@ -27,9 +29,18 @@ record TopicRows(
   static final TopicRows NONE = new TopicRows(Map.of(), Map.of(), Map.of());
 
   private static final String EPHEMERAL = "#ephemeral";
+  private static final int COMPACT_ENTRIES_MAX = 16;
 
   static boolean isEphemeral(String topic, String row) {
     return (row.isEmpty() ? topic : row).endsWith(EPHEMERAL);
+  }
+
+  /**
+   * Makes a map immutable; the caller must not keep it. {@link Map#copyOf} is more compact, but
+   * takes quadratic time if clients choose names with equal hash codes.
+   */
+  static <K, V> Map<K, V> frozen(Map<K, V> map) {
+    return map.size() <= COMPACT_ENTRIES_MAX ? Map.copyOf(map) : Collections.unmodifiableMap(map);
   }
 
   boolean isEmpty() {
@@ -132,7 +143,7 @@ record TopicRows(
             joined.put(key, theirs);
           }
         });
-    return Map.copyOf(joined);
+    return frozen(joined);
   }
 
   /**
@@ -204,28 +215,6 @@ record TopicRows(
           });
       return found;
     }
-
-    OwnerSlot with(String row, long serial, long stamp) {
-      Map<Long, Long> producers = new HashMap<>(producers(row));
-      producers.put(serial, stamp);
-      return replacing(row, producers, stamp);
-    }
-
-    OwnerSlot without(String row, long serial, long stamp) {
-      Map<Long, Long> producers = new HashMap<>(producers(row));
-      producers.remove(serial);
-      return replacing(row, producers, stamp);
-    }
-
-    private OwnerSlot replacing(String row, Map<Long, Long> producers, long stamp) {
-      Map<String, Map<Long, Long>> replaced = new HashMap<>(rows);
-      if (producers.isEmpty()) {
-        replaced.remove(row);
-      } else {
-        replaced.put(row, Map.copyOf(producers));
-      }
-      return new OwnerSlot(stamp, Map.copyOf(replaced));
-    }
   }
 
   /** Collects the writes from one change to a topic, in the form that is merged and replicated. */
@@ -233,7 +222,7 @@ record TopicRows(
     private final TopicRows before;
     private final long stamp;
     private final Map<String, RowLife> rows = new HashMap<>();
-    private final Map<NodeId, OwnerSlot> slots = new HashMap<>();
+    private final Map<NodeId, Map<String, Map<Long, Long>>> slots = new HashMap<>();
     private final Map<ProducerId, Tombstone> tombstones = new HashMap<>();
 
     TopicChange(TopicRows before, long stamp) {
@@ -262,16 +251,27 @@ record TopicRows(
     void register(ProducerId id, String row) {
       if (!before.isRegistered(id, row)) {
         addRow(row);
-        OwnerSlot slot = slots.getOrDefault(id.owner(), before.slot(id.owner()));
-        slots.put(id.owner(), slot.with(row, id.serial(), stamp));
+        edit(id.owner(), row, producers -> producers.put(id.serial(), stamp));
       }
     }
 
     /** Removes a producer's registration from a row, but keeps the row. */
     void unregister(ProducerId id, String row) {
-      OwnerSlot slot = slots.getOrDefault(id.owner(), before.slot(id.owner()));
-      if (slot.producers(row).containsKey(id.serial())) {
-        slots.put(id.owner(), slot.without(row, id.serial(), stamp));
+      if (before.slot(id.owner()).producers(row).containsKey(id.serial())) {
+        edit(id.owner(), row, producers -> producers.remove(id.serial()));
+      }
+    }
+
+    /** Changes the producers of a row. A slot is copied once, however many of its rows change. */
+    private void edit(NodeId owner, String row, Consumer<Map<Long, Long>> change) {
+      Map<String, Map<Long, Long>> slot =
+          slots.computeIfAbsent(owner, any -> new HashMap<>(before.slot(owner).rows()));
+      Map<Long, Long> producers = new HashMap<>(slot.getOrDefault(row, Map.of()));
+      change.accept(producers);
+      if (producers.isEmpty()) {
+        slot.remove(row);
+      } else {
+        slot.put(row, Map.copyOf(producers));
       }
     }
 
@@ -294,8 +294,11 @@ record TopicRows(
       ids.forEach(id -> tombstones.put(id, new Tombstone(stamp, atMillis)));
     }
 
+    /** The result; this object must not be changed afterward. */
     TopicRows written() {
-      return new TopicRows(Map.copyOf(rows), Map.copyOf(slots), Map.copyOf(tombstones));
+      Map<NodeId, OwnerSlot> owners = new HashMap<>();
+      slots.forEach((owner, slot) -> owners.put(owner, new OwnerSlot(stamp, frozen(slot))));
+      return new TopicRows(frozen(rows), frozen(owners), frozen(tombstones));
     }
   }
 }

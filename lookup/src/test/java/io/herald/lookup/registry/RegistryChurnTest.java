@@ -3,6 +3,7 @@ package io.herald.lookup.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Instant;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -11,7 +12,10 @@ import org.junit.jupiter.api.Test;
 class RegistryChurnTest {
   private static final Instant NOW = Instant.ofEpochSecond(1_000_000);
 
-  private final Replica replica = new Replica(new NodeId("one", 1), 100);
+  private static final NodeId SELF = new NodeId("one", 1);
+
+  private final Replica replica = new Replica(SELF, 100);
+  private final Replica large = new Replica(SELF, 100_000);
 
   @Test
   void churnOfEphemeralTopicsIsLimitedUntilTheMarkersExpire() {
@@ -36,6 +40,58 @@ class RegistryChurnTest {
       replica.apply(new RegistryChange.DeleteTopic("t" + i), NOW);
     }
     assertThat(markers()).isEqualTo(50);
+  }
+
+  @Test
+  void churnOfDurableTopicsIsLimitedUntilTheMarkersExpire() {
+    for (int i = 0; i < 1000; i++) {
+      Registration topic = new Registration("t" + i, "");
+      registerOwn(topic);
+      replica.apply(new RegistryChange.Retire(topic), NOW);
+    }
+    assertThat(rows(replica)).isEqualTo(99);
+    assertThat(markers()).isEqualTo(100);
+
+    replica.settleStandalone(NOW.plusSeconds(600).toEpochMilli());
+
+    assertThat(registerOwn(new Registration("new", ""))).isTrue();
+  }
+
+  @Test
+  void onlyTheFirstDeletedTopicsStayListed() {
+    for (int i = 0; i < 2 * Replica.OWN_DELETIONS_MAX; i++) {
+      Registration topic = new Registration("t" + i, "");
+      large.apply(new RegistryChange.Register(ProducerId.OWN_BROKER, topic), NOW);
+      large.apply(new RegistryChange.Retire(topic), NOW);
+    }
+    assertThat(rows(large)).isEqualTo(Replica.OWN_DELETIONS_MAX);
+    assertThat(large.ownDeletions()).hasSize(Replica.OWN_DELETIONS_MAX);
+  }
+
+  @Test
+  void theChannelsOfOneTopicAreLimited() {
+    for (int i = 0; i < Replica.PART_ENTRIES_MAX + 10; i++) {
+      large.apply(new RegistryChange.Create(new Registration("t", "c" + i)), NOW);
+    }
+    assertThat(rows(large)).isEqualTo(Replica.PART_ENTRIES_MAX);
+    assertThat(large.apply(new RegistryChange.Create(new Registration("u", "c")), NOW)).isTrue();
+  }
+
+  @Test
+  void tombstonesAreLimitedAndNeedAValidName() {
+    replica.members(Set.of(SELF));
+    var self = new ProducerInfo("", "host", "host", 4150, 4151, "1", "", "");
+    replica.apply(new RegistryChange.Connect(ProducerId.OWN_BROKER, self), NOW);
+    replica.apply(new RegistryChange.TombstoneTopic("t".repeat(1000), "host:4151"), NOW);
+    assertThat(markers()).isZero();
+    for (int i = 0; i < 100; i++) {
+      var tombstone = new RegistryChange.TombstoneTopic("t" + i, "host:4151");
+      assertThat(replica.apply(tombstone, NOW)).isEqualTo(i < 50);
+    }
+  }
+
+  private static int rows(Replica of) {
+    return of.parts().all().stream().mapToInt(RegistryPart::rowCount).sum();
   }
 
   private boolean registerOwn(Registration row) {
