@@ -24,7 +24,6 @@ import java.net.http.HttpResponse.ResponseInfo;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -64,8 +63,9 @@ public final class AuthServers implements AutoCloseable {
   private final HttpClient http;
   private final ExecutorService threads = new DaemonThread("herald-auth").pool(QUERIES_MAX);
 
-  /** The pending queries. */
-  private final Set<CompletableFuture<AuthGrant>> pendingQueries = ConcurrentHashMap.newKeySet();
+  /** The pending queries. Queued tasks do not refer to them, so canceling one frees its secret. */
+  private final Map<CompletableFuture<AuthGrant>, AuthQuery> pendingQueries =
+      new ConcurrentHashMap<>();
 
   /**
    * Creates a client for the configured servers.
@@ -95,13 +95,16 @@ public final class AuthServers implements AutoCloseable {
   public CompletableFuture<AuthGrant> query(AuthQuery query) {
     CompletableFuture<AuthGrant> answer = new CompletableFuture<>();
     long sinceNanos = System.nanoTime();
-    pendingQueries.add(answer);
+    pendingQueries.put(answer, query);
     var unused = answer.whenComplete((grant, failure) -> pendingQueries.remove(answer));
     try {
       threads.execute(
           () -> {
             try {
-              ask(query, answer, System.nanoTime() - sinceNanos);
+              AuthQuery pending = pendingQueries.get(answer);
+              if (pending != null) {
+                ask(pending, answer, System.nanoTime() - sinceNanos);
+              }
             } finally { // even after an unexpected exception
               answer.completeExceptionally(new AuthFailure("the query failed"));
             }
@@ -219,7 +222,7 @@ public final class AuthServers implements AutoCloseable {
   @Override
   public void close() {
     threads.shutdown();
-    pendingQueries.forEach(answer -> answer.completeExceptionally(stopping()));
+    pendingQueries.keySet().forEach(answer -> answer.completeExceptionally(stopping()));
   }
 
   /** Aborts the request if the body is too large or the status is not 200. */

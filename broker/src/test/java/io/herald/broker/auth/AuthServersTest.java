@@ -23,6 +23,7 @@ import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -381,6 +382,34 @@ class AuthServersTest {
       }
       assertThat(server.requests().size()).isEqualTo(queries.size() - canceled);
     }
+  }
+
+  @Test
+  void aCanceledQueryFreesItsSecretWhileItIsQueued() throws Exception {
+    CountDownLatch released = new CountDownLatch(1);
+    try (TestAuthServer server = new TestAuthServer(after(released));
+        AuthServers servers = asking("--http-client-request-timeout=10m", server.address())) {
+      for (int n = 0; n < AuthServers.QUERIES_MAX; n++) {
+        var unused = servers.query(query("s"));
+      }
+      WeakReference<byte[]> secret = cancelQuery(servers);
+      try {
+        Await.until(
+            "the secret is collected",
+            () -> {
+              System.gc();
+              return secret.refersTo(null);
+            });
+      } finally {
+        released.countDown();
+      }
+    }
+  }
+
+  private static WeakReference<byte[]> cancelQuery(AuthServers servers) {
+    AuthQuery query = query("s");
+    servers.query(query).cancel(false);
+    return new WeakReference<>(query.secret());
   }
 
   @Test
