@@ -26,6 +26,10 @@ public final class Main {
     preset("io.netty.jfr.enabled", "false");
     // Lets requests set the Host header when the JDK rejects the host name (see HttpUrl).
     System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
+    // Anyone can register as an nsqd, which the console then queries. By default, the JDK accepts
+    // 384 KiB of response headers and keeps any number of idle connections for twenty minutes.
+    preset("jdk.http.maxHeaderSize", "16384");
+    preset("jdk.httpclient.connectionPoolSize", "256");
     // The JDK aborts the handshake if the SNI host name contains an underscore, as Docker names do.
     // Disabling the extension skips that check, and a node has only one certificate anyway.
     preset("jdk.tls.server.disableExtensions", "server_name");

@@ -30,9 +30,17 @@ public final class ResponseDeadline {
       HttpClient client, HttpRequest request, HttpResponse.BodyHandler<T> body) {
     Duration limit = request.timeout().orElseThrow().plus(GRACE);
     CompletableFuture<HttpResponse<T>> answer = client.sendAsync(request, body);
+    // After malformed headers, the JDK fails the future but leaves the connection open. Only a
+    // derived future that is still incomplete can then cancel the exchange.
+    CompletableFuture<Void> exchange = answer.newIncompleteFuture();
     return answer
         .copy()
         .orTimeout(limit.toNanos(), TimeUnit.NANOSECONDS)
-        .whenComplete((done, failure) -> answer.cancel(true)); // closes the connection
+        .whenComplete(
+            (done, failure) -> {
+              if (failure != null) {
+                exchange.cancel(true); // closes the connection
+              }
+            });
   }
 }
