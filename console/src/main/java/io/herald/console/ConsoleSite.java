@@ -389,7 +389,7 @@ public final class ConsoleSite implements HttpSite {
     return switch (first) {
       case "static" -> completedFuture(assets.file(request, rest));
       case "view" -> view(request, rest);
-      case "api" -> api(user(request), rest, new byte[0]);
+      case "api" -> api(querying(request), rest, new byte[0]);
       case "config" -> nsqadmin.config(user(request), rest, new byte[0]);
       case "render" -> render(request);
       case "ping" -> completedFuture(Responses.plain(200, "OK"));
@@ -427,6 +427,13 @@ public final class ConsoleSite implements HttpSite {
     check(gate.foreignPage(request));
     check(gate.foreignHost(request));
     return ConsoleUser.of(request, gate, sessions);
+  }
+
+  /** Like {@link #user}, for a query that is rejected while the HTTP threads are overloaded. */
+  private ConsoleUser querying(HttpRequest request) {
+    ConsoleUser user = user(request);
+    runtime.queryTime().admit();
+    return user;
   }
 
   private CompletionStage<HttpResponse> change(
@@ -483,7 +490,7 @@ public final class ConsoleSite implements HttpSite {
   }
 
   private CompletionStage<HttpResponse> view(HttpRequest request, String name) {
-    ConsoleUser user = user(request);
+    ConsoleUser user = querying(request);
     Views.View view = views.named(name);
     QueryParameters query = user.query();
     boolean isStream =
@@ -530,7 +537,7 @@ public final class ConsoleSite implements HttpSite {
   private CompletionStage<ByteString> event(
       HttpRequest request, Views.View view, QueryParameters query) {
     return fresh()
-        .thenCompose(known -> metered(request, once -> view.answer(user(once), query)))
+        .thenCompose(known -> metered(request, once -> view.answer(querying(once), query)))
         .handleAsync(
             (record, failure) ->
                 failure == null

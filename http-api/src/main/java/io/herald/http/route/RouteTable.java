@@ -11,6 +11,7 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
+import io.herald.http.server.QueryTime;
 import io.herald.protocol.name.TopicName;
 import java.util.HashMap;
 import java.util.Locale;
@@ -88,13 +89,13 @@ public class RouteTable implements HttpSite {
     /** Handles a query once memory for its response is reserved. */
     CompletionStage<HttpResponse> answer(Exchange exchange) {
       if (!isQuery(exchange)) {
-        return exchange.holding(exchange.fanOutBytes(), () -> handler.handle(exchange));
+        return exchange.holding(exchange.fanOutBytes(), () -> begin(exchange));
       }
       return exchange
           .spend(
               exchange.runtime().memory().responses(),
               Math.max(wanted.get(), exchange.fanOutBytes()),
-              place -> handler.handle(exchange))
+              place -> begin(exchange))
           .thenApply(
               answer -> {
                 long bytes = answer.entity().getContentLengthOption().orElse(0);
@@ -102,6 +103,20 @@ public class RouteTable implements HttpSite {
                 wanted.updateAndGet(before -> Math.max(wantedAtLeast, before - before / 8));
                 return answer;
               });
+    }
+
+    /** Runs the handler. Queries that may be expensive are subject to {@link QueryTime}. */
+    private CompletionStage<HttpResponse> begin(Exchange exchange) {
+      boolean isLimited =
+          isQuery(exchange)
+              ? access != Access.OPEN && access != Access.FIND_TOPIC
+              : exchange.path().startsWith("/debug/");
+      if (!isLimited) {
+        return handler.handle(exchange);
+      }
+      QueryTime time = exchange.runtime().queryTime();
+      time.admit();
+      return time.count(() -> handler.handle(exchange));
     }
 
     private static long wantedAtLeast(Access access) {

@@ -16,13 +16,15 @@ import java.util.concurrent.Executor;
  *
  * @param refusals the rate limit for rejected requests in the audit log
  * @param memory the budget for client input and unread responses
+ * @param queryTime the limit for slow work; counts the tasks of {@code executor}
  */
 public record HttpRuntime(
     ActorSystem<?> system,
     Materializer materializer,
     Executor executor,
     LogLimit refusals,
-    ClientMemory memory) {
+    ClientMemory memory,
+    QueryTime queryTime) {
   private static final int REFUSALS_MAX = 100;
   private static final Duration REFUSALS_INTERVAL = Duration.ofMinutes(1);
   private static final String DISPATCHER = "herald.http-dispatcher";
@@ -36,12 +38,14 @@ public record HttpRuntime(
     ActorMaterializerSettings settings =
         ActorMaterializerSettings.create(system.classicSystem()).withDispatcher(DISPATCHER);
     Executor executor = system.classicSystem().dispatchers().lookup(DISPATCHER);
+    QueryTime queryTime = new QueryTime(System::nanoTime);
     return new HttpRuntime(
         system,
         ActorMaterializer.create(settings, system.classicSystem(), "http"),
-        executor,
+        task -> executor.execute(() -> queryTime.run(task)),
         new LogLimit(REFUSALS_MAX, REFUSALS_INTERVAL),
-        memory);
+        memory,
+        queryTime);
   }
 
   /** Whether new connections fail because the node is stopping. */

@@ -17,16 +17,14 @@ import com.typesafe.config.Config;
 import io.herald.broker.connection.Listening;
 import io.herald.broker.loop.LoopWatchdog;
 import io.herald.broker.stats.ConnectionCounters;
-import io.herald.broker.stats.LogLimit;
 import io.herald.config.BrokerSettings;
 import io.herald.config.Endpoint;
+import io.herald.config.HeapBudget;
 import io.herald.config.HttpSettings;
 import io.herald.config.Settings;
 import io.herald.http.server.HttpPort.Scheme;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannelRecvByteBufAllocator;
@@ -34,7 +32,6 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerDomainSocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
-import io.netty.util.concurrent.Future;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.time.Duration;
@@ -147,7 +144,9 @@ public final class HttpServer {
             .localAddress(listening)
             // Accept one connection at a time, or the limit could be exceeded.
             .option(ChannelOption.RECVBUF_ALLOCATOR, new ServerChannelRecvByteBufAllocator())
-            .handler(new ConnectionLimit(http.httpMaxConnections(), acceptor.open::closeIdlest));
+            .handler(
+                new ConnectionLimit(
+                    http.httpMaxConnections(), HeapBudget.CONNECTIONS, acceptor.open::closeIdlest));
     return Listening.start(server, listening, backlog, acceptor::accept)
         .thenApply(acceptor.open::listeningAt);
   }
@@ -303,80 +302,6 @@ public final class HttpServer {
     /** Handles one request at a time. Akka's {@code bind} would run on the default dispatcher. */
     private Flow<HttpRequest, HttpResponse, NotUsed> oneByOne() {
       return Flow.<HttpRequest>create().mapAsync(1, site::handle);
-    }
-  }
-
-  /**
-   * Admits connections up to the limit. At the limit, it accepts one more and holds it until
-   * another closes, accepting no others in the meantime.
-   */
-  private static final class ConnectionLimit extends ChannelInboundHandlerAdapter {
-    private static final long ASK_AGAIN_MILLIS = 100;
-    private final int connectionsMax;
-    private final Runnable closeIdlest;
-    private final LogLimit shortages = new LogLimit(Duration.ofMinutes(1));
-    private int open;
-    private Channel waiting; // null if below the limit
-    private Future<?> askAgain;
-
-    ConnectionLimit(int connectionsMax, Runnable closeIdlest) {
-      this.connectionsMax = connectionsMax;
-      this.closeIdlest = closeIdlest;
-    }
-
-    @Override
-    public void channelRead(ChannelHandlerContext listener, Object connection) {
-      if (open < connectionsMax) {
-        enter(listener, (Channel) connection);
-        return;
-      }
-      waiting = (Channel) connection;
-      listener.channel().config().setAutoRead(false);
-      askAgain =
-          listener
-              .executor()
-              .scheduleWithFixedDelay(closeIdlest, 0, ASK_AGAIN_MILLIS, TimeUnit.MILLISECONDS);
-      String ending = shortages.suffix(System.nanoTime());
-      if (ending != null) {
-        LOG.warn(
-            "all {} connections to {} are in use (--http-max-connections); closing idle"
-                + " connections to admit new clients, which must wait if none is idle{}",
-            connectionsMax,
-            listener.channel().localAddress(),
-            ending);
-      }
-    }
-
-    private void enter(ChannelHandlerContext listener, Channel connection) {
-      open++;
-      connection
-          .closeFuture()
-          .addListener(closed -> listener.executor().execute(() -> left(listener)));
-      listener.fireChannelRead(connection);
-    }
-
-    private void left(ChannelHandlerContext listener) {
-      open--;
-      if (waiting != null) {
-        Channel next = waiting;
-        stopWaiting();
-        enter(listener, next);
-        listener.channel().config().setAutoRead(true);
-      }
-    }
-
-    private void stopWaiting() {
-      waiting = null;
-      askAgain.cancel(false);
-    }
-
-    @Override
-    public void channelInactive(ChannelHandlerContext listener) {
-      if (waiting != null) {
-        waiting.unsafe().closeForcibly();
-        stopWaiting();
-      }
-      listener.fireChannelInactive();
     }
   }
 }
