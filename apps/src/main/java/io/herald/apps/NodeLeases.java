@@ -98,14 +98,14 @@ final class NodeLeases implements AutoCloseable {
             joined.completeExceptionally(new IllegalStateException(error + obstacle()));
           }
         });
-    thread.after(LOG_INTERVAL, this::logWaiting);
+    thread.after(LOG_INTERVAL, () -> logWaiting(LOG_INTERVAL));
     return joined;
   }
 
-  private void logWaiting() {
+  private void logWaiting(Duration waited) {
     if (!joined.isDone()) {
-      LOG.info("Still trying to join the cluster: {}", obstacle());
-      thread.after(LOG_INTERVAL, this::logWaiting);
+      LOG.info("Still trying to join the cluster after {} s: {}", waited.toSeconds(), obstacle());
+      thread.after(LOG_INTERVAL, () -> logWaiting(waited.plus(LOG_INTERVAL)));
     }
   }
 
