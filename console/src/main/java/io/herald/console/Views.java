@@ -67,6 +67,9 @@ final class Views {
   private static final long LONG_GRAPH_FRESH_NANOS = TimeUnit.SECONDS.toNanos(30);
   private static final int MESSAGES_MAX = 200;
 
+  /** Heap for one topic or channel, which a view retains while it waits for other responses. */
+  private static final int ROW_BYTES = 256;
+
   private static final Map<String, Comparator<TopicRow>> TOPIC_ORDERS =
       Map.of(
           "oldest",
@@ -196,6 +199,12 @@ final class Views {
   }
 
   private ClusterCounters sum(Gathered<Observation> gathered, ConsoleUser user) {
+    long rows =
+        gathered.answers().values().stream()
+            .flatMap(seen -> seen.now().topics().stream())
+            .mapToLong(topic -> 1L + topic.channels().size())
+            .sum();
+    user.memory().take(rows * ROW_BYTES);
     Summed last = summed.get();
     if (last != null && last.isOf(gathered, user.caller())) {
       return last.snapshot();
@@ -426,7 +435,9 @@ final class Views {
     Set<String> silent =
         snapshot.problems().stream().map(Problem::node).collect(Collectors.toSet());
     silent.addAll(lost());
-    return nodes.topics().stream()
+    List<String> listed = nodes.topics();
+    user.memory().take((long) listed.size() * ROW_BYTES);
+    return listed.stream()
         .filter(topic -> !seen.contains(topic) && user.maySee(topic))
         .map(topic -> new Unseen(topic, holders(topic)))
         .filter(topic -> silent.containsAll(topic.nodes())) // the others are new
