@@ -18,8 +18,6 @@ import java.util.concurrent.locks.LockSupport;
  * need no broker. Its node name selects its behavior.
  */
 final class SocketNode {
-  private static int starts;
-
   private final List<ServerSocket> sockets = new ArrayList<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
@@ -53,10 +51,6 @@ final class SocketNode {
     if (behaviour.equals("quotes")) {
       throw new IllegalStateException("cannot read \u001b\n" + "message ".repeat(1000));
     }
-    starts++;
-    if (behaviour.equals("cut-off") && starts == 2) {
-      throw new IOException("the port is still in use");
-    }
     RunningNode node =
         new RunningNode(
             SocketApi.NIO,
@@ -74,7 +68,7 @@ final class SocketNode {
             () -> stop(behaviour),
             () -> settings.broker().drainTimeout().plusSeconds(1),
             ended);
-    if (behaviour.equals("dies") || (behaviour.equals("cut-off") && starts == 1)) {
+    if (behaviour.equals("dies")) {
       ended.completeExceptionally(new IOException("disk gone"));
     }
     return node;

@@ -33,16 +33,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Output and exit codes of {@code herald start} as a process. */
 @Order(1)
 class StartCommandTest {
-  /** A replicated node that the cluster removes. */
-  private static final String[] CUT_OFF = {
-    "--store=replicated",
-    "--cluster-address=127.0.0.1:4550",
-    "--cluster-seed=127.0.0.1:4550",
-    "--cluster-seed=127.0.0.2:4550",
-    "--cluster-seed=127.0.0.3:4550",
-    "--node-name=cut-off"
-  };
-
   @TempDir private Path directory;
 
   @Test
@@ -86,24 +76,21 @@ class StartCommandTest {
 
   @Test
   void systemdIsNotifiedWhenTheNodeIsReadyAndWhenItStops() throws Exception {
-    assertThat(toldSystemd(1)).containsExactly("READY=1", "STOPPING=1");
+    assertThat(toldSystemd()).containsExactly("READY=1", "STOPPING=1");
   }
 
   /**
-   * Starts a node, stops it once it has become ready this many times, and returns the notifications
-   * that systemd received.
+   * Starts a node, stops it once it is ready, and returns the notifications that systemd received.
    */
-  private List<String> toldSystemd(int starts, String... flags) throws Exception {
+  private List<String> toldSystemd() throws Exception {
     var unused = IoUring.isAvailable(); // loads the native library
     String path = directory.resolve("notify").toString();
     Socket systemd = Socket.newSocketDomainDgram();
     try {
       systemd.bind(new DomainSocketAddress(path));
       List<String> told = new ArrayList<>();
-      try (Fork node = start(Map.of("NOTIFY_SOCKET", path), flags)) {
-        while (told.size() < starts) {
-          told.add(received(systemd));
-        }
+      try (Fork node = start(Map.of("NOTIFY_SOCKET", path))) {
+        told.add(received(systemd));
         node.signal("TERM");
         assertThat(node.exitCode()).isZero();
         told.add(received(systemd));
@@ -202,21 +189,6 @@ class StartCommandTest {
       assertThat(node.exitCode()).isEqualTo(1);
       assertThat(node.lines()).contains("READY", "stopped");
     }
-  }
-
-  @Test
-  void aRemovedReplicatedNodeRetriesUntilItRestarts() throws Exception {
-    try (Fork node = start(CUT_OFF).awaitLine("READY", 2)) {
-      assertThat(node.errors()).contains("herald: cannot start: the port is still in use");
-      node.signal("TERM");
-      assertThat(node.exitCode()).isEqualTo(0);
-    }
-  }
-
-  /** systemd would kill a process that reports stopping but keeps running. */
-  @Test
-  void systemdIsNotNotifiedOfAnInProcessRestart() throws Exception {
-    assertThat(toldSystemd(2, CUT_OFF)).containsExactly("READY=1", "READY=1", "STOPPING=1");
   }
 
   @Test

@@ -10,7 +10,6 @@ import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.wire.RemoteWatch;
-import io.herald.testkit.Await;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -70,7 +69,7 @@ class RemoteWatchTest {
   /** The notice would otherwise never come, because the other node responds to pings. */
   @Test
   void aLostWatchIsSentAgain() {
-    RemoteWatch.start(here.system(), Await.scaled(Duration.ofSeconds(8)));
+    RemoteWatch.start(here.system(), Duration.ofSeconds(12));
     TestProbe<DeadLetter> lost = there.createDeadLetterProbe();
     ActorRef<String> actor = there.spawn(Behaviors.ignore());
     watch(actor, "stopped");

@@ -38,7 +38,7 @@ final class RemoteWorld implements AutoCloseable {
       }
       """;
 
-  private static final Duration WATCH_TIMEOUT = Await.scaled(Duration.ofSeconds(8));
+  private static final Duration WATCH_TIMEOUT = Duration.ofSeconds(12);
 
   /** The node with the partition. */
   final PartitionWorld owner;

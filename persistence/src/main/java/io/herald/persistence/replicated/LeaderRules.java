@@ -93,6 +93,7 @@ final class LeaderRules {
   CompletableFuture<Boolean> transfer(
       CompletableFuture<?> deadline, Supplier<CompletableFuture<Boolean>> transfer) {
     isTransferring = true;
+    long transferredTerm = term;
     resign();
     return CompletableFuture.anyOf(stopped, deadline)
         .thenComposeAsync(
@@ -104,7 +105,8 @@ final class LeaderRules {
         .whenCompleteAsync(
             (hasMoved, failure) -> {
               isTransferring = false;
-              update(failure == null && hasMoved ? 0 : term);
+              // This node may have been elected again before the result arrived.
+              update(failure == null && hasMoved && term == transferredTerm ? 0 : term);
             },
             thread);
   }
