@@ -6,12 +6,14 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 
 /** The real disk, with injectable faults: a full disk, failed or skipped fsyncs, and stalls. */
 public final class FaultyStorage implements Storage {
   private final Storage.Disk disk = new Storage.Disk();
   private final AtomicInteger forces = new AtomicInteger();
   private volatile long bytesFree = Long.MAX_VALUE;
+  private volatile BooleanSupplier stalls = () -> false;
   private volatile boolean failsForce;
   private volatile boolean lacksMemory;
   private volatile boolean failsTruncate;
@@ -56,6 +58,12 @@ public final class FaultyStorage implements Storage {
 
   /** From now on, writes and fsyncs wait until {@link #resume}. */
   public void stall() {
+    stallWhile(() -> true);
+  }
+
+  /** Like {@link #stall}, for the writes and fsyncs that begin while the condition holds. */
+  public void stallWhile(BooleanSupplier condition) {
+    stalls = condition;
     resume = new CountDownLatch(1);
   }
 
@@ -64,6 +72,9 @@ public final class FaultyStorage implements Storage {
   }
 
   private void awaitAnswer() throws IOException {
+    if (resume.getCount() == 0 || !stalls.getAsBoolean()) {
+      return;
+    }
     try {
       resume.await();
     } catch (InterruptedException e) {

@@ -35,6 +35,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -74,8 +75,13 @@ final class Machine implements AutoCloseable, Leadership.Listener {
     this(directory, self, members, changeBytesMax, logBytes, failureAfter, disk -> {});
   }
 
-  /** A machine whose store is stalled until {@link FaultyStorage#resume}. */
-  static Machine stalled(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax)
+  /** A machine whose store stalls while the condition holds, until {@link FaultyStorage#resume}. */
+  static Machine stalled(
+      Path directory,
+      Endpoint self,
+      List<Endpoint> members,
+      int changeBytesMax,
+      BooleanSupplier condition)
       throws IOException {
     return new Machine(
         directory,
@@ -84,7 +90,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         changeBytesMax,
         LOG_BYTES,
         Duration.ofSeconds(3),
-        FaultyStorage::stall);
+        disk -> disk.stallWhile(condition));
   }
 
   private Machine(

@@ -14,6 +14,7 @@ import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -74,12 +75,21 @@ abstract class ThreeMachines {
         new Machine(directory.resolve("node" + i), members.get(i), members, changeBytesMax);
   }
 
-  /** Starts a machine whose disk stalls, and returns when its catch-up has begun. */
+  /**
+   * Starts a machine whose disk stalls during its catch-up, and returns when that has begun. It
+   * must not stall earlier, because the leader first resends the entries of its last failed
+   * request.
+   */
   void startAndStall(int i) throws IOException {
     // A leader without a snapshot would send its whole log instead.
     Stream.of(machines).filter(Objects::nonNull).forEach(other -> other.replicas().makeDurable());
     machines[i] =
-        Machine.stalled(directory.resolve("node" + i), members.get(i), members, changeBytesMax);
+        Machine.stalled(
+            directory.resolve("node" + i),
+            members.get(i),
+            members,
+            changeBytesMax,
+            () -> isCatchingUp(i));
     Await.until(() -> "it catches up", LIMIT, () -> isCatchingUp(i));
   }
 
@@ -180,13 +190,17 @@ abstract class ThreeMachines {
   }
 
   /** Whether a machine's files show an incomplete catch-up. */
-  boolean isCatchingUp(int machine) throws IOException {
-    for (Path group : groups(machine)) {
-      if (AppliedState.read(group).isCatchingUp()) {
-        return true;
+  boolean isCatchingUp(int machine) {
+    try {
+      for (Path group : groups(machine)) {
+        if (AppliedState.read(group).isCatchingUp()) {
+          return true;
+        }
       }
+      return false;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    return false;
   }
 
   /** The directories of all Raft groups on a machine, in group order. */
