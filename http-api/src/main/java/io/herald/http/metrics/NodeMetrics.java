@@ -183,7 +183,7 @@ public final class NodeMetrics {
           leases.failedRenewals());
       counter(
           "herald_leases_lost",
-          "Shards that the node lost because its lease was not renewed" + " in time.",
+          "Shards that the node lost because its lease was not renewed in time.",
           leases.lost());
       gauge(
           "herald_lease_remaining_seconds",

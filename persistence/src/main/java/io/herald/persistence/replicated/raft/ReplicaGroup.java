@@ -416,15 +416,20 @@ public final class ReplicaGroup {
 
   /** Completes when this node has applied everything that was committed before the call. */
   public CompletableFuture<Done> catchUp() {
-    return submit(RaftClientRequest.readRequestType(), Message.EMPTY)
-        .thenApply(
-            reply -> {
-              if (reply.getException() != null) {
-                throw new CompletionException(reply.getException());
-              }
-              return Done.getInstance();
-            })
-        .orTimeout(TIMEOUT_NANOS, TimeUnit.NANOSECONDS);
+    CompletableFuture<Done> read =
+        submit(RaftClientRequest.readRequestType(), Message.EMPTY)
+            .thenApply(
+                reply -> {
+                  if (reply.getException() != null) {
+                    throw new CompletionException(reply.getException());
+                  }
+                  return Done.getInstance();
+                })
+            .orTimeout(TIMEOUT_NANOS, TimeUnit.NANOSECONDS);
+    if (!read.isDone()) {
+      transport.confirm(read, id);
+    }
+    return read;
   }
 
   private RaftClientRequest request(RaftPeerId to, RaftClientRequest.Type type, Message message) {

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.apache.ratis.client.impl.ClientProtoUtils;
@@ -344,7 +345,20 @@ public final class RaftTransport
 
   private MessageLite readIndex(ReadIndexRequestProto request) throws IOException {
     var own = RatisInternals.forMembers(division(request.getServerRequest()));
-    return IncomingRequests.await(own.readIndexAsync(request), RESPONSE_TIMEOUT);
+    var read =
+        own.readIndexAsync(request).orTimeout(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    confirm(read, group(request.getServerRequest()));
+    return IncomingRequests.await(read, RESPONSE_TIMEOUT);
+  }
+
+  /** Speeds up a linearizable read if this node leads the group. The read must have a timeout. */
+  public void confirm(CompletableFuture<?> read, RaftGroupId group) {
+    AppenderCalls.heartbeatUntil(
+        read,
+        appenders.entrySet().stream()
+            .filter(each -> each.getKey().getGroupId().equals(group))
+            .map(Map.Entry::getValue)
+            .toList());
   }
 
   private MessageLite submit(RaftClientRequestProto request) throws IOException {

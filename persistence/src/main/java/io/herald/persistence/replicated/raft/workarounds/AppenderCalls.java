@@ -4,6 +4,9 @@ import java.io.IOException;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
@@ -25,7 +28,23 @@ public final class AppenderCalls {
   /** The appender repeats a snapshot request immediately, until the follower has the snapshot. */
   private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(50).toNanos();
 
+  private static final Executor SOON = CompletableFuture.delayedExecutor(20, TimeUnit.MILLISECONDS);
+
   private AppenderCalls() {}
+
+  /**
+   * Triggers heartbeats until a read has been confirmed. Ratis triggers only one, and ignores its
+   * reply if the appender sent it too quickly. The read would then wait for the next regular one.
+   */
+  public static void heartbeatUntil(CompletableFuture<?> read, List<LogAppender> appenders) {
+    SOON.execute(
+        () -> {
+          if (!read.isDone() && appenders.stream().anyMatch(LogAppender::isRunning)) {
+            appenders.forEach(LogAppender::triggerHeartbeat);
+            heartbeatUntil(read, appenders);
+          }
+        });
+  }
 
   /**
    * Limits the commit index of a request without a previous entry to the entries that it carries
