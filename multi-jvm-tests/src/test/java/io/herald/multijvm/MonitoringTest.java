@@ -36,6 +36,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** GET /metrics of a node, and the dashboard and the alert rules that use it. */
 class MonitoringTest {
   private static final Path SHIPPED = Path.of("../docs/monitoring");
+  static final Set<String> CASSANDRA_ONLY =
+      Set.of("herald_lease_renewal_failures_total", "herald_leases_lost_total");
   static final Set<String> SHARED_STORE =
       Set.of(
           "herald_in_sync_replicas",

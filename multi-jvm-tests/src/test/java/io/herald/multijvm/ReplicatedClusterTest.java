@@ -141,7 +141,7 @@ class ReplicatedClusterTest {
       metrics.append(new HttpProbe(nodes[node].http()).get("/metrics").text());
     }
     assertThat(MonitoringTest.missing(metrics.toString()))
-        .allMatch(name -> name.startsWith("herald_lease"));
+        .isSubsetOf(MonitoringTest.CASSANDRA_ONLY);
     assertThat(metrics).contains("herald_raft_term{group=\"0\"}", "herald_raft_commit_index{");
     assertThat(nodes[0].logged("Raft group 0: ")).anyMatch(line -> line.contains("is the leader"));
     for (int node = 0; node < NODES; node++) {
@@ -242,7 +242,8 @@ class ReplicatedClusterTest {
     publishAtOnce("/pub?topic=t", largest, bytes);
     start(2);
     await(nodes[1], () -> inSyncReplicas() == NODES);
-    MonitoringTest.assertPrometheusWatches(List.of(nodes[0], nodes[1], nodes[2]), Set.of());
+    MonitoringTest.assertPrometheusWatches(
+        List.of(nodes[0], nodes[1], nodes[2]), MonitoringTest.CASSANDRA_ONLY);
   }
 
   private void publishAtOnce(String target, byte[] body, int bytes) throws Exception {
