@@ -20,7 +20,7 @@ class ResponseDeadlineTest {
   @Test
   void aMalformedResponseClosesTheConnection() throws IOException {
     HttpClient client = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-    try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+    try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       URI url = URI.create("http://127.0.0.1:" + server.getLocalPort());
       HttpRequest request = HttpRequest.newBuilder(url).timeout(LIMIT.multipliedBy(2)).build();
       var response = ResponseDeadline.to(client, request, BoundedBody.upTo(100));
