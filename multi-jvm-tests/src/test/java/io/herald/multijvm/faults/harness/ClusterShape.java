@@ -28,9 +28,8 @@ public record ClusterShape(
     boolean isOnPowerDisk,
     boolean hasOwnClocks,
     List<String> flags) {
-  /** An unresponsive node is downed about 6 s after its last heartbeat. */
-  private static final List<String> QUICK_DOWNING =
-      List.of("--cluster-failure-after=3s", "--cluster-stable-after=3s");
+  /** An unresponsive node counts as unreachable 3 s after its last heartbeat. */
+  private static final List<String> QUICK_DETECTION = List.of("--cluster-failure-after=3s");
 
   /**
    * An unresponsive node's partitions fail over about 9 s after its last heartbeat, and a node that
@@ -38,11 +37,7 @@ public record ClusterShape(
    * because Cassandra competes for the CPU.
    */
   private static final List<String> QUICK_TAKEOVER =
-      List.of(
-          "--cluster-failure-after=3s",
-          "--cluster-stable-after=3s",
-          "--lease-duration=6s",
-          "--rebalance-interval=2s");
+      List.of("--cluster-failure-after=3s", "--lease-duration=6s", "--rebalance-interval=2s");
 
   private static final String COPIES = "--store=replicated";
 
@@ -80,15 +75,15 @@ public record ClusterShape(
 
   /** A cluster of three independent nodes (local placement). */
   public static final ClusterShape THREE_LOCAL =
-      new ClusterShape("three local nodes", 3, true, false, false, false, QUICK_DOWNING);
+      new ClusterShape("three local nodes", 3, true, false, false, false, QUICK_DETECTION);
 
   /** A cluster of two independent nodes. */
   public static final ClusterShape TWO_LOCAL =
-      new ClusterShape("two local nodes", 2, true, false, false, false, QUICK_DOWNING);
+      new ClusterShape("two local nodes", 2, true, false, false, false, QUICK_DETECTION);
 
   /** A cluster of five independent nodes. */
   public static final ClusterShape FIVE_LOCAL =
-      new ClusterShape("five local nodes", 5, true, false, false, false, QUICK_DOWNING);
+      new ClusterShape("five local nodes", 5, true, false, false, false, QUICK_DETECTION);
 
   /** One node with the Cassandra store. */
   public static final ClusterShape ONE_CASSANDRA =
@@ -103,7 +98,7 @@ public record ClusterShape(
           false,
           true,
           false,
-          List.of("--cluster-stable-after=3s", "--lease-duration=6s", "--rebalance-interval=1h"));
+          List.of("--lease-duration=6s", "--rebalance-interval=1h"));
 
   /** Three nodes with the Cassandra store (sharded placement). */
   public static final ClusterShape THREE_SHARDED =
@@ -111,7 +106,7 @@ public record ClusterShape(
 
   /** Three independent nodes, each in a network namespace. */
   public static final ClusterShape THREE_LOCAL_PARTED =
-      new ClusterShape("three local nodes, apart", 3, true, false, false, true, QUICK_DOWNING);
+      new ClusterShape("three local nodes, apart", 3, true, false, false, true, QUICK_DETECTION);
 
   /** Three nodes with the Cassandra store, each in a network namespace. */
   public static final ClusterShape THREE_SHARDED_PARTED =
