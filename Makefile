@@ -54,7 +54,7 @@ pictures:
 notice:
 	./mvnw -q -Plaunch,notice -pl apps -am compile
 
-# Regenerates docs/reference after a setting, option, metric or stored event has changed
+# Regenerates docs/reference after a setting, option, endpoint, metric or stored event has changed
 reference:
 	./mvnw -q -Plaunch -pl apps -am -Dtest=ReferenceTest -Dsurefire.failIfNoSpecifiedTests=false \
 	  -Dherald.reference.write=true test

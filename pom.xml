@@ -40,6 +40,7 @@
     <module>client/spark</module>
     <module>tools</module>
     <module>cluster-config</module>
+    <module>cluster</module>
     <module>persistence</module>
     <module>lookup</module>
     <module>broker</module>
@@ -105,6 +106,7 @@
     <junit.version>5.11.4</junit.version>
     <assertj.version>3.26.3</assertj.version>
     <archunit.version>1.3.0</archunit.version>
+    <json-schema-validator.version>1.5.9</json-schema-validator.version>
     <nsq-j.version>1.2</nsq-j.version>
     <playwright.version>1.64.0</playwright.version>
     <snakeyaml.version>2.5</snakeyaml.version>
@@ -377,6 +379,17 @@
         <version>${archunit.version}</version>
       </dependency>
       <dependency>
+        <groupId>com.networknt</groupId>
+        <artifactId>json-schema-validator</artifactId>
+        <version>${json-schema-validator.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>com.fasterxml.jackson.dataformat</groupId>
+            <artifactId>jackson-dataformat-yaml</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
         <groupId>com.sproutsocial</groupId>
         <artifactId>nsq-j</artifactId>
         <version>${nsq-j.version}</version>
@@ -447,6 +460,11 @@
       <dependency>
         <groupId>io.herald</groupId>
         <artifactId>herald-cluster-config</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.herald</groupId>
+        <artifactId>herald-cluster</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -20,6 +20,9 @@ nav:
       - docs/guide/containers.md
       - docs/guide/versions.md
       - docs/guide/switching-from-nsqd.md
+      - docs/guide/go.md
+      - docs/guide/python.md
+      - docs/guide/node.md
       - docs/guide/java-client.md
       - docs/guide/spring.md
       - docs/guide/http.md
@@ -44,6 +47,8 @@ nav:
       - docs/guide/order.md
       - docs/guide/delay.md
       - docs/guide/headers.md
+      - docs/guide/youzan.md
+      - docs/guide/cloudevents.md
       - docs/guide/topics.md
       - docs/guide/testing.md
       - docs/guide/settings.md
@@ -59,6 +64,7 @@ nav:
   - Reference:
       - docs/reference/settings.md
       - docs/reference/commands.md
+      - docs/reference/http-api.md
       - docs/reference/metrics.md
       - docs/reference/protocol.md
       - docs/reference/storage-format.md

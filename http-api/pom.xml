@@ -27,12 +27,20 @@
       <artifactId>herald-cluster-config</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.herald</groupId>
+      <artifactId>herald-cluster</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.typesafe.akka</groupId>
       <artifactId>akka-http_${scala.binary.version}</artifactId>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.yaml</groupId>
+      <artifactId>snakeyaml</artifactId>
     </dependency>
     <dependency>
       <groupId>com.google.re2j</groupId>

@@ -23,6 +23,10 @@
       <artifactId>herald-cluster-config</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.herald</groupId>
+      <artifactId>herald-cluster</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.typesafe.akka</groupId>
       <artifactId>akka-actor-typed_${scala.binary.version}</artifactId>
     </dependency>

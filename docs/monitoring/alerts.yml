@@ -59,6 +59,31 @@ groups:
         annotations:
           summary: "{{ $labels.topic }}/{{ $labels.channel }} is dead-lettering messages"
 
+      - alert: HeraldClientGaveUp
+        # go-nsq and pynsq finish a message unprocessed after five attempts, unless configured otherwise.
+        expr: increase(herald_channel_gave_up_messages_total[15m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Consumers of {{ $labels.topic }}/{{ $labels.channel }} are probably discarding messages after five attempts"
+          description: "Set MaxAttempts (go-nsq) or max_tries (pynsq) to 0. List the messages with: herald channel peek {{ $labels.topic }} {{ $labels.channel }} --state=gave_up"
+
+      - alert: HeraldKeysBlocked
+        # Only channels with order-on-failure=block have blocked keys.
+        expr: herald_channel_blocked_keys > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.topic }}/{{ $labels.channel }} has {{ $value }} blocked keys"
+          description: "List them with: herald channel keys {{ $labels.topic }} {{ $labels.channel }}"
+
+      - alert: HeraldOrderLimitReached
+        expr: herald_channel_order_limit_reached == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.topic }}/{{ $labels.channel }} has stopped reading, because too many messages wait for their keys"
+          description: "Find the key with: herald channel keys {{ $labels.topic }} {{ $labels.channel }}"
+
       - alert: HeraldMemberUnreachable
         expr: herald_cluster_unreachable_members > 0
         for: 2m

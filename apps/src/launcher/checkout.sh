@@ -3,8 +3,31 @@
 
 log=$home/apps/target/herald-build.log
 
+BUILT='herald: built'
+
+# Copies Maven's output to file descriptor 3, and prints one line for each module that it starts.
+# Fails unless the output ends with $BUILT, because a pipeline hides Maven's exit code.
+show_progress() {
+  downloads=no last=
+  while IFS= read -r line; do
+    printf '%s\n' "$line" >&3
+    last=$line
+    case $line in
+      '[INFO] Building '*'['[0-9]*/[0-9]*']')
+        name=${line#*Building } && name=${name%% [0-9]*}
+        echo "  [${line##*\[} $name" >&2
+        ;;
+      '[INFO] Downloading from '*)
+        [ $downloads = yes ] || echo "  Downloading dependencies…" >&2
+        downloads=yes
+        ;;
+    esac
+  done
+  case $last in *"$BUILT") ;; *) false ;; esac
+}
+
 # Builds a module and its dependencies, with additional Maven options. The output goes to a log file,
-# and to the terminal if the build fails.
+# and its end to the terminal if the build fails.
 maven() {
   # Maven prefers JAVA_HOME, so set it to the Java that the script found.
   bin=$(dirname "$(readlink -f "$java" 2>/dev/null || echo "$java")")
@@ -13,8 +36,10 @@ maven() {
   mkdir -p "$home/apps/target"
   module=$1
   shift
-  if ! (cd "$home" && JAVA_HOME=$(dirname "$bin") "$maven" -B -q -Dstyle.color=never -pl "$module" -am \
-    -P launch -Dmaven.test.skip=true "$@" package) >"$log" 2>&1 </dev/null; then
+  if ! {
+    (cd "$home" && JAVA_HOME=$(dirname "$bin") "$maven" -B -Dstyle.color=never -pl "$module" -am \
+      -P launch -Dmaven.test.skip=true "$@" package) 2>&1 </dev/null && echo "$BUILT"
+  } | show_progress 3>"$log"; then
     tail -n 30 "$log" >&2
     fail "the build failed; the complete output is in $log"
   fi
@@ -78,7 +103,7 @@ case ${1:-} in
 esac
 
 if [ ! -f "$jar" ]; then
-  echo "Building Herald (first use only)…" >&2
+  echo "Building Herald (first use only; takes a minute or two)…" >&2
   (
     lock_checkout
     [ -f "$jar" ] || build

@@ -11,6 +11,6 @@ USER 999:999
 WORKDIR /
 VOLUME /data
 EXPOSE 4150 4151 4152 4160 4161 4171
-# /ping of a node, of nsqlookupd or of nsqadmin, whichever runs here
-HEALTHCHECK --start-period=2m CMD ["bash", "-c", "for port in 4151 4161 4171; do exec 3<>/dev/tcp/127.0.0.1/$port && printf 'GET /ping HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '^OK' <&3 && exit; done 2>/dev/null; exit 1"]
+# /ping of a node, of nsqlookupd or of nsqadmin, whichever runs here. A starting node fails.
+HEALTHCHECK --start-period=2m CMD ["bash", "-c", "for port in 4151 4161 4171; do exec 3<>/dev/tcp/127.0.0.1/$port && printf 'GET /ping HTTP/1.0\\r\\n\\r\\n' >&3 && case $(grep -o -m1 -e '^OK' -e 'is starting' <&3) in OK) exit 0;; is*) exit 1;; esac; done 2>/dev/null; exit 1"]
 CMD ["herald", "start", "--data-path=/data"]

@@ -117,7 +117,7 @@ create() {
 # Sends a node 6 MB, $2 times, as fast as it accepts them: small and large messages for three topics, on six
 # connections. A consumer reads meanwhile.
 load() {
-  "$herald" tail t1 --channel=c -n 20000 --nsqd-tcp-address="$(host "$1"):4150" >/dev/null 2>>"$work/tail.log" &
+  "$herald" tail t1 --channel=c -n 20000 --server="$(host "$1")" >/dev/null 2>>"$work/tail.log" &
   clients=$!
   for topic in 1 2 3; do
     for kind in mpub pub; do

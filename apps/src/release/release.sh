@@ -20,7 +20,7 @@ JAVA_INCLUDED=25
 # jdeps -recursive reports the java.* modules, httpserver and unsupported. Without the others,
 # /debug/pprof has no profiles and the node cannot determine the available memory.
 MODULES=java.base,java.logging,java.management,java.naming,java.net.http,java.security.jgss
-MODULES=$MODULES,java.security.sasl,java.sql,java.xml,jdk.httpserver,jdk.jfr,jdk.management,jdk.unsupported
+MODULES=$MODULES,java.security.sasl,java.sql,java.xml,jdk.httpserver,jdk.jfr,jdk.management,jdk.net,jdk.unsupported
 
 release() {
   number=

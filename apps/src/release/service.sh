@@ -19,7 +19,7 @@ await() {
 }
 
 publish() {
-  herald message publish orders "$1" >/dev/null || fail "the node did not accept '$1'"
+  herald publish orders "$1" >/dev/null || fail "the node did not accept '$1'"
 }
 
 is_next() {
@@ -162,7 +162,7 @@ echo "Cut the network: the others stay available; the node warns and rejoins wit
 old=$(process)
 cut=$(date +%s)
 others ip link set there down
-await others herald message publish orders 'order 5' --http=10.0.0.2:4151
+await others herald publish orders 'order 5' --server=10.0.0.2:4151
 await has_logged ' WARN: ' --priority=warning --since="@$cut"
 others ip link set there up
 await is_next 'order 5'
@@ -170,7 +170,7 @@ await is_next 'order 5'
 await has_three_replicas
 
 echo "Lose the disk, and upgrade while the node copies, through a network that is too slow to finish"
-await herald message publish orders 'order 6'
+await herald publish orders 'order 6'
 systemctl stop herald
 rm -r /var/lib/herald/*
 others tc qdisc add dev there root tbf rate 16mbit burst 64kb latency 50ms

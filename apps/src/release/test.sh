@@ -77,7 +77,7 @@ test_image() {
   run_image
   podman exec herald-test herald topic create orders
   podman exec herald-test herald channel create orders billing
-  podman exec herald-test herald message publish orders 'order 1' >/dev/null
+  podman exec herald-test herald publish orders 'order 1' >/dev/null
   podman stop --time=60 herald-test >/dev/null
   [ "$(podman inspect --format='{{.State.ExitCode}}' herald-test)" = 0 ] || fail "the container does not stop"
   podman rm herald-test >/dev/null

@@ -19,7 +19,7 @@ until grep -q '^READY' $log; do
 done
 "$herald" topic create greetings
 "$herald" channel create greetings first
-"$herald" message publish greetings hello
+"$herald" publish greetings hello
 [ "$("$herald" tail greetings --channel=first -n 1 2>/dev/null)" = hello ] || fail "there is no greeting"
 kill $!
 wait $! || fail "the node exited with $?"

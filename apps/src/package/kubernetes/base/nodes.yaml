@@ -51,8 +51,8 @@ spec:
             - {name: lookup-tcp, containerPort: 4160}
             - {name: lookup-http, containerPort: 4161}
             - {name: console, containerPort: 4171}
-          # The ports open when the node is ready, after it has recovered its store or copied it from
-          # other nodes. This allows up to a day.
+          # A single node opens its ports after it has recovered its store. This allows up to a day.
+          # A replicated node opens them first, and is not ready until it has a quorum and its data.
           startupProbe:
             httpGet: {path: /alive, port: http}
             periodSeconds: 5

@@ -1,14 +1,19 @@
 package io.herald.apps;
 
-import akka.actor.Cancellable;
 import akka.actor.typed.ActorSystem;
 import io.herald.broker.LocalBroker;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,25 +36,32 @@ final class Backlog {
 
   private final ActorSystem<?> system;
   private final LocalBroker broker;
+  private final BooleanSupplier hasSuccessor;
   private final Runnable whenFinished;
   private final AtomicBoolean isAwaited = new AtomicBoolean();
   private int polls;
   private int emptyPolls;
-  private Cancellable timer;
 
-  /** Creates a backlog that runs {@code whenFinished} once, when no messages are left. */
-  Backlog(ActorSystem<?> system, LocalBroker broker, Runnable whenFinished) {
+  /** Runs {@code whenFinished} when no messages are left, or another node can take them over. */
+  Backlog(
+      ActorSystem<?> system,
+      LocalBroker broker,
+      BooleanSupplier hasSuccessor,
+      Runnable whenFinished) {
     this.system = system;
     this.broker = broker;
+    this.hasSuccessor = hasSuccessor;
     this.whenFinished = whenFinished;
   }
 
   /** Starts rejecting publishes and waits for consumers. */
   void await() {
-    if (isAwaited.compareAndSet(false, true)) {
+    if (hasSuccessor.getAsBoolean()) {
+      whenFinished.run();
+    } else if (isAwaited.compareAndSet(false, true)) {
       broker.rejectPublishes("this node is draining and accepts no more messages");
       // Topics are fully counted only after recovery.
-      CompletionStage<Void> unused = broker.recovered().thenRun(this::startTimer);
+      CompletionStage<Void> unused = broker.recovered().thenRun(this::poll);
     }
   }
 
@@ -63,26 +75,60 @@ final class Backlog {
         : Optional.empty();
   }
 
-  private synchronized void startTimer() {
-    timer =
-        system
-            .scheduler()
-            .scheduleWithFixedDelay(
-                Duration.ZERO, POLL_INTERVAL, this::poll, system.executionContext());
+  private void poll() {
+    if (hasSuccessor.getAsBoolean()) {
+      whenFinished.run();
+    } else if (broker.stats().unfinished().isEmpty()) {
+      var unused = awaitTopics().whenComplete((done, failure) -> polled(failure == null));
+    } else {
+      polled(false);
+    }
   }
 
-  private synchronized void poll() {
-    boolean isEmpty = broker.stats().unfinished().isEmpty();
+  /** Fails unless all topics are running. Others, as without a quorum, are not in the stats. */
+  private CompletionStage<?> awaitTopics() {
+    return broker
+        .topics()
+        .thenCompose(
+            topics -> {
+              CompletionStage<Void> all = CompletableFuture.completedFuture(null);
+              for (TopicName topic : topics) {
+                all = all.thenCompose(previous -> awaitTopic(topic));
+              }
+              return all;
+            });
+  }
+
+  private CompletionStage<Void> awaitTopic(TopicName topic) {
+    return broker
+        .ask(topic, new AwaitChannels())
+        .handleAsync(
+            (results, failure) -> {
+              boolean isDeleted =
+                  BrokerException.unwrap(failure) instanceof BrokerException refusal
+                      && refusal.reason() == Reason.TOPIC_NOT_FOUND;
+              if (failure != null && !isDeleted) {
+                throw new CompletionException(failure);
+              }
+              return null;
+            },
+            system.executionContext());
+  }
+
+  private synchronized void polled(boolean areTopicsRunning) {
+    boolean isEmpty = areTopicsRunning && broker.stats().unfinished().isEmpty();
     emptyPolls = isEmpty ? emptyPolls + 1 : 0;
     if (emptyPolls == EMPTY_POLLS) {
-      timer.cancel();
       LOG.info("Consumers have finished all messages; stopping");
       whenFinished.run();
-    } else if (!isEmpty && polls++ % POLLS_PER_LOG == 0) {
-      LOG.info(
-          "This node accepts no more messages and stops when consumers have finished" + " {}",
-          left());
+      return;
     }
+    if (!isEmpty && polls++ % POLLS_PER_LOG == 0) {
+      LOG.info(
+          "This node accepts no more messages and stops when consumers have finished {}", left());
+    }
+    var unused =
+        system.scheduler().scheduleOnce(POLL_INTERVAL, this::poll, system.executionContext());
   }
 
   private String left() {

@@ -6,9 +6,9 @@ import akka.persistence.Persistence;
 import akka.persistence.cassandra.query.javadsl.CassandraReadJournal;
 import akka.persistence.query.PersistenceQuery;
 import com.typesafe.config.Config;
-import io.herald.apps.cluster.ClusterAgreement;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.cluster.membership.ClusterAgreement;
 import io.herald.config.CassandraSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -121,7 +121,7 @@ final class CassandraNodeStore implements NodeStore {
         DiskSpace.UNLIMITED,
         leases.open(system),
         Optional.empty(),
-        restoredMillis,
+        () -> restoredMillis,
         this::unhealthyBecause);
   }
 

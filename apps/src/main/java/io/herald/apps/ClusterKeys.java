@@ -1,12 +1,12 @@
 package io.herald.apps;
 
-import io.herald.broker.stats.LogLimit;
 import io.herald.broker.tls.CertificateFiles;
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.KeyMaterial.Identity;
 import io.herald.broker.tls.SharedSecret;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.ClusterSettings;
+import io.herald.config.LogLimit;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.Principal;

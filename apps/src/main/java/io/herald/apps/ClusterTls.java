@@ -15,8 +15,9 @@ import akka.remote.artery.tcp.SSLEngineProviderSetup;
 import akka.stream.impl.FanIn;
 import akka.stream.impl.io.TLSActor;
 import akka.stream.javadsl.Source;
-import io.herald.broker.stats.LogLimit;
+import io.herald.broker.transport.TlsLayer;
 import io.herald.config.Endpoint;
+import io.herald.config.LogLimit;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -24,6 +25,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -84,6 +86,9 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   /** How many checks in a row must find a connection's node unreachable before it is aborted. */
   private static final int FAILED_CHECKS_MAX = 4;
 
+  /** Refused connections also count as attempts, so this bounds the recovery after an outage. */
+  private static final int HANDSHAKE_CHECKS_MAX = 10;
+
   /** The memory that Akka allocates for a connection as soon as it is open. */
   private static final int CONNECTION_BYTES = 256 << 10;
 
@@ -102,6 +107,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
 
   // Guarded by this.
   private final Map<ActorRef, Outgoing> outgoing = new WeakHashMap<>();
+  private final Map<Endpoint, Integer> attempts = new HashMap<>(); // since the last handshake
   private CompletionStage<?> transportEnd; // null before the first outgoing connection
 
   private ClusterTls(ClusterKeys keys, Duration handshakeLimit) {
@@ -121,7 +127,8 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   /**
    * Aborts established connections to nodes that stay unreachable, so that Artery reconnects. TCP
    * doubles its retransmission timeout up to two minutes, so the old connection could stay silent
-   * for that long after the network has healed. Does nothing if the node has no cluster port.
+   * for that long after the network has healed. Also aborts handshakes that get no response, which
+   * Artery would await forever. Does nothing if the node has no cluster port.
    */
   static void reconnectUnless(ActorSystem<?> system, Supplier<Set<Endpoint>> reachable) {
     Optional<ClusterTls> tls = system.settings().setup().get(ClusterTls.class);
@@ -150,17 +157,32 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   /** A connection to another node. */
   private static final class Outgoing {
     private final Endpoint node;
-    private volatile boolean isEstablished; // a handshake may be slow without being stuck
+
+    /** Grows with each attempt, because a handshake may be slow without being stuck. */
+    private final long handshakeChecks;
+
+    private boolean isEstablished;
     private long failedChecks;
 
-    Outgoing(Endpoint node) {
+    Outgoing(Endpoint node, int attempt) {
       this.node = node;
+      this.handshakeChecks = Math.min(FAILED_CHECKS_MAX - 1L + attempt, HANDSHAKE_CHECKS_MAX);
     }
 
     boolean hasBecomeStale(Set<Endpoint> reachable) {
-      failedChecks = isEstablished && !reachable.contains(node) ? failedChecks + 1 : 0;
-      return failedChecks == FAILED_CHECKS_MAX;
+      failedChecks = isEstablished && reachable.contains(node) ? 0 : failedChecks + 1;
+      return failedChecks == (isEstablished ? FAILED_CHECKS_MAX : handshakeChecks);
     }
+  }
+
+  private synchronized Outgoing connecting(Endpoint node) {
+    return new Outgoing(node, attempts.merge(node, 1, Integer::sum));
+  }
+
+  private synchronized void established(Outgoing state) {
+    state.isEstablished = true;
+    state.failedChecks = 0;
+    attempts.remove(state.node);
   }
 
   @Override
@@ -248,9 +270,15 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     SSLParameters parameters = engine.getSSLParameters();
     parameters.setServerNames(serverNames(hostname));
     engine.setSSLParameters(parameters);
-    Outgoing state = new Outgoing(Endpoint.parse(hostname + ":" + port));
+    Outgoing state = connecting(Endpoint.parse(hostname + ":" + port));
     endWithTransport(connection(), state);
-    return new ReportingSslEngine(engine, failure -> state.isEstablished = failure.isEmpty());
+    return new ReportingSslEngine(
+        engine,
+        failure -> {
+          if (!engine.getSession().getProtocol().equals("NONE")) { // SSLEngine.getSession
+            established(state);
+          }
+        });
   }
 
   /**
@@ -342,6 +370,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     private final SSLEngine engine;
     private final Consumer<Optional<SSLException>> ended;
     private final AtomicBoolean isOver = new AtomicBoolean();
+    private int records; // received during the handshake
 
     /**
      * Wraps an engine. {@code ended} is called once, with the exception if the handshake failed.
@@ -390,7 +419,13 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     @Override
     public SSLEngineResult unwrap(ByteBuffer from, ByteBuffer[] to, int offset, int length)
         throws SSLException {
-      return observe(() -> engine.unwrap(from, to, offset, length));
+      SSLEngineResult result = observe(() -> engine.unwrap(from, to, offset, length));
+      if (!isOver.get() && result.bytesConsumed() > 0 && ++records > TlsLayer.CONTROL_RECORDS_MAX) {
+        var refusal = new SSLException("the handshake has too many records");
+        end(Optional.of(refusal));
+        throw refusal;
+      }
+      return result;
     }
 
     @Override

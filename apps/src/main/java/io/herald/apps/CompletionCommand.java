@@ -88,7 +88,9 @@ final class CompletionCommand implements Runnable {
    */
   private static void addSettings(CommandLine command) {
     if (command.isUnmatchedOptionsArePositionalParams() && !command.isStopAtPositional()) {
-      SettingTable.all().forEach(each -> command.getCommandSpec().addOption(option(each)));
+      SettingTable.all().stream()
+          .filter(each -> command.getCommandSpec().findOption("--" + each.name()) == null)
+          .forEach(each -> command.getCommandSpec().addOption(option(each)));
     }
     command.getSubcommands().values().forEach(CompletionCommand::addSettings);
   }

@@ -6,6 +6,8 @@ import akka.actor.typed.ActorSystem;
 import akka.persistence.query.PersistenceQuery;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.request.BrokerException;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.Backup;
@@ -18,8 +20,6 @@ import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
-import io.herald.persistence.leadership.Leadership;
-import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.replicated.Replicas;
 import java.io.InputStream;
 import java.util.List;
@@ -60,6 +60,7 @@ final class EmbeddedNodeStore implements NodeStore {
       EmbeddedStore store,
       Leadership leadership,
       Optional<Replicas> replicas) {
+    long restoredMillis = RestoreMark.millis(store.dataDirectory().path());
     return new BrokerStore(
         PLUGINS,
         Optional.of(EventWriter.of(system)),
@@ -69,9 +70,7 @@ final class EmbeddedNodeStore implements NodeStore {
         DiskSpace.of(store.dataDirectory()),
         leadership,
         replicas.map(all -> all),
-        Math.max(
-            RestoreMark.millis(store.dataDirectory().path()),
-            replicas.map(Replicas::restoredMillis).orElse(0L)),
+        () -> Math.max(restoredMillis, replicas.map(Replicas::restoredMillis).orElse(0L)),
         () -> {
           StoreHealth health = store.health();
           return health.isHealthy()

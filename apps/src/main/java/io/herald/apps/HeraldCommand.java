@@ -5,27 +5,34 @@ import io.herald.apps.admin.ChannelCommand;
 import io.herald.apps.admin.ClusterCommand;
 import io.herald.apps.admin.ClusterDetachCommand;
 import io.herald.apps.admin.Confirmation;
+import io.herald.apps.admin.DeadLettersCommand;
 import io.herald.apps.admin.MessageCommand;
 import io.herald.apps.admin.NodeException;
+import io.herald.apps.admin.PublishCommand;
 import io.herald.apps.admin.RedriveCommand;
 import io.herald.apps.admin.RestoreCommand;
 import io.herald.apps.admin.SearchCommand;
+import io.herald.apps.admin.StatCommand;
+import io.herald.apps.admin.StatusCommand;
+import io.herald.apps.admin.TailCommand;
 import io.herald.apps.admin.TopicCommand;
 import io.herald.apps.admin.TraceCommand;
 import io.herald.apps.admin.VerifyCommand;
 import io.herald.config.HeraldVersion;
-import io.herald.config.NameSuggestion;
 import io.herald.config.Program;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsHelp;
+import io.herald.protocol.text.NameSuggestion;
 import io.herald.protocol.text.Printable;
 import io.herald.protocol.text.Terminal;
 import io.herald.tools.PipeCommand;
 import io.herald.tools.Tools;
 import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.pipe.ServerOptions;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -34,6 +41,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine;
@@ -53,16 +61,16 @@ import picocli.CommandLine.UnmatchedArgumentException;
 @Command(
     name = "herald",
     header = "Herald: an NSQ-compatible message broker that stores every message on disk.",
-    customSynopsis = {"herald <command> [--setting=value ...]", "       herald help <command>"},
+    customSynopsis = {"herald [--server=URL] <command> [options]", "       herald help <command>"},
     footer = {
       "",
       "Try it:",
-      "  herald start                                                  in one terminal",
-      "  curl -d hello 'http://127.0.0.1:4151/pub?topic=greetings'     in another",
-      "  curl 'http://127.0.0.1:4151/stats?topic=greetings'",
+      "  herald start                      in one terminal",
+      "  herald publish greetings hello    in another",
+      "  herald tail greetings",
       "",
-      "NSQ clients and tools work unchanged: use port 4150 as nsqd and port 4161"
-          + " as nsqlookupd.",
+      "Commands call http://127.0.0.1:4151 unless you set --server or HERALD_SERVER.",
+      "NSQ clients and tools work unchanged: nsqd is port 4150, nsqlookupd is 4161.",
       "herald start --help lists all settings. In a source checkout,",
       "./herald bench --help explains how to compare brokers under load.",
     })
@@ -73,7 +81,15 @@ final class HeraldCommand implements Runnable {
   /** Exit code when a node rejects a request or does not respond. */
   private static final int FAILED = 1;
 
-  private static final int USAGE_WIDTH = 100;
+  private static final int USAGE_WIDTH = 80;
+
+  /** Picocli's message for a NAME=VALUE option without "=": the option, its form and the value. */
+  private static final Pattern NOT_A_PAIR =
+      Pattern.compile(
+          "(?s)Value for option option '(.+?)'.*? \\((.+?)\\) should be in \\S+ format but was (.*)");
+
+  /** The commands whose subcommands call a node. */
+  private static final Set<String> GROUPS = Set.of("topic", "channel", "message", "cluster");
 
   /** Flags of {@code herald start} that picocli handles and that are not settings. */
   private static final List<String> NOT_SETTINGS =
@@ -98,7 +114,30 @@ final class HeraldCommand implements Runnable {
    */
   static int run(
       RunningNode.Starter starter, PrintStream out, PrintStream err, String... arguments) {
-    return execute(starter, Terminal.escaping(out), Terminal.escaping(err), arguments);
+    return execute(
+        starter, Terminal.escaping(out), Terminal.escaping(err), commandFirst(arguments));
+  }
+
+  /** Moves connection options that precede the command or its subcommand behind them. */
+  static String[] commandFirst(String... arguments) {
+    List<String> command = new ArrayList<>();
+    List<String> options = new ArrayList<>();
+    int at = 0;
+    while (at < arguments.length
+        && (command.isEmpty() || (command.size() == 1 && GROUPS.contains(command.get(0))))) {
+      String word = arguments[at++];
+      if (word.equals("--tls") || ServerOptions.WITH_VALUE.contains(word.split("=", 2)[0])) {
+        options.add(word);
+        if (ServerOptions.WITH_VALUE.contains(word) && at < arguments.length) {
+          options.add(arguments[at++]);
+        }
+      } else {
+        command.add(word);
+      }
+    }
+    command.addAll(options);
+    command.addAll(List.of(arguments).subList(at, arguments.length));
+    return command.toArray(String[]::new);
   }
 
   private static int execute(
@@ -160,12 +199,12 @@ final class HeraldCommand implements Runnable {
         switch (program) {
           case NSQLOOKUPD ->
               "Run only the lookup service, which nsqd instances register with. It stores"
-                  + " no messages.";
+                  + "\nno messages.";
           case NSQADMIN -> "Run only the web console, for remote nsqd instances and Herald nodes.";
           default ->
               "Start a node; herald start --help lists all settings. With"
-                  + " --lookupd-tcp-address,\nthe node runs without its built-in lookup service"
-                  + " and console.";
+                  + "\n--lookupd-tcp-address, the node runs without its built-in lookup service"
+                  + " and\nconsole.";
         });
     out.println();
     program.help().forEach(out::println);
@@ -195,11 +234,11 @@ final class HeraldCommand implements Runnable {
   }
 
   private static CommandLine configured(CommandLine herald) {
+    CommandHelp.addTo(herald);
     return herald
         .setExpandAtFiles(false)
         .setCaseInsensitiveEnumValuesAllowed(true)
-        .setPosixClusteredShortOptionsAllowed(false)
-        .setUsageHelpWidth(USAGE_WIDTH);
+        .setPosixClusteredShortOptionsAllowed(false);
   }
 
   /**
@@ -235,10 +274,18 @@ final class HeraldCommand implements Runnable {
         "cluster",
         () ->
             remoteCommand(new ClusterCommand(out))
-                .addSubcommand(remoteCommand(new ClusterDetachCommand(out))));
+                .addSubcommand(remoteCommand(new ClusterDetachCommand(out)))
+                .addSubcommand(
+                    helpful(new LocalClusterCommand(out, err))
+                        .setUnmatchedOptionsArePositionalParams(true)));
     commands.put("topic", () -> remoteCommand(new TopicCommand(out, confirmation)));
     commands.put("channel", () -> remoteCommand(new ChannelCommand(out, confirmation)));
-    commands.put("message", () -> remoteCommand(new MessageCommand(System.in, out)));
+    commands.put("message", () -> remoteCommand(new MessageCommand(out)));
+    commands.put("status", () -> remoteCommand(new StatusCommand(out)));
+    commands.put("publish", () -> remoteCommand(new PublishCommand(System.in, out)));
+    commands.put("tail", () -> remoteCommand(new TailCommand(out, err)));
+    commands.put("stat", () -> remoteCommand(new StatCommand(out)));
+    commands.put("dead-letters", () -> remoteCommand(new DeadLettersCommand(out)));
     commands.put("trace", () -> remoteCommand(new TraceCommand(out)));
     commands.put("redrive", () -> remoteCommand(new RedriveCommand(out)));
     commands.put("search", () -> remoteCommand(new SearchCommand(out)));
@@ -305,6 +352,7 @@ final class HeraldCommand implements Runnable {
                 .usageHelp(true)
                 .description("Show this help (also -h).")
                 .build());
+    line.getCommandSpec().usageMessage().width(USAGE_WIDTH);
     line.getSubcommands().values().forEach(HeraldCommand::withHelp);
     return line;
   }
@@ -353,9 +401,10 @@ final class HeraldCommand implements Runnable {
   private static String[] settingsExplained() {
     return new String[] {
       "",
-      "Each setting can be given as a flag (--tcp-address=:4150), as an environment variable",
-      "(HERALD_TCP_ADDRESS=:4150), in the --config file (herald.tcp-address = \":4150\") or, if",
-      "it is an nsqd setting, in the --nsqd-config file, in that order of" + " precedence.",
+      "Each setting can be given as a flag (--tcp-address=:4150), as an environment",
+      "variable (HERALD_TCP_ADDRESS=:4150), in the --config file",
+      "(herald.tcp-address = \":4150\") or, if it is an nsqd setting, in the",
+      "--nsqd-config file, in that order of precedence.",
       "herald config show prints the effective settings.",
       "",
       SettingsHelp.lines().stream()
@@ -382,7 +431,7 @@ final class HeraldCommand implements Runnable {
     if (wrong instanceof UnmatchedArgumentException unmatched) {
       return unknown(wrong.getCommandLine(), unmatched);
     }
-    return wrong.getMessage();
+    return NOT_A_PAIR.matcher(wrong.getMessage()).replaceFirst("$1 $3: must be $2");
   }
 
   private static String unknown(CommandLine command, UnmatchedArgumentException unmatched) {
@@ -397,7 +446,8 @@ final class HeraldCommand implements Runnable {
         first.replaceFirst("^-*", "--").replaceFirst("=.*", ""); // accept Go-style single dashes
     Set<String> options = command.getCommandSpec().optionsMap().keySet();
     String hint =
-        NameSuggestion.of(first, unmatched.getSuggestions())
+        NameSuggestion.near(first, command.getSubcommands().keySet())
+            .or(() -> NameSuggestion.of(first, unmatched.getSuggestions()))
             .or(
                 () ->
                     first.startsWith("-") ? NameSuggestion.near(option, options) : Optional.empty())

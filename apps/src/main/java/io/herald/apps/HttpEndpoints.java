@@ -1,6 +1,8 @@
 package io.herald.apps;
 
 import akka.actor.typed.ActorSystem;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.Broker;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
@@ -18,6 +20,7 @@ import io.herald.http.NsqdRoutes;
 import io.herald.http.access.CallerFile;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
+import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpListener;
 import io.herald.http.server.HttpPort;
 import io.herald.http.server.HttpPort.Scheme;
@@ -33,6 +36,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,6 +48,7 @@ import org.slf4j.LoggerFactory;
  */
 final class HttpEndpoints {
   private static final Logger LOG = LoggerFactory.getLogger(HttpEndpoints.class);
+  private static final Set<String> OF_LOOKUP = Set.of("/lookup", "/nodes", "/topics", "/cluster");
   private static final Duration LAST_REQUESTS = Duration.ofMillis(500);
 
   private final Settings settings;
@@ -128,20 +134,46 @@ final class HttpEndpoints {
                     own::routes,
                     nsqlookupd,
                     () -> tls.map(ServerTls::client).orElseGet(withoutCertificate)));
-    nsqd = AllNodes.besides(own, site, topic -> runsElsewhere(broker, topic));
+    HttpSite lookups = HttpSite.lazy(nsqlookupd::get);
+    nsqd = AllNodes.besides(withLookup(own, lookups), site, topic -> runsElsewhere(broker, topic));
     Optional<Endpoint> httpsAddress = settings.http().httpsAddress();
     if (HttpPort.NSQD_TLS.requirements(settings).isOpen() && httpsAddress.isPresent()) {
       https = open(server, HttpPort.NSQD_TLS, httpsAddress.get(), nsqd);
     }
     boolean isRefused = HttpPort.NSQD.requirements(settings).scheme() == Scheme.HTTPS_ELSEWHERE;
-    HttpSite plain = isRefused ? HttpGate.requiringTls(runtime, this::httpsPort) : nsqd;
+    HttpSite plain =
+        isRefused ? withLookup(requiringTls(own::routes), requiringTls(nsqlookupd)) : nsqd;
     http = open(server, HttpPort.NSQD, settings.http().httpAddress(), plain);
-    HttpSite lookups = HttpSite.lazy(nsqlookupd::get);
     lookup = open(server, HttpPort.LOOKUP, settings.lookup().lookupHttpAddress(), lookups);
     openConsole(server, request -> site.get().handle(request));
     if (console != null) {
       ConsoleSite.checkPeriodically(runtime, site);
     }
+  }
+
+  /**
+   * Passes requests for nodes and topics to the lookup endpoints, with their access rules, so that
+   * commands need only one address.
+   */
+  private static HttpSite withLookup(HttpSite nsqd, HttpSite nsqlookupd) {
+    return new HttpSite() {
+      @Override
+      public CompletionStage<HttpResponse> handle(HttpRequest request) {
+        String path = request.getUri().getPathString();
+        return OF_LOOKUP.contains(path) || path.startsWith("/cluster/")
+            ? nsqlookupd.handle(request)
+            : nsqd.handle(request);
+      }
+
+      @Override
+      public Optional<FastPath> fastPath() {
+        return nsqd.fastPath();
+      }
+    };
+  }
+
+  private HttpSite requiringTls(Supplier<RouteTable> routes) {
+    return HttpSite.lazy(() -> routes.get().requiringTls(this::httpsPort));
   }
 
   private boolean runsElsewhere(Broker broker, TopicName topic) {

@@ -11,6 +11,9 @@ public final class Main {
 
   public static void main(String[] arguments) {
     prepare();
+    if (Boolean.getBoolean(LocalClusterNode.SUPERVISED)) {
+      LocalClusterNode.exitWithSupervisor();
+    }
     System.exit(HeraldCommand.run(NODE, System.out, System.err, arguments));
   }
 

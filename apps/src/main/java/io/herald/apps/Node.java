@@ -1,7 +1,5 @@
 package io.herald.apps;
 
-import static java.util.stream.Collectors.toUnmodifiableSet;
-
 import akka.Done;
 import akka.actor.BootstrapSetup;
 import akka.actor.setup.ActorSystemSetup;
@@ -11,18 +9,20 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.remote.RemoteTransportException;
 import com.typesafe.config.Config;
-import io.herald.apps.cluster.AkkaStartupLog;
-import io.herald.apps.cluster.ClusterConfig;
-import io.herald.apps.cluster.ClusterView;
-import io.herald.apps.cluster.LocalNodeStatus;
-import io.herald.apps.cluster.TopicSettingsSync;
 import io.herald.broker.LocalBroker;
-import io.herald.broker.cluster.MetricsBroadcaster;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.shard.MetricsBroadcaster;
 import io.herald.broker.statsd.StatsdPush;
 import io.herald.broker.tls.ServerTls;
+import io.herald.broker.topic.KnownChannels;
 import io.herald.broker.topic.TopicListener;
+import io.herald.broker.youzan.YouzanCommands;
+import io.herald.cluster.membership.AkkaStartupLog;
+import io.herald.cluster.membership.ClusterConfig;
+import io.herald.cluster.membership.ClusterView;
+import io.herald.cluster.node.NodeActors;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Host;
@@ -32,9 +32,10 @@ import io.herald.config.OpenFileLimit;
 import io.herald.config.Settings;
 import io.herald.http.NodeInfo;
 import io.herald.http.access.CallerFile;
-import io.herald.lookup.actor.NodeActors;
+import io.herald.lookup.announce.Listing;
 import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.PartitionMap.Partitions;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.lookup.tcp.LookupListener;
@@ -49,6 +50,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -57,7 +60,6 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -111,13 +113,14 @@ final class Node {
   private final Optional<StatsdPush> statsd;
   private final Nsqlookupds lookupds;
   private final NodeShutdown shutdown;
+  private final LookupRegistry lookup;
   private final ClusterView cluster;
   private final Backlog backlog;
-  private volatile boolean isListening;
+  private volatile boolean isReady;
 
-  private Node(LoadedSettings loaded) throws Exception {
+  private Node(LoadedSettings loaded, RunningNode.Serving serving, PortCheck ports)
+      throws Exception {
     settings = loaded.settings();
-    PortCheck.requireFree(settings);
     Optional<CallerFile> callers = CallerFile.read(settings.http());
     Optional<ClusterKeys> keys = clusterKeys(); // may fail, so load before taking locks or ports
     tls =
@@ -129,6 +132,7 @@ final class Node {
     store = NodeStore.of(settings, directory, keys);
     loops = EventLoops.of(settings.broker());
     ActorSystemSetup tlsBetweenNodes = keys.map(ClusterTls::setup).orElse(ActorSystemSetup.empty());
+    ports.releaseClusterPorts();
     try {
       system = actorSystem(settings, loops, store.addTo(tlsBetweenNodes), store.config());
     } catch (RuntimeException taken) {
@@ -139,28 +143,41 @@ final class Node {
     try {
       store.beforeJoining(system);
       http = new HttpEndpoints(system, settings, tls, callers);
-      cluster = ClusterView.join(system, settings);
+      lookup = LookupRegistry.start(system, settings);
+      cluster = ClusterView.join(system, settings, lookup);
       ClusterTls.reconnectUnless(system, cluster::reachable);
-      if (settings.store().store().isShared()) {
+      boolean isShared = settings.store().store().isShared();
+      if (isShared) {
         syncLookupRegistry(); // a node whose settings differ must not lead a shard
       }
-      LookupRegistry lookup = cluster.lookup();
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
       broker = newBroker(lookup);
       settingsSync =
           TopicSettingsSync.start(system, broker, () -> cluster.others(system.address()));
-      backlog = new Backlog(system, broker, shutdown::request);
-      cluster.announce(this::profile); // lets other nodes see the catch-up progress
-      recover(lookup);
+      backlog = new Backlog(system, broker, cluster::hasSuccessor, shutdown::request);
+      if (!isShared) { // as with nsqd, an open port means that the node can serve
+        recoverStore();
+        runTopics();
+      }
+      ports.close();
       tcp = listenTcp();
       http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
       lookupTcp = listenLookup("--lookup-tcp-address", system, settings, lookup, http.lookup());
       AkkaStartupLog.restorePorts();
+      cluster.announce(this::profile); // lets other nodes see the catch-up progress
+      if (isShared) {
+        recoverStore(); // other nodes can delay this indefinitely; clients get the reason meanwhile
+      }
       ProducerInfo self = self();
-      announce(self);
       statsd = statsd(self);
       shutdown.drainWith(this::drain);
+      serving.begins(shutdown::request, stopLimit());
+      if (isShared) {
+        runTopics();
+        awaitListed(lookup);
+      }
+      announce(self);
     } catch (Exception failure) {
       Optional<Throwable> cause = shutdown.cause(); // later failures are only consequences
       stop();
@@ -178,47 +195,80 @@ final class Node {
 
   private LocalBroker newBroker(LookupRegistry lookup) throws Exception {
     var announcer = new TopicAnnouncer(lookup, lookupds);
-    return new LocalBroker(
-        system, loops, settings, store.open(system), announcer, this::channelsElsewhere);
+    LocalBroker started =
+        new LocalBroker(
+            system, loops, settings, store.open(system), announcer, new ChannelsElsewhere());
+    lookup.describeWith(topic -> partitions(started, topic));
+    return started;
+  }
+
+  private static CompletionStage<Partitions> partitions(LocalBroker broker, TopicName topic) {
+    return broker
+        .spec(topic)
+        .thenApply(
+            spec ->
+                new Partitions(
+                    spec.partitions(),
+                    spec.keyPartitions(),
+                    spec.isOrdered(),
+                    broker.localPartitions(topic)))
+        .exceptionallyCompose(
+            failure ->
+                BrokerException.unwrap(failure) instanceof BrokerException refusal
+                        && refusal.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
+                    ? CompletableFuture.completedStage(Partitions.NONE)
+                    : CompletableFuture.failedStage(failure));
   }
 
   private TcpListener listenTcp() throws Exception {
     return bound(
         "--tcp-address",
         settings.broker().tcpAddress(),
-        address -> broker.listen(address.listenAddress(), HeraldVersion.NSQ_VERSION, tls));
+        address ->
+            broker.listen(
+                address.listenAddress(),
+                HeraldVersion.NSQ_VERSION,
+                tls,
+                new YouzanCommands(broker, settings)::execute));
   }
 
-  /** Waits for the store, its topics and the lookup registry; the ports open after that. */
-  private void recover(LookupRegistry lookup) throws Exception {
-    await("recovering the store", shutdown.unlessEnded(store.recover()), store.recoveryLimit());
+  private void recoverStore() throws Exception {
+    awaitOthers("recovering the store", store.recover(), store.recoveryLimit());
+  }
+
+  /** Starts to lead shards and serve topics, and waits for the lookup registry. */
+  private void runTopics() throws Exception {
     await("finding the stored topics", shutdown.unlessEnded(broker.findStoredTopics()));
     awaitOthers(
         "joining the cluster",
         store.join(system, broker, cluster::reachable),
         START_DEADLINE.plus(settings.cluster().clusterJoinTimeout()));
     syncLookupRegistry();
-    if (settings.store().store().isShared()) {
-      awaitListed(lookup);
-    }
   }
 
-  /** Announces this node to consumers and other nodes once its ports are open. */
+  /** Announces this node to consumers and other nodes once it can serve. */
   private void announce(ProducerInfo self) {
     if (self.tcpPort() > 0) { // remote consumers cannot reach a Unix socket
-      cluster.lookup().announce(self);
+      lookup.announce(self);
       lookupds.announce(self);
     }
-    isListening = true;
+    isReady = true;
     MetricsBroadcaster.start(
         system,
         broker.stats().metricsHistory().orElseThrow(),
         () -> cluster.others(system.address()));
   }
 
-  /** Starts a node; returns when stored topics have been recovered and all ports are bound. */
+  /** See {@link RunningNode.Starter#start}. */
+  static RunningNode start(LoadedSettings settings, RunningNode.Serving serving) throws Exception {
+    try (PortCheck ports = PortCheck.reserve(settings.settings())) {
+      return new Node(settings, serving, ports).running();
+    }
+  }
+
+  /** Starts a node that does not react to signals. */
   static RunningNode start(LoadedSettings settings) throws Exception {
-    return new Node(settings).running();
+    return start(settings, (stop, limit) -> {});
   }
 
   private RunningNode running() {
@@ -286,30 +336,41 @@ final class Node {
       }
       return system;
     } catch (RemoteTransportException taken) {
-      String flag =
-          settings.cluster().clusterBindAddress().isPresent()
-              ? "--cluster-bind-address"
-              : "--cluster-address";
       throw new IllegalStateException(
-          flag + ": cannot listen on " + settings.cluster().listenAddress(), taken);
+          PortCheck.clusterFlag(settings)
+              + ": cannot listen on "
+              + settings.cluster().listenAddress(),
+          taken);
     }
   }
 
   /**
    * The channels already registered for a new topic, in this cluster and in external nsqlookupds.
    */
-  private CompletionStage<Set<ChannelName>> channelsElsewhere(TopicName topic) {
-    LookupRegistry lookup = cluster.lookup();
-    if (!settings.store().store().isShared() && lookup.lookup(topic.value()).isPresent()) {
-      settingsSync.copy(topic);
+  private final class ChannelsElsewhere implements KnownChannels {
+    @Override
+    public CompletionStage<Listing> of(TopicName topic) {
+      if (!settings.store().store().isShared() && lookup.lookup(topic.value()).isPresent()) {
+        settingsSync.copy(topic);
+      }
+      return lookup
+          .refresh(topic.value())
+          .thenCombine(
+              retry(topic),
+              (fresh, listed) -> listed.and(Listing.of(lookup.channelsElsewhere(topic))));
     }
-    return lookup
-        .refresh(topic.value())
-        .thenCombine(
-            lookupds.channels(topic),
-            (fresh, listed) ->
-                Stream.concat(lookup.channelsElsewhere(topic).stream(), listed.stream())
-                    .collect(toUnmodifiableSet()));
+
+    @Override
+    public CompletionStage<Listing> retry(TopicName topic) {
+      return settings.broker().tcpAddress().isPath() // such a node never connects to them
+          ? CompletableFuture.completedFuture(Listing.NONE)
+          : lookupds.listing(topic);
+    }
+
+    @Override
+    public Duration retryTimeout() {
+      return settings.lookup().lookupdRetryTimeout();
+    }
   }
 
   /** Opens the port where nsqds register; {@code flag} is its setting. */
@@ -361,17 +422,15 @@ final class Node {
   private LocalNodeStatus status() {
     Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
+            "start", () -> isReady ? Optional.empty() : Optional.of("is starting"),
             "store", broker::writeFailureReason,
-            "replication", store::laggingBecause,
+            "replication", () -> isReady ? store.laggingBecause() : Optional.empty(),
             "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
     return new LocalNodeStatus(
-        NodeActors.of(system), readiness, cluster, shutdown::request, this::stopWhenEmpty, store);
+        NodeActors.of(system), readiness, cluster, shutdown::request, backlog::await, store);
   }
 
   private ClusterView.NodeProfile profile() {
-    if (!isListening) {
-      return ClusterView.NodeProfile.starting(settings.node().nodeName(), store.replicas());
-    }
     return new ClusterView.NodeProfile(
         settings.node().nodeName(),
         broadcast(orBound(settings.broker().broadcastTcpPort(), tcp.port())),
@@ -442,8 +501,8 @@ final class Node {
     long begun = System.nanoTime();
     long timeout = LISTED_WITHIN.toNanos();
     while (!missing.isEmpty() && System.nanoTime() - begun < timeout) {
-      if (shutdown.cause().isPresent()) {
-        throw new IllegalStateException("stopped while waiting for the stored topics");
+      if (shutdown.ended().toCompletableFuture().isDone()) {
+        throw new CancellationException("stopped while waiting for the stored topics");
       }
       if (missing.removeAll(Set.copyOf(lookup.topics()))) {
         long sofar = System.nanoTime() - begun;
@@ -464,18 +523,6 @@ final class Node {
   }
 
   /**
-   * Stops the node once consumers have finished its messages, or immediately if another node can
-   * take them over.
-   */
-  private void stopWhenEmpty() {
-    if (cluster.hasSuccessor()) {
-      shutdown.request();
-    } else {
-      backlog.await();
-    }
-  }
-
-  /**
    * Stops accepting connections, hands off partitions, lets clients finish, and persists channel
    * progress.
    */
@@ -485,7 +532,7 @@ final class Node {
     LOG.info("Stopping within {}", GoDuration.format(stopLimit()));
     statsd.ifPresent(StatsdPush::close);
     try {
-      cluster.lookup().withdraw();
+      lookup.withdraw();
       lookupds.close();
       await("closing the TCP port", tcp.unbind());
       handOver(limit.dividedBy(HAND_OVER_DIVISOR));

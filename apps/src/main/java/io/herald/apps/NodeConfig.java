@@ -2,8 +2,8 @@ package io.herald.apps;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.apps.cluster.ClusterConfig;
 import io.herald.broker.loop.EventLoops;
+import io.herald.cluster.membership.ClusterConfig;
 import io.herald.config.Settings;
 import java.util.HashMap;
 import java.util.Map;

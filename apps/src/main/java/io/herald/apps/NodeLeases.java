@@ -4,18 +4,18 @@ import static java.util.stream.Collectors.joining;
 
 import akka.Done;
 import akka.actor.typed.ActorSystem;
-import io.herald.apps.cluster.ClusterView;
 import io.herald.broker.LocalBroker;
-import io.herald.broker.cluster.LoadBalancer;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.lease.LeaseLeadership;
+import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
+import io.herald.cluster.lease.LeaseTable;
+import io.herald.cluster.lease.LeaseThread;
+import io.herald.cluster.lease.SessionFile;
+import io.herald.cluster.membership.ClusterView;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.placement.LoadBalancer;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.lookup.actor.NodeActors;
-import io.herald.persistence.leadership.Leadership;
-import io.herald.persistence.lease.LeaseLeadership;
-import io.herald.persistence.lease.LeaseLeadership.LeaseHolder;
-import io.herald.persistence.lease.LeaseTable;
-import io.herald.persistence.lease.LeaseThread;
-import io.herald.persistence.lease.SessionFile;
 import io.herald.protocol.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -45,6 +45,7 @@ final class NodeLeases implements AutoCloseable {
   private final SessionFile sessionFile;
   private final CompletionStage<Boolean> formerEnded;
   private final CompletableFuture<Done> joined = new CompletableFuture<>();
+  private volatile String obstacle = "waiting for a lease from Cassandra"; // as last logged
   private volatile LeaseLeadership leadership; // null until it is opened
 
   /** Ends the session left by the node's previous run. The data directory must be locked. */
@@ -104,7 +105,8 @@ final class NodeLeases implements AutoCloseable {
 
   private void logWaiting(Duration waited) {
     if (!joined.isDone()) {
-      LOG.info("Still trying to join the cluster after {} s: {}", waited.toSeconds(), obstacle());
+      obstacle = obstacle(); // may block on DNS
+      LOG.info("Still trying to join the cluster after {} s: {}", waited.toSeconds(), obstacle);
       thread.after(LOG_INTERVAL, () -> logWaiting(waited.plus(LOG_INTERVAL)));
     }
   }
@@ -126,6 +128,9 @@ final class NodeLeases implements AutoCloseable {
 
   /** Why this node cannot serve although it reaches Cassandra; empty if it can. */
   Optional<String> unhealthyBecause() {
+    if (!joined.isDone()) {
+      return Optional.of("this node is starting: " + obstacle);
+    }
     return leadership.isCutOff()
         ? Optional.of("this node cannot reach the nodes that run the topics")
         : Optional.empty();

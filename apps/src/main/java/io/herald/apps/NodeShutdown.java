@@ -5,6 +5,7 @@ import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
 import io.herald.broker.loop.EventLoops;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -50,18 +51,16 @@ final class NodeShutdown {
   }
 
   /**
-   * Mirrors the given stage, but fails if the node must stop first. Actors never reply once they
-   * have terminated.
+   * Mirrors the given stage, but fails if the node must stop first, or is cancelled if it was asked
+   * to. Actors never reply once they have terminated.
    */
   <T> CompletionStage<T> unlessEnded(CompletionStage<T> answer) {
     CompletableFuture<T> either = answer.toCompletableFuture().copy();
     CompletionStage<Void> unused =
         ended.whenComplete(
-            (end, reason) -> {
-              if (reason != null) {
-                either.completeExceptionally(reason);
-              }
-            });
+            (end, reason) ->
+                either.completeExceptionally(
+                    reason == null ? new CancellationException() : reason));
     return either;
   }
 

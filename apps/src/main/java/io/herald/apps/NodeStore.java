@@ -5,12 +5,11 @@ import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.apps.cluster.LocalNodeStatus;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.http.response.ReplicaResponse;
 import io.herald.persistence.journal.DataDirectory;
 import java.io.IOException;
 import java.time.Duration;
@@ -46,15 +45,16 @@ interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
     return setup;
   }
 
-  /**
-   * Starts what the store needs before the node joins; fails if the other nodes reject this one.
-   */
-  default void beforeJoining(ActorSystem<?> system) throws IOException, InterruptedException {}
+  /** Starts what the store needs before the node joins, without waiting for a quorum. */
+  default void beforeJoining(ActorSystem<?> system) throws IOException {}
 
   /** Opens the store for the broker; needs the ActorSystem. */
   BrokerStore open(ActorSystem<?> system);
 
-  /** Repairs damage from a crash; completes when the store can be used. */
+  /**
+   * Repairs damage from a crash; completes when the store can be used. Fails if the other nodes
+   * reject this one.
+   */
   CompletionStage<Done> recover();
 
   /**
@@ -74,7 +74,7 @@ interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
   }
 
   /** This node's replicas; empty unless the store is replicated. */
-  default List<ReplicaResponse> replicas() {
+  default List<ReplicaSummary> replicas() {
     return List.of();
   }
 

@@ -1,43 +1,181 @@
 package io.herald.apps;
 
+import static java.net.StandardSocketOptions.SO_REUSEADDR;
+
+import io.herald.cluster.membership.ClusterConfig;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
+import io.herald.config.StoreSettings;
 import java.io.IOException;
-import java.net.StandardSocketOptions;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
 import java.nio.channels.SocketChannel;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.LoggerFactory;
 
 /**
- * Checks that a node's client ports are free before it writes anything. If they are not, the data
- * directory probably belongs to the server that has them, such as a running nsqd.
+ * Reserves a node's ports before it writes anything or waits for its store or its peers. If a port
+ * is in use, the data directory probably belongs to the server that has it, such as a running nsqd.
  *
- * <p>The ports are released again, because clients must be refused until the store has recovered.
+ * <p>The ports are bound but do not listen, because a node cannot respond until it has opened its
+ * store. Clients are refused, and a second node with the same ports fails immediately.
  */
-final class PortCheck {
+final class PortCheck implements AutoCloseable {
+  private record Reserved(String flag, Endpoint address, SocketChannel socket) {}
+
+  private final List<Reserved> clientPorts = new ArrayList<>();
+  private final List<Reserved> clusterPorts = new ArrayList<>();
+
   private PortCheck() {}
 
   /**
-   * Binds and releases each port. Port 0, unix sockets and unknown hosts are left to the listeners.
+   * Binds each port. Port 0, Unix sockets and unknown hosts are left to the listeners. A node can
+   * run without its console, so that port only causes a warning.
    *
    * @throws IllegalStateException naming the flag of the first address that cannot be bound
    */
-  static void requireFree(Settings settings) {
-    requireFree("--tcp-address", settings.broker().tcpAddress());
-    requireFree("--http-address", settings.http().httpAddress());
-    if (settings.tls().isEnabled()) {
-      settings.http().httpsAddress().ifPresent(address -> requireFree("--https-address", address));
-    }
-    requireFree("--lookup-tcp-address", settings.lookup().lookupTcpAddress());
-    requireFree("--lookup-http-address", settings.lookup().lookupHttpAddress());
+  static PortCheck reserve(Settings settings) {
+    return reserve(settings, false);
   }
 
-  private static void requireFree(String flag, Endpoint address) {
+  private static PortCheck reserve(Settings settings, boolean needsConsole) {
+    PortCheck ports = new PortCheck();
+    try {
+      ports.bindClientPorts(settings);
+      ports.bindClusterPorts(settings);
+      settings
+          .console()
+          .consoleAddress()
+          .ifPresent(address -> ports.bindConsole(settings, address, needsConsole));
+      return ports;
+    } catch (IllegalStateException taken) {
+      ports.close();
+      throw taken;
+    }
+  }
+
+  /** Like {@link #reserve(Settings)}, but also fails if the console's port is in use. */
+  static PortCheck reserveWithConsole(Settings settings) {
+    return reserve(settings, true);
+  }
+
+  /** The flag that determines where the node listens for other nodes. */
+  static String clusterFlag(Settings settings) {
+    return settings.cluster().clusterBindAddress().isPresent()
+        ? "--cluster-bind-address"
+        : "--cluster-address";
+  }
+
+  private void bindClientPorts(Settings settings) {
+    bind(clientPorts, "--tcp-address", settings.broker().tcpAddress());
+    bind(clientPorts, "--http-address", settings.http().httpAddress());
+    if (settings.tls().isEnabled()) {
+      settings
+          .http()
+          .httpsAddress()
+          .ifPresent(https -> bind(clientPorts, "--https-address", https));
+    }
+    bind(clientPorts, "--lookup-tcp-address", settings.lookup().lookupTcpAddress());
+    bind(clientPorts, "--lookup-http-address", settings.lookup().lookupHttpAddress());
+  }
+
+  private void bindClusterPorts(Settings settings) {
+    Endpoint address = settings.cluster().listenAddress();
+    if (ClusterConfig.isAlone(settings) || address.port() == 0) {
+      return;
+    }
+    bind(clusterPorts, clusterFlag(settings), address);
+    if (settings.store().store() == StoreSettings.Kind.REPLICATED) {
+      String flag = clusterFlag(settings) + " (the next port is for Raft)";
+      bind(clusterPorts, flag, address.withPort(address.port() + 1));
+    }
+  }
+
+  private void bindConsole(Settings settings, Endpoint address, boolean isNeeded) {
+    try {
+      bind(clientPorts, "--console-address", address);
+    } catch (IllegalStateException taken) {
+      if (isNeeded) {
+        throw taken;
+      }
+      if (settings.store().store().isShared()) { // the startup banner has to wait for a quorum
+        LoggerFactory.getLogger(PortCheck.class)
+            .warn("{}; this node starts without a console", StartCommand.cause(taken));
+      }
+    }
+  }
+
+  private void bind(List<Reserved> ports, String flag, Endpoint address) {
     if (address.port() <= 0 || !address.isResolvable()) {
       return;
     }
-    try (SocketChannel probe = SocketChannel.open()) { // does not listen, so no client can connect
-      probe.setOption(StandardSocketOptions.SO_REUSEADDR, true).bind(address.socketAddress());
-    } catch (IOException taken) {
-      throw new IllegalStateException(flag + ": cannot listen on " + address, taken);
+    String problem = flag + ": cannot listen on " + address;
+    for (List<Reserved> own : List.of(clientPorts, clusterPorts)) {
+      for (Reserved other : own) {
+        if (overlap(address, other.address())) {
+          throw new IllegalStateException(
+              problem + ", because " + other.flag() + " uses that port");
+        }
+      }
     }
+    try {
+      ports.add(new Reserved(flag, address, bound(address)));
+    } catch (IOException taken) {
+      throw new IllegalStateException(problem, taken);
+    }
+  }
+
+  private static boolean overlap(Endpoint one, Endpoint other) {
+    InetAddress first = one.socketAddress().getAddress();
+    InetAddress second = other.socketAddress().getAddress();
+    return one.port() == other.port()
+        && (first.equals(second) || first.isAnyLocalAddress() || second.isAnyLocalAddress());
+  }
+
+  /**
+   * Only a socket without SO_REUSEADDR excludes other nodes, but it cannot be bound while
+   * connections of the previous process are in TIME_WAIT.
+   */
+  private static SocketChannel bound(Endpoint address) throws IOException {
+    try {
+      return bound(address, false);
+    } catch (IOException perhapsTimeWait) {
+      return bound(address, true);
+    }
+  }
+
+  private static SocketChannel bound(Endpoint address, boolean reusesAddress) throws IOException {
+    SocketChannel socket = SocketChannel.open();
+    try {
+      return socket.setOption(SO_REUSEADDR, reusesAddress).bind(address.socketAddress());
+    } catch (IOException taken) {
+      socket.close();
+      throw taken;
+    }
+  }
+
+  /** Releases the ports for other nodes, which open before those for clients. */
+  void releaseClusterPorts() {
+    release(clusterPorts);
+  }
+
+  /** Releases the ports that are still reserved. */
+  @Override
+  public void close() {
+    release(clusterPorts);
+    release(clientPorts);
+  }
+
+  private static void release(List<Reserved> ports) {
+    for (Reserved port : ports) {
+      try (SocketChannel socket = port.socket()) {
+        // A child process that is being spawned keeps the socket open for a moment longer.
+        socket.setOption(SO_REUSEADDR, true);
+      } catch (IOException failure) {
+        throw new UncheckedIOException(failure);
+      }
+    }
+    ports.clear();
   }
 }

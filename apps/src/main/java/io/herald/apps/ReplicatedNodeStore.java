@@ -8,11 +8,11 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.apps.admin.ClusterDetachCommand;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.http.response.ReplicaResponse;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
@@ -20,7 +20,6 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
-import io.herald.persistence.replicated.ReplicaStatus;
 import io.herald.persistence.replicated.Replicas;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.settings.RaftTls;
@@ -159,11 +158,10 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
-  public void beforeJoining(ActorSystem<?> system) throws IOException, InterruptedException {
+  public void beforeJoining(ActorSystem<?> system) throws IOException {
     store = EmbeddedStore.of(system);
     system.classicSystem().registerOnTermination(this::close); // before the store closes
     replicas.start(store);
-    replicas.awaitQuorum();
   }
 
   @Override
@@ -194,26 +192,14 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public InputStream backup(Set<String> topics) {
+    replicas.requireAdmitted();
     EmbeddedNodeStore.checkExist(topics, store);
     return new Backup(replicas.parts(topics));
   }
 
   @Override
-  public List<ReplicaResponse> replicas() {
-    return replicas.replicaStatuses().stream().map(ReplicatedNodeStore::answer).toList();
-  }
-
-  private static ReplicaResponse answer(ReplicaStatus status) {
-    return new ReplicaResponse(
-        status.group(),
-        status.role(),
-        status.term(),
-        status.leader(),
-        status.commitIndex(),
-        status.lag(),
-        status.elections(),
-        status.inSync(),
-        status.stalledSeconds());
+  public List<ReplicaSummary> replicas() {
+    return replicas.replicaStatuses();
   }
 
   @Override

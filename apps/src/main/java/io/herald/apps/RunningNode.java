@@ -49,7 +49,21 @@ public record RunningNode(
     /**
      * Returns when all ports are bound and recovery is done; exception messages are meant for the
      * operator.
+     *
+     * @throws java.util.concurrent.CancellationException if the node is drained before that
      */
-    RunningNode start(LoadedSettings settings) throws Exception;
+    RunningNode start(LoadedSettings settings, Serving serving) throws Exception;
+  }
+
+  /** Is told when a starting node begins to serve clients, and must therefore stop gracefully. */
+  @FunctionalInterface
+  public interface Serving {
+    /**
+     * Called at most once, before the start returns.
+     *
+     * @param stop makes the node drain and cancel its start; does not block
+     * @param stopLimit how long that may take before the process is killed
+     */
+    void begins(Runnable stop, Duration stopLimit);
   }
 }

@@ -3,12 +3,12 @@ package io.herald.apps;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import com.typesafe.config.ConfigFactory;
-import io.herald.apps.cluster.AkkaStartupLog;
-import io.herald.apps.cluster.ClusterView;
-import io.herald.apps.cluster.LocalNodeStatus;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.tls.ClientTls;
+import io.herald.cluster.membership.AkkaStartupLog;
+import io.herald.cluster.membership.ClusterView;
+import io.herald.cluster.node.NodeActors;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
@@ -22,7 +22,6 @@ import io.herald.http.server.HttpListener;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpServer;
 import io.herald.http.server.HttpSite;
-import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.tcp.LookupListener;
 import java.time.Duration;
@@ -46,6 +45,7 @@ final class StandaloneServer {
   private final EventLoops loops;
   private final ActorSystem<Void> system;
   private final NodeShutdown shutdown;
+  private final LookupRegistry lookup;
   private final ClusterView cluster;
   private final List<String> screen = new ArrayList<>();
 
@@ -56,7 +56,8 @@ final class StandaloneServer {
     loops = new EventLoops(1, SocketApi.NIO);
     system = Node.actorSystem(settings, loops, ActorSystemSetup.empty(), ConfigFactory.empty());
     shutdown = new NodeShutdown(system);
-    cluster = ClusterView.join(system, settings);
+    lookup = LookupRegistry.start(system, settings);
+    cluster = ClusterView.join(system, settings, lookup);
     screen.add(HeraldCommand.versionLine(program));
   }
 
@@ -78,7 +79,6 @@ final class StandaloneServer {
   }
 
   private void startLookupd() throws Exception {
-    LookupRegistry lookup = cluster.lookup();
     HttpListener http =
         listen(
             settings.lookup().lookupHttpAddress(),

@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.config.DaemonThread;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
 import io.herald.config.SettingException;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -40,8 +42,8 @@ import picocli.CommandLine.Parameters;
       "Start a node and run it until SIGTERM or Ctrl-C, or until its terminal is closed.",
       "With --supervise, ./herald restarts the node if it stops for any other reason.",
       "With --test, the node serves another program's tests: it uses free ports"
-          + " on 127.0.0.1, prints",
-      "them as one line of JSON when ready, exits with that program, and deletes" + " its data."
+          + " on 127.0.0.1, prints them as one line of JSON when ready, exits with that program,"
+          + " and deletes its data."
     },
     sortOptions = false)
 final class StartCommand implements Callable<Integer> {
@@ -95,13 +97,15 @@ final class StartCommand implements Callable<Integer> {
 
   private int startAndServe(Program program, List<String> flags) throws InterruptedException {
     StopSignals signals = StopSignals.install();
-    LoadedSettings loaded = load(program, flags);
-    LogFormat.apply(loaded.settings().node());
     RunningServer server;
     try {
-      server = start(program, loaded);
+      LoadedSettings loaded = load(program, flags);
+      LogFormat.apply(loaded.settings().node());
+      server = start(program, loaded, signals);
     } catch (SettingException refused) {
       throw refused;
+    } catch (CancellationException drained) {
+      return STOPPED;
     } catch (Exception failure) {
       LoggerFactory.getLogger(StartCommand.class).debug("Start failed", failure);
       err.println("herald: cannot start: " + cause(failure));
@@ -136,6 +140,7 @@ final class StartCommand implements Callable<Integer> {
           throw refused;
         }
         if (!refused.getMessage().equals(printed)) {
+          PortCheck.reserve(refused.incomplete().orElseThrow()).close();
           printed = refused.getMessage();
           err.println("herald: waiting: " + printed);
         }
@@ -168,17 +173,20 @@ final class StartCommand implements Callable<Integer> {
     return stoppedUnexpectedly ? FAILED : STOPPED;
   }
 
-  private static Thread daemon(String name, Runnable task) {
-    Thread thread = new Thread(task, name);
-    thread.setDaemon(true);
-    return thread;
-  }
-
-  private RunningServer start(Program program, LoadedSettings loaded) throws Exception {
+  private RunningServer start(Program program, LoadedSettings loaded, StopSignals signals)
+      throws Exception {
     if (!program.isNode()) {
       return StandaloneServer.start(program, loaded);
     }
-    RunningNode node = starter.start(loaded);
+    RunningNode node =
+        starter.start(
+            loaded,
+            (stop, limit) ->
+                signals.started(
+                    () -> {
+                      var unused = exitAfter(limit);
+                      stop.run();
+                    }));
     return new RunningServer(
         test.isPresent()
             ? TestNode.screen(loaded.settings().node().dataPath(), node)
@@ -195,7 +203,7 @@ final class StartCommand implements Callable<Integer> {
           err.println("herald: shutdown took longer than " + limit.toSeconds() + " s, exiting now");
           Runtime.getRuntime().halt(FAILED);
         };
-    var watch = Executors.newSingleThreadScheduledExecutor(task -> daemon("stop-limit", task));
+    var watch = Executors.newSingleThreadScheduledExecutor(new DaemonThread("stop-limit"));
     var unused = watch.schedule(exit, limit.toNanos(), TimeUnit.NANOSECONDS);
     return watch;
   }
@@ -204,7 +212,7 @@ final class StartCommand implements Callable<Integer> {
    * The exception's message and that of its root cause (often an OS error), on one line. Libraries
    * may include arbitrary input that they failed to parse.
    */
-  private static String cause(Throwable failure) {
+  static String cause(Throwable failure) {
     Throwable root = failure;
     while (root.getCause() != null) {
       root = root.getCause();

@@ -75,8 +75,8 @@ public final class TrainingRun {
                 "--console-address=127.0.0.1:0"));
     words.addAll(settings);
     return HeraldCommand.run(
-        loaded -> {
-          RunningNode node = Main.NODE.start(loaded);
+        (loaded, serving) -> {
+          RunningNode node = Main.NODE.start(loaded, serving);
           new Thread(() -> useAndStop(node), "training").start();
           return node;
         },
@@ -94,9 +94,15 @@ public final class TrainingRun {
       request(node.http(), "GET /stats?format=json", "");
       request(node.console().orElseThrow(), "GET /", "");
       request(node.lookupHttp(), "GET /lookup?topic=training", "");
-      useTools(node.tcp());
+      useTools(node.http());
       HeraldCommand.run(
-          Main.NODE, System.out, System.err, "topic", "list", "--http=" + node.http());
+          Main.NODE,
+          System.out,
+          System.err,
+          "topic",
+          "list",
+          "--interval=0",
+          "--server=" + node.http());
       request(node.lookupHttp(), "POST /cluster/drain", "");
     } catch (IOException failure) {
       failure.printStackTrace();
@@ -105,8 +111,8 @@ public final class TrainingRun {
   }
 
   /** Archives the classes of {@code herald tail}, whose startup time users notice. */
-  private static void useTools(Endpoint broker) {
-    String address = "--nsqd-tcp-address=" + broker;
+  private static void useTools(Endpoint node) {
+    String address = "--server=" + node;
     InputStream input = new ByteArrayInputStream("message".getBytes(US_ASCII));
     InputStream console = System.in;
     System.setIn(input);

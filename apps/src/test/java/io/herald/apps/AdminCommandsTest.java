@@ -7,20 +7,30 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.sun.net.httpserver.HttpServer;
 import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.TopicDeclaration;
 import io.herald.config.SettingsLoader;
+import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -30,6 +40,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
 
 /** {@code herald topic}, {@code channel} and {@code message} with a complete node. */
 @Order(1)
@@ -57,33 +69,32 @@ class AdminCommandsTest {
   @Test
   void aTopicLivesFromCreateToDelete() throws Exception {
     expect("created topic life", "topic", "create", "life", "--partitions=2");
-    assertThat(lines("topic", "list")).contains("life");
+    assertThat(topics()).contains("life");
     expect("paused topic life", "topic", "pause", "life");
     assertThat(describe("life").path("paused").asBoolean()).isTrue();
     assertThat(describe("life").path("partitions")).hasSize(2);
     expect("unpaused topic life", "topic", "unpause", "life");
     assertThat(describe("life").path("paused").asBoolean()).isFalse();
-    expect("published to topic life", "message", "publish", "life", "hello", "--key", "a b&c");
+    lines("publish", "life", "hello", "--key", "a b&c");
     String stored = describe("life").path("bytes").asText();
     List<String> described = lines("topic", "describe", "life");
     assertThat(described)
         .hasSize(6)
         .startsWith(
-            "topic life: 1 message, " + stored + " bytes in 2 partitions",
-            "finished messages are kept for 72h; a partition may grow without limit",
+            "topic life: 1 message, " + stored + " B in 2 partitions",
+            "finished messages are kept for 3d; a partition may grow without limit",
             "");
-    assertThat(described.get(3))
-        .matches("PARTITION +FIRST OFFSET +NEXT OFFSET +BYTES +SEGMENTS +HELD +OLDEST");
+    assertThat(described.get(3)).matches("PARTITION +MESSAGES +SIZE +HELD +OLDEST");
     assertThat(described.subList(4, 6))
-        .anySatisfy(line -> assertThat(line).matches("[01] .* " + stored + " +1 +1 +20.*Z"))
-        .anySatisfy(line -> assertThat(line).matches("[01] .* 0 +1 +0 +-"));
+        .anySatisfy(line -> assertThat(line).matches("[01] +1 +" + stored + " B +1 +20.*Z"))
+        .anySatisfy(line -> assertThat(line).matches("[01] +0 +0 B +0 +-"));
     assertThat(describe("life").path("held").asInt()).isEqualTo(1);
     expect("created channel c of topic life", "channel", "create", "life", "c");
-    assertThat(lines("topic", "describe", "life").get(7)).startsWith("CHANNEL  PARTITION  DEPTH");
+    assertThat(lines("topic", "describe", "life").get(7)).matches("CHANNEL +DEPTH .*");
     expect("emptied topic life", "topic", "empty", "life", "--yes");
     assertThat(describe("life").path("held").asInt()).isZero();
     expect("deleted topic life", "topic", "delete", "life", "--yes");
-    assertThat(lines("topic", "list")).doesNotContain("life");
+    assertThat(topics()).doesNotContain("life");
   }
 
   @Test
@@ -93,17 +104,22 @@ class AdminCommandsTest {
     assertThat(lines("topic", "config", "set", "retention_age=3600s", "limit-bytes=1048576"))
         .anySatisfy(line -> assertThat(line).matches("retention-age +1h .*"))
         .anySatisfy(line -> assertThat(line).matches("limit-bytes +1MiB .*"))
-        .anySatisfy(line -> assertThat(line).matches("ttl +- .*"));
+        .hasSize(3);
     assertThat(lines("channel", "config", "set", "c", "max-attempts=5"))
-        .anySatisfy(line -> assertThat(line).matches("max-attempts +5 .*"));
+        .containsExactly(
+            "SETTING       VALUE  EFFECTIVE  SOURCE", "max-attempts  5      5          channel");
     assertThat(lines("topic", "config", "set", "retention-age="))
+        .hasSize(2)
+        .anySatisfy(line -> assertThat(line).matches("retention-age +- .* (node|default)"));
+    assertThat(lines("topic", "config", "set"))
+        .anySatisfy(line -> assertThat(line).matches("ttl +- .*"))
         .anySatisfy(line -> assertThat(line).matches("retention-age +- .*"))
         .anySatisfy(line -> assertThat(line).matches("limit-bytes +1MiB .*"));
     lines("topic", "config", "set", "ttl=90m");
     assertThat(describe("set").at("/settings/ttl_ms").asLong()).isEqualTo(5_400_000);
-    assertThat(lines("topic", "describe", "set"))
+    assertThat(String.join(" ", lines("topic", "describe", "set")))
         .contains(
-            "finished messages are kept for 72h; at 1048576 bytes per partition publishes are"
+            "finished messages are kept for 3d; at 1 MiB per partition publishes are"
                 + " rejected; no message is delivered after 1h30m");
     assertThat(
             json("channel", "config", "set", "c").path("settings").path(0).path("value").asText())
@@ -134,7 +150,7 @@ class AdminCommandsTest {
             "topic declared.events: created, channel a created, channel b created");
     assertThat(lines("topic", "apply", apply))
         .containsExactly("topic declared.orders: unchanged", "topic declared.events: unchanged");
-    assertThat(lines("channel", "list", "declared.orders")).containsExactly("billing", "shipping");
+    assertThat(channels("declared.orders")).containsExactly("billing", "shipping");
     assertThat(lines("channel", "config", "declared.orders", "billing"))
         .anySatisfy(line -> assertThat(line).matches("max-attempts +3 .*"));
 
@@ -142,18 +158,21 @@ class AdminCommandsTest {
     assertThat(lines("topic", "apply", apply))
         .containsExactly(
             "topic declared.events: channel a: skip=true, channel c created, partitions=3");
-    assertThat(lines("channel", "list", "declared.events")).containsExactly("a", "b", "c");
+    assertThat(channels("declared.events")).containsExactly("a", "b", "c");
 
     expectRefusal(file, "declared.events: {ordered: true}", "declared.events", "is not ordered");
-    expectRefusal(file, "declared.orders: {partitions: 3, ttl: 1h}", "the topic has 2, and");
+    expectRefusal(
+        file,
+        "declared.orders: {ttl: 1h, channels: {billing: {order-by: publisher}}}",
+        "needs a topic with one partition, not 2");
     expectRefusal(
         file,
         "declared.a: {ttl: x}\ndeclared.b: {channels: {c: }}\ndeclared.c: {partitions: 0}",
         "topic declared.a: ",
         "; topic declared.c: ");
-    assertThat(lines("channel", "list", "declared.b")).as("it is fine").containsExactly("c");
+    assertThat(channels("declared.b")).as("it is fine").containsExactly("c");
     expectRefusal(file, "declared.d:\ndeclared e:", "TOPIC declared e: a name");
-    assertThat(lines("topic", "list")).doesNotContain("declared.d");
+    assertThat(topics()).doesNotContain("declared.d");
     expectRefusal(
         file, "declared.orders: {ttl: 1h}\ndeclared.orders: {}", "line 2: found duplicate");
     expectRefusal(file, "declared.orders: &orders {channels: *orders}", "contains itself");
@@ -177,7 +196,7 @@ class AdminCommandsTest {
     String lookup = node.lookupHttp().toString();
     wanted.apply(ClientSettings.DEFAULTS, "127.0.0.1:1", lookup);
     wanted.apply(ClientSettings.DEFAULTS, lookup);
-    assertThat(lines("channel", "list", "declared.java")).containsExactly("billing", "shipping");
+    assertThat(channels("declared.java")).containsExactly("billing", "shipping");
     assertThat(lines("topic", "config", "declared.java"))
         .anySatisfy(line -> assertThat(line).matches("ttl +1h .*"));
     assertThat(lines("channel", "config", "declared.java", "billing"))
@@ -195,7 +214,7 @@ class AdminCommandsTest {
   void allNewChannelsStartWithTheWaitingMessages(String kind, @TempDir Path directory)
       throws Exception {
     String topic = "waited" + kind.replace("#", ".");
-    expect("published to topic " + topic, "message", "publish", topic, "first");
+    lines("publish", topic, "first");
     Path file = directory.resolve("topics.yaml");
     Files.writeString(file, "%s: {channels: ['a%s', 'b%s']}".formatted(topic, kind, kind));
     lines("topic", "apply", file.toString());
@@ -218,40 +237,36 @@ class AdminCommandsTest {
     expect("created topic c", "topic", "create", "c");
     expect("created channel one of topic c", "channel", "create", "c", "one");
     expect("created channel two of topic c", "channel", "create", "c", "two");
-    assertThat(lines("channel", "list", "c")).containsExactly("one", "two");
-    expect("published to topic c", "message", "publish", "c", "now");
-    expect("published to topic c", "message", "publish", "c", "later", "--defer", "1h");
+    assertThat(channels("c")).containsExactly("one", "two");
+    lines("publish", "c", "now");
+    lines("publish", "c", "later", "--delay", "1h");
     expect("paused channel one of topic c", "channel", "pause", "c", "one");
     assertThat(lines("channel", "describe", "c", "one"))
         .containsExactly(
-            "CHANNEL  DEPTH  IN FLIGHT  DEFERRED  REQUEUED  TIMED OUT  CLIENTS  PAUSED",
-            "one      1      0          1         0         0          0        yes");
+            "CHANNEL  DEPTH  IN FLIGHT  DEFERRED  REQUEUED  TIMED OUT  PAUSED",
+            "one      1      0          1         0         0          yes");
     assertThat(lines("topic", "describe", "c").subList(6, 9))
         .extracting(line -> line.replaceAll("  +", "|"))
         .satisfies(
             rows -> {
               assertThat(rows.get(0))
-                  .isEqualTo(
-                      "CHANNEL|PARTITION|DEPTH|IN FLIGHT|DEFERRED|DROPPED|LAG|LAG BYTES"
-                          + "|OLDEST UNFINISHED|PAUSED");
-              assertThat(rows.get(1))
-                  .matches("one\\|all\\|1\\|0\\|1\\|0\\|2\\|76\\|([0-9.]+m?s)+\\|yes");
-              assertThat(rows.get(2))
-                  .matches("two\\|all\\|[12]\\|0\\|[01]\\|0\\|2\\|76\\|([0-9.]+m?s)+\\|no");
+                  .isEqualTo("CHANNEL|DEPTH|IN FLIGHT|DEFERRED|DROPPED|LAG|OLDEST|PAUSED");
+              assertThat(rows.get(1)).matches("one\\|1\\|0\\|1\\|0\\|76 B\\|[0-9ms]+\\|yes");
+              assertThat(rows.get(2)).matches("two\\|[12]\\|0\\|[01]\\|0\\|76 B\\|[0-9ms]+\\|no");
             });
     expect("unpaused channel one of topic c", "channel", "unpause", "c", "one");
     expect("emptied channel one of topic c", "channel", "empty", "c", "one", "--yes");
     assertThat(json("channel", "describe", "c", "one").path("depth").asInt(-1)).isZero();
     expect("deleted channel two of topic c", "channel", "delete", "c", "two", "--yes");
-    assertThat(lines("channel", "list", "c")).containsExactly("one");
+    assertThat(channels("c")).containsExactly("one");
   }
 
   @Test
   void channelsSeekAndStartWithinRetainedMessages() throws Exception {
     expect("created topic past", "topic", "create", "past");
     expect("created channel c of topic past", "channel", "create", "past", "c");
-    expect("published to topic past", "message", "publish", "past", "one");
-    expect("published to topic past", "message", "publish", "past", "two");
+    lines("publish", "past", "one");
+    lines("publish", "past", "two");
     JsonNode tried = json("channel", "seek", "past", "c", "--to=end", "--dry-run");
     assertThat(tried.path("skipped").asInt()).isEqualTo(2);
     long end = tried.at("/partitions/0/end").asLong();
@@ -264,9 +279,9 @@ class AdminCommandsTest {
         .extracting(line -> line.replaceAll(" +", " "))
         .containsExactly(
             "2 replayed, 0 skipped, 0 in flight dropped",
-            "PARTITION WAS OFFSET END REPLAYED SKIPPED DROPPED",
-            "0 %d %d %d 2 0 0".formatted(end, end - 2, end));
-    assertThat(lines("channel", "create", "past", "new", "--from=beginning").get(1))
+            "PARTITION WAS OFFSET REPLAYED SKIPPED DROPPED",
+            "0 %d %d 2 0 0".formatted(end, end - 2));
+    assertThat(lines("channel", "create", "past", "new", "--from=beginning").get(2))
         .startsWith("0          " + (end - 2) + "  20");
     assertThat(json("channel", "describe", "past", "new").path("depth").asInt()).isEqualTo(2);
   }
@@ -277,8 +292,9 @@ class AdminCommandsTest {
         .isEqualTo("{\"topic\":\"j\",\"done\":\"created\"}");
     assertThat(json("channel", "create", "j", "k").toString())
         .isEqualTo("{\"topic\":\"j\",\"channel\":\"k\",\"done\":\"created\"}");
-    assertThat(json("channel", "list", "j").toString()).isEqualTo("{\"channels\":[\"k\"]}");
-    assertThat(json("topic", "list").path("topics")).extracting(JsonNode::asText).contains("j");
+    assertThat(json("channel", "create", "j", "k").path("done").asText()).isEqualTo("nothing");
+    assertThat(channels("j")).containsExactly("k");
+    assertThat(topics()).contains("j");
     assertThat(json("topic", "describe", "j").path("topic").asText()).isEqualTo("j");
   }
 
@@ -287,7 +303,13 @@ class AdminCommandsTest {
     InputStream before = System.in;
     System.setIn(new ByteArrayInputStream("two\nlines\n".getBytes(UTF_8)));
     try {
-      expect("published to topic piped", "message", "publish", "piped");
+      lines("publish", "piped", "-");
+      System.setIn(new ByteArrayInputStream("a\n\nb\nc".getBytes(UTF_8)));
+      List<String> ids = lines("publish", "lines", "--idempotency-key=file");
+      System.setIn(new ByteArrayInputStream("a\n\nb\nc".getBytes(UTF_8)));
+      expect(ids.get(0) + " duplicate", "publish", "lines", "--once", "file");
+      assertThat(json("search", "lines").findValuesAsText("id")).hasSize(3).isEqualTo(ids);
+      assertThat(lines("tail", "lines", "-n", "3")).containsExactly("a", "b", "c");
     } finally {
       System.setIn(before);
     }
@@ -299,15 +321,16 @@ class AdminCommandsTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "topic describe none|NODE returned 404 for /topic/describe: there is no such topic",
-        "channel list none|NODE has no topic none",
-        "channel describe none c|NODE has no channel c of topic none",
-        "topic pause none|NODE returned 404 for /topic/pause: there is no such topic",
-        "topic delete none --yes|NODE returned 404 for /topic/delete: there is no such topic",
-        "channel create none c|NODE returned 404 for /channel/create: there is no such topic",
-        "channel seek none c --to=end|NODE returned 404 for /channel/seek: there is no such topic",
-        "topic config none ttl=1s|NODE returned 404 for /topic/config: there is no such topic",
-        "message publish x y --defer=9000h|NODE returned 400 for /pub: INVALID_DEFER"
+        "topic describe none|topic none does not exist",
+        "channel list none|topic none does not exist",
+        "channel describe none c|topic none has no channel c",
+        "topic pause none --this-node|topic none does not exist on NODE",
+        "topic pause none|topic none does not exist",
+        "topic delete none --yes|topic none does not exist",
+        "channel create none c|topic none does not exist",
+        "channel seek none c --to=end|topic none does not exist",
+        "topic config none ttl=1s|topic none does not exist",
+        "publish x y --delay=9000h|defer: must be milliseconds, up to --max-defer-timeout"
       })
   void aRejectedRequestPrintsOneLineAndExitsWith1(String command, String problem) {
     assertThat(herald(command.split(" "))).isEqualTo(1);
@@ -329,10 +352,11 @@ class AdminCommandsTest {
         "channel delete t|CHANNEL",
         "channel seek t c|Missing required option",
         "topic pause|TOPIC",
+        "publish t x --header tenant|--header tenant: must be NAME=VALUE",
         "topic rename t|unknown command or option",
         "topic list --tokne=a|unknown option '--tokne=a': did you mean --token?",
-        "message publish t x --defer=soon|--defer=soon: must be a duration such as 500ms",
-        "topic list --http=nowhere|--http=nowhere: must be host:port",
+        "publish t x --delay=soon|'--delay': must be a duration such as 500ms",
+        "topic list --server=ftp://a|--server=ftp://a: must be an http:// or https:// URL",
         "topic list --token=a --token-file=b|mutually exclusive",
         "topic list --token-file=/does/not/exist|--token-file: cannot read /does/not/exist",
         "topic list --tls-cert=c|--tls-cert and --tls-key must be given together",
@@ -352,7 +376,7 @@ class AdminCommandsTest {
   @Test
   void aMissingTopicIsNamedFirst() {
     assertThat(run("tail")).isEqualTo(HeraldCommand.USAGE_ERROR);
-    assertThat(err.toString(UTF_8)).isEqualTo("herald: --topic or --topic-pattern required\n");
+    assertThat(err.toString(UTF_8)).isEqualTo("herald: Missing required parameter: 'TOPIC'\n");
   }
 
   @Test
@@ -366,12 +390,12 @@ class AdminCommandsTest {
   void anUnreachableNodeIsReportedInOneLine() throws Exception {
     String unusedAddress = FreePort.address();
 
-    assertThat(run("topic", "list", "--http", unusedAddress)).isEqualTo(1);
+    assertThat(run("topic", "list", "--server", unusedAddress)).isEqualTo(1);
     assertThat(err.toString(UTF_8))
         .isEqualTo(
             "herald: "
                 + unusedAddress
-                + " is unreachable; choose another node with --http=HOST:PORT\n");
+                + " is unreachable; choose another node with --server=URL or HERALD_SERVER\n");
   }
 
   /** Container names have underscores. The last address has no route, as on an IPv6-only host. */
@@ -379,7 +403,7 @@ class AdminCommandsTest {
   @ValueSource(
       strings = {"under_score.invalid:4151", "no.such.host.invalid:4151", "255.255.255.255:4151"})
   void anUnknownHostIsReportedInOneLine(String address) {
-    assertThat(run("topic", "list", "--http", address)).isEqualTo(1);
+    assertThat(run("topic", "list", "--server", address)).isEqualTo(1);
     assertThat(err.toString(UTF_8))
         .startsWith("herald: " + address + " is unreachable; choose another node")
         .hasLineCount(1);
@@ -390,7 +414,7 @@ class AdminCommandsTest {
     InputStream before = System.in;
     try (InputStream unreadable = Files.newInputStream(directory)) {
       System.setIn(unreadable);
-      assertThat(herald("message", "publish", "unread")).isEqualTo(HeraldCommand.USAGE_ERROR);
+      assertThat(herald("publish", "unread")).isEqualTo(1);
     } finally {
       System.setIn(before);
     }
@@ -398,15 +422,71 @@ class AdminCommandsTest {
         .isEqualTo("herald: standard input cannot be read: Is a directory\n");
   }
 
+  /** The status 0 stands for a connection that breaks. */
+  @ParameterizedTest
+  @CsvSource({
+    "503, --quiet, 2",
+    "504, --quiet, 1",
+    "504, --idempotency-key=k, 2",
+    "0, --idempotency-key=k, 2",
+    "400, --idempotency-key=k, 1"
+  })
+  void aPublishIsRetriedOnlyIfThatIsSafe(int status, String option, int attempts) throws Exception {
+    AtomicInteger requests = new AtomicInteger();
+    HttpServer server = failingOnce(status, requests);
+    try {
+      String address = "--server=127.0.0.1:" + server.getAddress().getPort();
+      assertThat(run("publish", "t", "body", option, address)).isEqualTo(attempts == 2 ? 0 : 1);
+      assertThat(requests).hasValue(attempts);
+      assertThat(err.toString(UTF_8).contains("may also be stored"))
+          .isEqualTo(attempts == 1 && status != 400);
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  /** Needs its own process, because the JDK's first HTTP request fixes whether POSTs are resent. */
+  @Test
+  void aPublishWithoutAKeyIsNotResentIfTheConnectionBreaks(@TempDir Path directory)
+      throws Exception {
+    AtomicInteger requests = new AtomicInteger();
+    HttpServer server = failingOnce(0, requests);
+    String address = "--server=127.0.0.1:" + server.getAddress().getPort();
+    try (Fork publish = Fork.main(directory, Main.class, "publish", "t", "body", address)) {
+      assertThat(publish.exitCode()).isOne();
+      assertThat(requests).hasValue(1);
+      assertThat(String.join(" ", publish.errors())).contains("may also be stored");
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  private static HttpServer failingOnce(int status, AtomicInteger requests) throws IOException {
+    HttpServer server =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.createContext(
+        "/",
+        exchange -> {
+          int answer = requests.incrementAndGet() == 1 ? status : 200;
+          if (answer > 0) {
+            exchange.sendResponseHeaders(answer, 2);
+            exchange.getResponseBody().write("OK".getBytes(UTF_8));
+          }
+          exchange.close();
+        });
+    server.start();
+    return server;
+  }
+
   @Test
   void aServerThatIsNotANodeIsReportedInOneLine() throws Exception {
-    assertThat(run("topic", "list", "--http", node.tcp().toString())).isEqualTo(1);
+    assertThat(run("topic", "list", "--server", node.tcp().toString())).isEqualTo(1);
     assertThat(err.toString(UTF_8)).isEqualTo("herald: " + node.tcp() + " is not a Herald node\n");
   }
 
   @Test
   void helpListsExitCodes() {
-    for (String command : List.of("topic delete", "channel list", "message publish", "topic")) {
+    for (String command : List.of("topic delete", "channel list", "publish", "topic")) {
       out.reset();
       assertThat(run((command + " --help").split(" "))).isZero();
       assertThat(out.toString(UTF_8))
@@ -415,6 +495,229 @@ class AdminCommandsTest {
     }
     assertThat(out.toString(UTF_8))
         .containsPattern("(?m)^  describe +Show what a topic has stored");
+  }
+
+  @Test
+  void commandsSayWhatHappensToOrderedKeys() throws Exception {
+    expect("created topic pinned", "topic", "create", "pinned", "--partitions=2", "--ordered");
+    assertThat(String.join(" ", lines("topic", "expand", "pinned", "--partitions=3")))
+        .startsWith("expanded topic pinned warning: ")
+        .contains("keys stay on 2 of the 3 partitions");
+    assertThat(
+            String.join(" ", lines("topic", "expand", "pinned", "--partitions=3", "--remap-keys")))
+        .startsWith("remapped topic pinned warning: Keys were remapped");
+    expect("created channel c of topic pinned", "channel", "create", "pinned", "c");
+    assertThat(lines("channel", "config", "pinned", "c", "order-by=key"))
+        .anyMatch(line -> line.matches("order-by +key +key +channel"))
+        .anyMatch(line -> line.startsWith("warning: Keys were remapped"));
+    expectFailure("order-by: must be key, partition,", "channel config pinned c order-by=json:");
+  }
+
+  @Test
+  void commandsSayWhenThereIsNothingToDo() throws Exception {
+    expect("created topic zz", "topic", "create", "zz", "--partitions=2");
+    expect("topic zz already exists with 2 partitions", "topic", "create", "zz");
+    expect("topic zz already has 2 partitions", "topic", "expand", "zz", "--partitions=2");
+    expectFailure("already exists with 2 partitions, not 8", "topic create zz --partitions=8");
+    expectFailure("2", "topic expand zz --partitions=1");
+    expect("topic zz is not paused", "topic", "unpause", "zz");
+    expect("topic zz has no unfinished messages", "topic", "empty", "zz", "--yes");
+    expect("created channel c of topic zz", "channel", "create", "zz", "c");
+    expect("channel c of topic zz already exists", "channel", "create", "zz", "c");
+    expect("paused channel c of topic zz", "channel", "pause", "zz", "c");
+    expect("channel c of topic zz is already paused", "channel", "pause", "zz", "c");
+    expect("deleted channel c of topic zz", "channel", "delete", "zz", "c", "--yes");
+    expectFailure("topic zz has no channel c", "channel delete zz c --yes");
+    expect("deleted topic zz", "topic", "delete", "zz", "--yes");
+    expectFailure("topic zz does not exist", "topic delete zz --yes");
+  }
+
+  private void expectFailure(String problem, String command) {
+    out.reset();
+    err.reset();
+    assertThat(herald(command.split(" ", -1))).as(command).isEqualTo(1);
+    assertThat(err.toString(UTF_8)).contains(problem);
+    assertThat(out.toString(UTF_8)).isEmpty();
+  }
+
+  @Test
+  void aTimeBeforeTheOldestMessageMeansThatMessage() {
+    lines("publish", "young", "one");
+    lines("channel", "create", "young", "c", "--from=1h");
+    lines("channel", "seek", "young", "c", "--to=end");
+    err.reset();
+    assertThat(lines("channel", "seek", "young", "c", "--to=1h").get(0)).startsWith("1 replayed");
+    assertThat(err.toString(UTF_8)).contains("starting at the oldest");
+  }
+
+  @Test
+  void tailConsumesOnlyFromANamedChannel() throws Exception {
+    lines("topic", "create", "look", "--partitions=2");
+    lines("publish", "look", "one", "--key=a");
+    lines("publish", "look", "two", "--key=b");
+    String id = lines("publish", "look", "three", "--key=José", "-H", "a b=c&d").get(0);
+    assertThat(lines("tail", "look", "-n", "2")).containsExactly("two", "three");
+    assertThat(lines("tail", "look", "-n", "1", "--from=1h")).containsExactly("one");
+    JsonNode last = json("tail", "look", "-n", "1");
+    assertThat(last.toString())
+        .startsWith("{\"id\":\"" + id + "\",\"timestamp\":\"20")
+        .contains("\"key\":\"José\",\"headers\":{\"a b\":\"c&d\"},\"body\":\"three\"");
+    assertThat(channels("look")).isEmpty();
+    assertThat(describe("look").path("held").asInt()).isEqualTo(3);
+
+    assertThat(lines("tail", "look", "-n", "3", "--channel=c", "--json"))
+        .hasSize(3)
+        .contains(last.toString());
+    Await.until(
+        "the messages are finished",
+        () -> describe("look").at("/channels/0/lag_messages").asInt(-1),
+        lag -> lag == 0);
+  }
+
+  @Test
+  void tailWaitsForATopicWithoutCreatingIt() throws Exception {
+    AdminCommandsTest other = new AdminCommandsTest();
+    FutureTask<List<String>> tail = new FutureTask<>(() -> other.lines("tail", "later", "-n", "2"));
+    new Thread(tail).start();
+    Await.until("it waits", () -> other.err.toString(UTF_8).contains("waiting for topic later"));
+    assertThat(topics()).doesNotContain("later");
+    lines("publish", "later", "one");
+    Await.until("it prints", () -> other.out.toString(UTF_8).equals("one\n"));
+    lines("publish", "later", "two");
+    assertThat(tail.get(Await.limitMillis(), TimeUnit.MILLISECONDS)).containsExactly("one", "two");
+  }
+
+  @Test
+  void theServerMayComeFirstAndBeAListOfUrls() {
+    String servers = FreePort.address() + ",http://" + node.http() + "/";
+    assertThat(run("-s", servers, "cluster", "status")).as("%s", err).isZero();
+    assertThat(run("topic", "--server=" + servers, "list", "--interval=0")).as("%s", err).isZero();
+  }
+
+  @Test
+  void anUnknownChannelIsNamed() {
+    lines("topic", "create", "typo");
+    for (String command :
+        List.of("dead-letters", "channel peek", "channel config", "channel pause", "stat")) {
+      err.reset();
+      assertThat(herald((command + " typo biling").split(" ", -1))).as(command).isOne();
+      assertThat(err.toString(UTF_8)).isEqualTo("herald: topic typo has no channel biling\n");
+    }
+  }
+
+  @Test
+  void shortBodiesStayWithTheirMessages() {
+    lines("topic", "create", "short");
+    lines("channel", "create", "short", "c");
+    lines("publish", "short", "b".repeat(24), "--key=customer-17");
+    lines("publish", "short", "tiny");
+    Await.until(
+        "both wait",
+        () -> lines("channel", "peek", "short", "c").contains("2 of 2 ready messages"));
+    assertThat(lines("channel", "peek", "short", "c"))
+        .doesNotContain("")
+        .anyMatch(line -> line.matches("ID +PUBLISHED +ATTEMPTS +KEY +BODY"))
+        .anyMatch(line -> line.matches("\\p{XDigit}{16} .* tiny"))
+        .anyMatch(line -> line.endsWith("b".repeat(24)));
+  }
+
+  @Test
+  void discardedMessagesAreReported() throws Exception {
+    String warning = "Consumers of lossy/c have probably discarded 1 message after five attempts.";
+    try (NsqConnection consumer = NsqConnection.open(node.tcp().socketAddress())) {
+      consumer.identify("{\"user_agent\":\"go-nsq/1.1.0\"}");
+      consumer.sub("lossy", "c");
+      consumer.rdy(1);
+      lines("publish", "lossy", "x");
+      for (int attempt = 1; attempt < 6; attempt++) {
+        consumer.req(NodeUnderTest.next(consumer).id(), Duration.ZERO);
+      }
+      consumer.fin(NodeUnderTest.next(consumer).id());
+      Await.until(
+          "status warns",
+          () -> String.join(" ", lines("status", "--interval=0")).contains(warning));
+    }
+    assertThat(String.join(" ", lines("channel", "describe", "lossy", "c")))
+        .contains(warning, "herald channel peek lossy c --state=gave_up");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"start", "config show", "nsqd", "nsqlookupd", "nsqadmin"})
+  void theHelpOfSettingsFits80Columns(String command) {
+    assertThat(run((command + " --help").split(" ", -1))).isZero();
+    assertThat(out.toString(UTF_8).lines().filter(line -> line.length() > 80)).isEmpty();
+  }
+
+  @Test
+  void allTablesFit80ColumnsWithTheLongestNames() throws Exception {
+    String topic = "t".repeat(64);
+    String channel = "c".repeat(64);
+    lines("topic", "create", topic, "--partitions=2");
+    lines("channel", "create", topic, channel);
+    lines(
+        "channel",
+        "config",
+        topic,
+        channel,
+        "trace-one-in=1",
+        "dead-letter-topic=" + "d".repeat(64));
+    lines("publish", topic, "x".repeat(3000), "--key=" + "k".repeat(200));
+    try (NsqConnection consumer = NsqConnection.open(node.tcp().socketAddress())) {
+      consumer.sub(topic, channel);
+      consumer.rdy(1);
+      String id = NodeUnderTest.next(consumer).id();
+      String commands =
+          """
+          status --interval=0, topic list --interval=1ms, topic describe T, topic config T,
+          channel list --interval=0, channel list T --interval=0, channel describe T C,
+          channel config T C, channel peek T C --state=inflight, stat T C -n 1 --interval=1ms,
+          channel seek T C --to=end --dry-run, search T, trace T ID, verify T, cluster status""";
+      for (String command : commands.split(",\\s", -1)) {
+        String line = command.replace("T", topic).replace("C", channel).replace("ID", id);
+        assertThat(lines(line.split(" ", -1)))
+            .as(command)
+            .hasSizeGreaterThan(1)
+            .filteredOn(text -> !text.matches("(key|body, utf-8 .truncated.): .*"))
+            .allSatisfy(text -> assertThat(text).hasSizeLessThanOrEqualTo(80));
+      }
+      JsonNode listed = json("channel", "list", topic, "--interval=1ms").at("/channels/0");
+      assertThat(listed.path("consumers").asInt()).isEqualTo(1);
+      assertThat(listed.path("in_flight").asInt()).isEqualTo(1);
+      assertThat(listed.path("in_rate").isNumber()).isTrue();
+    }
+    out.reset();
+    assertThat(run("config", "show")).isZero();
+    assertThat(out.toString(UTF_8).lines()).allMatch(text -> text.length() <= 80);
+  }
+
+  @Test
+  void everyCommandHasExamplesThatParse() {
+    CommandLine herald = HeraldCommand.complete(new PrintStream(out, true, UTF_8));
+    List<CommandLine> commands = new ArrayList<>(herald.getSubcommands().values());
+    for (int i = 0; i < commands.size(); i++) {
+      CommandSpec command = commands.get(i).getCommandSpec();
+      commands.addAll(command.subcommands().values());
+      String examples = command.usageMessage().headerHeading();
+      assertThat(examples)
+          .as(command.qualifiedName())
+          .contains(command.qualifiedName().replace("nsq_pubsub", "pubsub"));
+      if (examples.startsWith("Examples:") && command.subcommands().isEmpty()) {
+        for (String example : examples.split("%n", -1)) {
+          if (example.startsWith("  herald ")) {
+            String words = example.replaceAll("  herald | <.*", "").replaceAll("'[^']*'", "x");
+            herald.parseArgs(words.split(" ", -1));
+          }
+        }
+      }
+    }
+  }
+
+  private List<String> topics() throws Exception {
+    return json("topic", "list", "--interval=0").findValuesAsText("topic");
+  }
+
+  private List<String> channels(String topic) throws Exception {
+    return json("channel", "list", topic, "--interval=0").findValuesAsText("channel");
   }
 
   private void expect(String line, String... command) {
@@ -440,15 +743,15 @@ class AdminCommandsTest {
   /** Runs a command that connects to this node, unless it names another. */
   private int herald(String... command) {
     List<String> arguments = new ArrayList<>(List.of(command));
-    if (arguments.stream().noneMatch(argument -> argument.startsWith("--http"))) {
-      arguments.addAll(List.of("--http", node.http().toString()));
+    if (arguments.stream().noneMatch(argument -> argument.startsWith("--server"))) {
+      arguments.addAll(List.of("--server", node.http().toString()));
     }
     return run(arguments.toArray(String[]::new));
   }
 
   private int run(String... arguments) {
     return HeraldCommand.run(
-        settings -> {
+        (settings, serving) -> {
           throw new AssertionError("starts nothing");
         },
         new PrintStream(out, true, UTF_8),

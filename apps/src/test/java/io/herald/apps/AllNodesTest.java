@@ -49,7 +49,7 @@ class AllNodesTest {
     NODES.get(1).post("/topic/create?topic=away");
     Await.until(
         "each node knows what is on the other",
-        () -> run("topic", "describe", "away", "--http=" + http(0)),
+        () -> run("topic", "describe", "away", "--server=" + http(0)),
         status -> status == 0);
     Await.until(
         "the other topic is known as well",
@@ -81,7 +81,7 @@ class AllNodesTest {
   }
 
   private String text(String command) {
-    String[] words = (command + " --http=" + http(0)).split(" ");
+    String[] words = (command + " --server=" + http(0)).split(" ");
     assertThat(herald(words)).as(err.toString(UTF_8)).isZero();
     return out.toString(UTF_8);
   }
@@ -92,8 +92,10 @@ class AllNodesTest {
 
   @Test
   void outputCoversAllNodes() throws Exception {
-    assertThat(text("topic list")).isEqualTo("away\norders\n");
-    assertThat(text("topic list --this-node")).isEqualTo("orders\n");
+    assertThat(json("topic list --interval=0").findValuesAsText("topic"))
+        .containsExactly("away", "orders");
+    assertThat(json("topic list --interval=0 --this-node").findValuesAsText("topic"))
+        .containsExactly("orders");
     assertThat(text("topic describe orders"))
         .startsWith("topic orders: 3 messages, ")
         .contains(" in 2 partitions on 2 nodes")
@@ -102,7 +104,11 @@ class AllNodesTest {
     assertThat(json("topic describe orders --this-node").path("messages").asInt()).isEqualTo(1);
     assertThat(json("channel describe orders billing").path("depth").asInt()).isEqualTo(3);
     assertThat(text("channel describe orders billing").lines()).hasSize(4);
-    assertThat(text("channel list orders")).isEqualTo("billing\n");
+    assertThat(text("channel list orders --interval=0")).containsPattern("\nbilling +3 ");
+    assertThat(text("channel peek orders billing"))
+        .containsSubsequence("first", "second", "third", "3 of 3 ready messages");
+    assertThat(text("tail orders -n 3")).isEqualTo("first\nsecond\nthird\n");
+    assertThat(text("status --interval=0")).contains(http(0), http(1));
   }
 
   @Test
@@ -114,7 +120,8 @@ class AllNodesTest {
     JsonNode third = found.path("messages").get(2);
     assertThat(third.path("node").asText()).isEqualTo(http(1));
     assertThat(text("trace orders " + third.path("id").asText())).contains("\"third\"");
-    assertThat(text("search orders --limit=1")).contains("--this-node --http=" + http(1));
+    assertThat(text("search orders --limit=1").replace('\n', ' '))
+        .contains("--this-node --server=" + http(1));
     assertThat(text("verify orders")).contains(http(1)).contains("no differences in 2 channels");
   }
 
@@ -127,8 +134,9 @@ class AllNodesTest {
     }
     Await.until(
         "each node knows what is on the other",
-        () -> json("channel describe bills billing").path("depth").asInt(),
-        depth -> depth == 2);
+        () -> json("topic describe bills").path("messages").asInt(), // asks the registry's nodes
+        count -> count == 2);
+    assertThat(json("channel describe bills billing").path("depth").asInt()).isEqualTo(2);
     assertThat(text("channel pause bills billing"))
         .isEqualTo("paused channel billing of topic bills on 2 nodes\n");
     for (NodeUnderTest node : NODES) {
@@ -139,10 +147,11 @@ class AllNodesTest {
     text("channel unpause bills billing --this-node");
     assertThat(json("channel describe bills billing").path("paused").asBoolean()).isTrue();
     assertThat(text("channel seek bills billing --to=end")).startsWith("0 replayed, 2 skipped");
+    assertThat(text("channel create bills old --from=1h")).contains(http(0), http(1));
     text("topic config bills ttl=1h");
     assertThat(text("topic config bills")).contains("1h");
     text("topic config bills ttl=2h --this-node");
-    assertThat(herald("topic", "config", "bills", "--http=" + http(0))).isEqualTo(3);
+    assertThat(herald("topic", "config", "bills", "--server=" + http(0))).isEqualTo(3);
     assertThat(err.toString(UTF_8)).contains("incomplete: ", " has different settings");
     Path file = Files.writeString(directory.resolve("topics.yaml"), "bills: {ttl: 3h}");
     assertThat(text("topic apply " + file)).isEqualTo("topic bills: ttl=3h\n");
@@ -164,16 +173,17 @@ class AllNodesTest {
       lookup.writeBytes(nsqd + "REGISTER orders billing\n");
       Await.until("it is known", AllNodesTest::statusOfListAndDescribe, List.of(3, 3)::equals);
       for (String command : List.of("topic describe orders", "search orders", "verify orders")) {
-        assertThat(herald((command + " --http=" + http(0)).split(" "))).isEqualTo(3);
+        assertThat(herald((command + " --server=" + http(0)).split(" "))).isEqualTo(3);
         assertThat(out.toString(UTF_8)).isNotEmpty();
         assertThat(err.toString(UTF_8))
             .startsWith("herald: incomplete: 127.0.0.1:1: it is an nsqd");
       }
-      assertThat(herald("channel", "pause", "orders", "billing", "--http=" + http(0))).isEqualTo(3);
+      assertThat(herald("channel", "pause", "orders", "billing", "--server=" + http(0)))
+          .isEqualTo(3);
       assertThat(out.toString(UTF_8)).endsWith(" on 2 nodes\n");
       assertThat(err.toString(UTF_8)).contains("127.0.0.1:1: connection refused");
       Path file = Files.writeString(directory.resolve("topics.yaml"), "orders:\naway:");
-      assertThat(herald("topic", "apply", file.toString(), "--http=" + http(0))).isEqualTo(3);
+      assertThat(herald("topic", "apply", file.toString(), "--server=" + http(0))).isEqualTo(3);
       assertThat(out).hasToString("topic orders: unchanged\ntopic away: unchanged\n");
     }
     Await.until("it is gone", AllNodesTest::statusOfListAndDescribe, List.of(0, 0)::equals);
@@ -182,7 +192,8 @@ class AllNodesTest {
 
   /** An nsqd and its topic are two rows of the registry, which need not arrive together. */
   private static List<Integer> statusOfListAndDescribe() {
-    String node = "--http=" + http(0);
-    return List.of(run("topic", "list", node), run("topic", "describe", "orders", node));
+    String node = "--server=" + http(0);
+    return List.of(
+        run("topic", "list", "--interval=0", node), run("topic", "describe", "orders", node));
   }
 }

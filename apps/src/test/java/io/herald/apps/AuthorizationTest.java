@@ -81,6 +81,8 @@ class AuthorizationTest {
             caller("root", "admin"),
             caller("reader", "read"),
             caller("worker", "publish,consume"),
+            caller("consumer", "consume"),
+            caller("byid", "publish,consume", "byid"),
             caller("shop", "admin", "shop"),
             caller("team", "admin", "shop.*"));
     node =
@@ -285,6 +287,7 @@ class AuthorizationTest {
         .anyMatch(entry -> entry.value().equals("channel c: dead-letter-topic=all.dead"));
     expect(403, "team", "nsqd POST /channel/redrive?topic=shop1&channel=c");
     expect(403, "team", "nsqd GET /channel/peek?topic=shop1&channel=c&state=dead");
+    expect(403, "team", "nsqd GET /channel/dead/reasons?topic=shop1&channel=c");
   }
 
   @Test
@@ -301,6 +304,25 @@ class AuthorizationTest {
     expect(404, "root", "nsqd GET /topic/config?topic=jobs.c.dead");
     assertThat(json("/channel/peek?topic=jobs&channel=c&state=deferred").path("total").asInt())
         .isOne();
+  }
+
+  @Test
+  void deadLetteringOverHttpNeedsTheSamePermission() throws Exception {
+    declare("root", "byid", "");
+    expect(200, "root", "nsqd POST /pub?topic=byid x");
+    try (NsqConnection consumer = consumer("guest", "byid")) {
+      String requeue = "nsqd POST /channel/requeue?topic=byid&channel=c&id=";
+      String id = "";
+      for (int attempt = 0; attempt < 11; attempt++) { // more than the default limit
+        consumer.send(id.isEmpty() ? "NOP\n" : "REQ " + id + " 0\n");
+        id = NodeUnderTest.next(consumer).id();
+        expect(200, "consumer", requeue + id + "&reason=no");
+      }
+      expect(403, "consumer", requeue + id + "&dead=no");
+      expect(403, "byid", requeue + id + "&dead=no");
+      expect(404, "root", "nsqd GET /topic/config?topic=byid.c.dead");
+      expect(200, "worker", requeue + id + "&dead=no");
+    }
   }
 
   @Test
@@ -332,17 +354,17 @@ class AuthorizationTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "topic list",
-        "topic list --json",
-        "channel list shop",
-        "channel list shop --json",
+        "topic list --interval=0",
+        "topic list --interval=0 --json",
+        "channel list shop --interval=0",
+        "channel list shop --interval=0 --json",
         "channel describe shop c",
         "channel describe shop c --json"
       })
   void nothingFromAnNsqdControlsTheTerminal(String command) {
     ByteArrayOutputStream printed = new ByteArrayOutputStream();
     PrintStream both = new PrintStream(printed, true, UTF_8);
-    String line = command + " --http=" + node.running().http() + " --token=" + TOKENS.get("root");
+    String line = command + " --server=" + node.running().http() + " --token=" + TOKENS.get("root");
 
     assertThat(HeraldCommand.run(Main.NODE, both, both, line.split(" ", -1)))
         .as("%s", printed)

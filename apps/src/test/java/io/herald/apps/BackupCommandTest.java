@@ -120,8 +120,9 @@ class BackupCommandTest {
     Path file = directory.resolve("today");
     NodeUnderTest node = new NodeUnderTest(directory.resolve("data"));
     node.publish("t", "a message");
-    String http = "--http=" + node.running().http();
-    assertThat(run("backup", file.toString(), "--topic=none", http)).contains("no such topic");
+    String http = "--server=" + node.running().http();
+    assertThat(run("backup", file.toString(), "--topic=none", http))
+        .contains("topic none does not exist");
     assertThat(run("backup", directory.toString(), http)).contains("is not a regular file");
     assertThat(file).doesNotExist();
     assertThat(run("backup", file.toString(), http)).isEmpty();

@@ -3,7 +3,7 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.apps.cluster.AkkaStartupLog;
+import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import java.io.IOException;

@@ -2,18 +2,22 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import akka.actor.ExtendedActorSystem;
 import akka.remote.RemoteActorRefProvider;
 import akka.remote.artery.ArteryTransport;
 import akka.stream.stage.GraphStageLogic;
-import io.herald.apps.cluster.AkkaStartupLog;
+import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyFormat;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.file.Files;
@@ -21,6 +25,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.util.HexFormat;
+import java.util.Set;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocket;
@@ -86,6 +92,36 @@ class ClusterTlsTest {
         ClusterNode second = ClusterNode.startAt("localhost")) {
       second.join(first);
       Await.until("both are members", second::members, members -> members.size() == 2);
+    }
+  }
+
+  /** A firewall may reset only the other end of a connection, and this end then hears nothing. */
+  @Test
+  @Tag("long")
+  void aHandshakeWithoutAResponseIsAbandoned() throws Exception {
+    try (var silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      ClusterTls.reconnectUnless(seed.system(), Set::of);
+      String other = "akka://herald@127.0.0.1:" + silent.getLocalPort() + "/user";
+      seed.system().classicSystem().actorSelection(other).tell("hello", null);
+      silent.setSoTimeout(Await.limitMillis());
+      try (Socket first = silent.accept()) {
+        first.setSoTimeout(Await.limitMillis());
+        Throwable end = catchThrowable(() -> first.getInputStream().readAllBytes());
+        assertThat(end instanceof SocketTimeoutException).as("still open").isFalse();
+      }
+    }
+  }
+
+  @Test
+  void aHandshakeInTinyFragmentsIsAborted() throws Exception {
+    try (var client = new Socket(seed.endpoint().host(), seed.endpoint().port())) {
+      client.setSoTimeout(45_000); // shorter than the handshake timeout
+      String longHello = "160303000401007ff0";
+      client
+          .getOutputStream()
+          .write(HexFormat.of().parseHex(longHello + "160303000103".repeat(200)));
+      Throwable end = catchThrowable(() -> client.getInputStream().readAllBytes());
+      assertThat(end instanceof SocketTimeoutException).as("still open").isFalse();
     }
   }
 

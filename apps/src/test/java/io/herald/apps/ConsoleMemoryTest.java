@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** A view's memory grows with the number of topics, so it counts against the client budget. */
+/** The console's views, which grow with the topics, and its publishes use the client budget. */
 @Isolated("fills the client budget of the whole JVM")
 class ConsoleMemoryTest {
   private final HttpClient client =
@@ -26,11 +26,7 @@ class ConsoleMemoryTest {
 
   @Test
   void aViewOfManyTopicsNeedsClientMemory(@TempDir Path data) throws Exception {
-    List<String> flags = new ArrayList<>(List.of("--data-path=" + data));
-    for (String server : List.of("tcp", "http", "lookup-tcp", "lookup-http", "console")) {
-      flags.add("--" + server + "-address=127.0.0.1:0");
-    }
-    RunningNode node = Node.start(SettingsLoader.load(flags, Map.of()));
+    RunningNode node = start(data);
     try {
       for (int i = 0; i < 100; i++) {
         assertThat(status("POST", node.lookupHttp(), "/topic/create?topic=t" + i)).isEqualTo(200);
@@ -49,10 +45,38 @@ class ConsoleMemoryTest {
     }
   }
 
+  @Test
+  void aPublishThroughTheConsoleReservesItsMemoryOnce(@TempDir Path data) throws Exception {
+    RunningNode node = start(data);
+    HeapBudget clients = HeapBudget.CLIENTS;
+    long taken = clients.bytesMax() - clients.bytes() - 2_900_000; // a publish takes 2 MiB
+    clients.add(taken);
+    try {
+      Endpoint console = node.console().orElseThrow();
+      assertThat(status("POST", console, "/do/pub?topic=big", "x".repeat(1_000_000)))
+          .isEqualTo(200);
+    } finally {
+      clients.add(-taken);
+      node.stop().run();
+    }
+  }
+
+  private static RunningNode start(Path data) throws Exception {
+    List<String> flags = new ArrayList<>(List.of("--data-path=" + data));
+    for (String server : List.of("tcp", "http", "lookup-tcp", "lookup-http", "console")) {
+      flags.add("--" + server + "-address=127.0.0.1:0");
+    }
+    return Node.start(SettingsLoader.load(flags, Map.of()));
+  }
+
   private int status(String method, Endpoint address, String target) throws Exception {
+    return status(method, address, target, "");
+  }
+
+  private int status(String method, Endpoint address, String target, String body) throws Exception {
     HttpRequest request =
         HttpRequest.newBuilder(URI.create("http://" + address + target))
-            .method(method, BodyPublishers.noBody())
+            .method(method, BodyPublishers.ofString(body))
             .build();
     return client.send(request, BodyHandlers.discarding()).statusCode();
   }

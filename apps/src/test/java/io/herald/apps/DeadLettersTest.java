@@ -15,9 +15,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -60,6 +62,7 @@ class DeadLettersTest {
   @Test
   void aMessageRequeuedTooOftenIsDeadLetteredWithItsDetailsAndOthersContinue() throws Exception {
     node.post("/channel/config?topic=t&channel=c&max-attempts=3");
+    node.post("/message/trace/enable?topic=t");
     node.publish("t", "poison");
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
       ReceivedMessage poison = next(consumer);
@@ -84,6 +87,10 @@ class DeadLettersTest {
         assertThat(letter.path("body").asText()).isEqualTo("poison");
       }
       expectDeadInEveryView(poison.id());
+      JsonNode timeline =
+          node.get("/message/trace?topic=t&id=" + poison.id()).at("/channels/0/timeline");
+      assertThat(timeline.get(timeline.size() - 1).toString())
+          .contains("\"event\":\"dead_lettered\",\"attempts\":3");
       node.restart();
       expectDeadInEveryView(poison.id());
     }
@@ -220,6 +227,23 @@ class DeadLettersTest {
     assertThat(again.values()).allSatisfy(each -> assertThat(each).isSorted());
   }
 
+  @Test
+  void aRedrivenMessageFollowsItsKeyToAnotherPartition() throws Exception {
+    node.post("/channel/config?topic=t&channel=c&max-attempts=1&order-by=key");
+    node.post("/topic/partition/expand?topic=t&partition_num=2");
+    node.restart();
+    try (NsqConnection consumer = node.consumer("t", "c", 1)) {
+      node.publish("t&key=a", "poison");
+      ReceivedMessage poison = next(consumer);
+      assertThat(partition(poison)).as("the key is still pinned").isZero();
+      consumer.req(poison.id(), Duration.ZERO);
+      awaitDead(1);
+      node.post("/topic/partition/expand?topic=t&partition_num=2&remap-keys=true");
+      assertThat(node.herald("redrive", "t", "c")).contains("redrove 1 message");
+      assertThat(partition(next(consumer))).isEqualTo(1);
+    }
+  }
+
   private static long partition(ReceivedMessage delivery) throws Exception {
     return MessageId.partition(MessageId.decode(delivery.id().getBytes(US_ASCII), 0));
   }
@@ -238,6 +262,10 @@ class DeadLettersTest {
       }
     }
     awaitDead(30);
+    assertThat(node.herald("dead-letters", "t", "c", "-n", "2"))
+        .contains("REASON", "2 of 30 dead letters");
+    assertThat(node.herald("dead-letters", "t", "c", "--by-reason")).containsPattern("\n30 ");
+    assertThat(node.herald("redrive", "t", "c", "--reason=other")).contains("redrove 0 messages");
     assertThat(node.herald("redrive", "t", "c", "--dry-run"))
         .contains("would redrive 30 messages from t.c.dead to t/c");
     assertThat(node.post("/channel/redrive?topic=t&channel=c&contains=message+7").toString())
@@ -247,7 +275,10 @@ class DeadLettersTest {
     assertThat(node.get("/channel/peek?topic=t&channel=c&state=dead&limit=99").path("messages"))
         .as("those that were sent back are not dead any more")
         .hasSize(28);
-    assertThat(node.herald("redrive", "t", "c", "--limit=5")).contains("redrove 5 messages");
+    assertThat(node.herald("dead-letters", "t", "c", "-n", "2")).contains("2 of 28 dead letters");
+    assertThat(node.counts("t.c.dead", "redrive").path("ready").asLong()).isEqualTo(28);
+    assertThat(node.herald("redrive", "t", "c", "--limit=5"))
+        .contains("redrove 5 messages", "stopped at --limit=5; 23 dead letters left in t.c.dead");
     assertThat(node.herald("redrive", "t", "c")).contains("redrove 23 messages");
     assertThat(node.herald("redrive", "t", "c")).contains("redrove 0 messages");
     node.restart();
@@ -276,6 +307,79 @@ class DeadLettersTest {
         inFlight -> inFlight == 0);
   }
 
+  /** There are more of them than the command redrives with one request. */
+  @Test
+  void aRedriveLeavesTheMessagesThatFailAgainWhileItRuns() throws Exception {
+    int count = 1100;
+    try (NsqConnection consumer = node.consumer("t", "c", count);
+        NsqConnection publisher = node.connection()) {
+      FutureTask<Void> failing =
+          new FutureTask<>(
+              () -> {
+                for (int n = 0; n < 3 * count; n++) {
+                  consumer.send("REQ " + next(consumer).id() + " 0 dead=again\n");
+                }
+                return null;
+              });
+      new Thread(failing).start();
+      publisher.mpub("t", Collections.nCopies(count, "m".getBytes(US_ASCII)));
+      awaitDead(count);
+      JsonNode outcome = node.post("/channel/redrive?topic=t&channel=c&limit=10000");
+      assertThat(outcome.path("redriven").asInt()).isEqualTo(count);
+      awaitDead(2L * count);
+      assertThat(node.herald("redrive", "t", "c")).containsPattern("redrove 1,?100 messages");
+      failing.get();
+    }
+  }
+
+  @Test
+  void deadFalseIsRejected() throws Exception {
+    node.publish("t", "healthy");
+    try (NsqConnection consumer = node.consumer("t", "c", 1)) {
+      String id = next(consumer).id();
+      consumer.send("REQ " + id + " 0 dead=false\n");
+      assertThat(consumer.reply().text()).startsWith("E_REQ_FAILED").contains("not a flag");
+      JsonNode error = node.post(400, "/channel/requeue?topic=t&channel=c&dead=0&id=" + id);
+      assertThat(error.path("message").asText()).contains("not a flag");
+    }
+  }
+
+  /** After a restart, the channel no longer knows which consumer had the message. */
+  @Test
+  void deadLetteringByIdCanBeRetried() throws Exception {
+    node.publish("t", "poison");
+    String id;
+    String dead = "/channel/requeue?topic=t&channel=c&dead=no&id=";
+    try (NsqConnection consumer = node.consumer("t", "c", 1)) {
+      id = next(consumer).id();
+      node.post(dead + id);
+      node.post(dead + id);
+    }
+    node.restart();
+    try (NsqConnection consumer = node.consumer("t", "c", 1)) {
+      node.post(dead + id);
+      consumer.send("FIN " + id + "\nREQ " + id + " 0\n");
+      assertThat(consumer.reply().text()).as("only the second answer").startsWith("E_REQ_FAILED");
+    }
+    assertThat(deadIds("")).containsExactly(id);
+  }
+
+  /** Half of a character could not be sent back in a query. */
+  @Test
+  void aLongReasonIsTruncatedBetweenCharacters() throws Exception {
+    String kept = "x".repeat(999);
+    String reason = kept + "%F0%9F%92%A5tail";
+    node.publish("t", "over TCP");
+    node.publish("t", "over HTTP");
+    try (NsqConnection consumer = node.consumer("t", "c", 2)) {
+      consumer.send("REQ " + next(consumer).id() + " 0 dead=" + reason + "\n");
+      node.post("/channel/requeue?topic=t&channel=c&id=" + next(consumer).id() + "&dead=" + reason);
+      awaitDead(2);
+    }
+    JsonNode outcome = node.post("/channel/redrive?topic=t&channel=c&reason=" + kept + "%E2%80%A6");
+    assertThat(outcome.path("redriven").asInt()).isEqualTo(2);
+  }
+
   /** As Herald's clients do. The channel itself has no limit. */
   @Test
   void aConsumerReportsTheReasonAndDeadLettersAMessage() throws Exception {
@@ -297,6 +401,64 @@ class DeadLettersTest {
     JsonNode dead = node.get("/channel/peek?topic=t&channel=c&state=dead").path("messages");
     assertThat(dead.findValuesAsText("reason")).containsExactly("no way", "café shut");
     assertThat(dead.findValuesAsText("attempts")).containsExactly("1", "10");
+  }
+
+  /** There are more dead letters than one round reads, and another channel shares the topic. */
+  @Test
+  void deadLettersAreCountedPagedAndRedrivenByReasonAndId() throws Exception {
+    node.post("/topic/create?topic=all.dead&partition_num=2");
+    node.post("/channel/create?topic=t&channel=other");
+    int count = 300;
+    List<String> ids = new ArrayList<>();
+    for (String channel : List.of("other", "c")) {
+      node.post("/channel/config?topic=t&dead-letter-topic=all.dead&channel=" + channel);
+    }
+    try (NsqConnection consumer = node.consumer("t", "c", count);
+        NsqConnection other = node.consumer("t", "other", count);
+        NsqConnection publisher = node.connection()) {
+      publisher.mpub("t", Collections.nCopies(count, "m".getBytes(US_ASCII)));
+      for (int n = 0; n < count; n++) {
+        ids.add(next(consumer).id());
+        consumer.send("REQ " + ids.get(n) + " 0 dead=" + (n % 100 == 99 ? "rare" : "usual") + "\n");
+        other.send("REQ " + next(other).id() + " 0 dead=rare\n");
+      }
+      awaitDead(count);
+    }
+    String channel = "?topic=t&channel=c";
+    JsonNode counted = node.get("/channel/dead/reasons" + channel);
+    assertThat(counted.toString())
+        .contains("\"dead_letter_topic\":\"all.dead\",\"total\":300")
+        .contains("\"other\":0,\"complete\":true");
+    assertThat(counted.findValuesAsText("reason")).containsExactly("usual", "rare");
+    assertThat(counted.findValuesAsText("count")).containsExactly("297", "3");
+
+    assertThat(deadIds("&limit=70")).containsExactlyElementsOf(ids);
+    assertThat(deadIds("&limit=2&reason=rare"))
+        .containsExactly(ids.get(99), ids.get(199), ids.get(299));
+    String two = "&id=" + ids.get(5) + "&id=" + ids.get(299);
+    assertThat(deadIds(two)).containsExactly(ids.get(5), ids.get(299));
+    assertThat(deadIds(two + "&reason=usual&reason=none")).containsExactly(ids.get(5));
+
+    String redrive = "/channel/redrive" + channel;
+    assertThat(node.post(redrive + two).path("redriven").asInt()).isEqualTo(2);
+    assertThat(node.post(redrive + "&reason=rare").path("redriven").asInt()).isEqualTo(2);
+    assertThat(node.post(redrive + "&reason=").path("redriven").asInt()).isZero();
+    assertThat(node.post(redrive + "&limit=295").path("more").asBoolean())
+        .as("the limit is reached in the last round")
+        .isTrue();
+    assertThat(deadIds("")).containsExactly(ids.get(298));
+  }
+
+  /** The IDs on all pages of dead letters. */
+  private List<String> deadIds(String parameters) throws Exception {
+    String peek = "/channel/peek?topic=t&channel=c&state=dead" + parameters;
+    JsonNode page = node.get(peek);
+    List<String> ids = new ArrayList<>(page.findValuesAsText("id"));
+    while (page.path("more").asBoolean()) {
+      page = node.get(peek + "&skip=" + page.path("next").asText());
+      ids.addAll(page.findValuesAsText("id"));
+    }
+    return ids;
   }
 
   @Test
@@ -346,6 +508,14 @@ class DeadLettersTest {
     assertThat(letter.at("/first/id").asText()).isEqualTo(last.get(0).id());
     assertThat(node.counts("t.c.dead", "back").path("deferred").asLong()).isEqualTo(1);
     assertThat(node.herald("redrive", "t.c.dead", "back")).contains("redrove");
+  }
+
+  /** The first dead letter creates the topic before its channel. */
+  @Test
+  void aDeadLetterTopicWithoutItsChannelHasNoDeadLetters() throws Exception {
+    node.post("/topic/create?topic=t.c.dead");
+    assertThat(deadIds("")).isEmpty();
+    assertThat(node.get("/channel/dead/reasons?topic=t&channel=c").path("reasons")).isEmpty();
   }
 
   @Test

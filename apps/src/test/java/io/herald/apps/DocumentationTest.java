@@ -220,7 +220,7 @@ class DocumentationTest {
           Tools.isCalledBy(words.get(0))
               ? Tools.spelledOut(
                   herald.getSubcommands().get(words.get(0)), words.toArray(String[]::new))
-              : words.toArray(String[]::new));
+              : HeraldCommand.commandFirst(words.toArray(String[]::new)));
       return "";
     } catch (ParameterException refused) {
       return refused.getMessage();

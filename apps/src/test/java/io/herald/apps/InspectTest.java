@@ -258,18 +258,18 @@ class InspectTest {
     String headers = "{\"traceparent\":\"" + traceparent + "\"}";
     post("/pub?topic=t&ext=" + URLEncoder.encode(headers, UTF_8), "hello");
     String id = ids("ready").get(0);
-    assertThat(herald("trace", "t", id, "--http=" + node.http())).isZero();
+    assertThat(herald("trace", "t", id, "--server=" + node.http())).isZero();
     assertThat(out.toString(UTF_8))
         .contains("message " + id + " of t", "\"hello\"", "unread")
         .contains("\ntrace id: 4bf92f3577b34da6a3ce929d0e0e4736\n");
-    assertThat(herald("verify", "--http=" + node.http())).isZero();
+    assertThat(herald("verify", "--server=" + node.http())).isZero();
     assertThat(out.toString(UTF_8)).contains("no differences in 1 channel");
-    assertThat(herald("verify", "none", "--http=" + node.http())).isEqualTo(2);
-    assertThat(err.toString(UTF_8)).contains("there is no such topic").hasLineCount(1);
+    assertThat(herald("verify", "none", "--server=" + node.http())).isEqualTo(2);
+    assertThat(err.toString(UTF_8)).contains("topic none does not exist").hasLineCount(1);
     assertThat(herald("verify", "--data-path=" + data())).isEqualTo(2);
     assertThat(err.toString(UTF_8)).contains("is used by another process");
     assertThat(herald("verify", "t", "--data-path=" + data())).isEqualTo(2);
-    assertThat(herald("verify", "--replicas", "--http=" + node.http())).isEqualTo(2);
+    assertThat(herald("verify", "--replicas", "--server=" + node.http())).isEqualTo(2);
     assertThat(err.toString(UTF_8)).contains("does not use the replicated store");
   }
 
@@ -320,7 +320,7 @@ class InspectTest {
     try {
       List<String> command = new ArrayList<>(List.of("verify"));
       command.addAll(List.of(options));
-      command.add("--http=127.0.0.1:" + other.getAddress().getPort());
+      command.add("--server=127.0.0.1:" + other.getAddress().getPort());
       return herald(command.toArray(String[]::new));
     } finally {
       other.stop(0);
@@ -381,7 +381,7 @@ class InspectTest {
     out.reset();
     err.reset();
     return HeraldCommand.run(
-        settings -> {
+        (settings, serving) -> {
           throw new AssertionError("starts nothing");
         },
         new PrintStream(out, true, UTF_8),

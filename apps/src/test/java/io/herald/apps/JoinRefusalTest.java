@@ -144,12 +144,7 @@ class JoinRefusalTest {
   void twoNodesCannotShareAClusterAddress() throws Exception {
     try (Fork node = start(directory, "--cluster-address=" + seedAddress)) {
       expectOneLine(
-          node,
-          "--cluster-address: cannot listen on "
-              + seedAddress
-              + ": [/"
-              + seedAddress
-              + "] Address already in use");
+          node, "--cluster-address: cannot listen on " + seedAddress + ": Address already in use");
     }
   }
 

@@ -41,7 +41,7 @@ class LauncherIT {
           .isEqualTo("Herald: an NSQ-compatible message broker that stores every message on disk.");
       assertThat(String.join("\n", herald.lines()))
           .contains("herald start ")
-          .contains("curl -d hello 'http://127.0.0.1:4151/pub?topic=greetings'");
+          .contains("herald publish greetings hello");
       assertThat(herald.errors()).isEmpty();
     }
   }
@@ -230,7 +230,9 @@ class LauncherIT {
       try (Fork node = launch(LAUNCHER, java, start).awaitLine("READY");
           Fork tail =
               launch(
-                  LAUNCHER, java, List.of("tail", "news", "-n", "1", "--nsqd-tcp-address=" + tcp));
+                  LAUNCHER,
+                  java,
+                  List.of("nsq_tail", "--topic=news", "-n", "1", "--nsqd-tcp-address=" + tcp));
           Producer producer = Producer.to(tcp)) {
         producer.publish("news", home.toString().getBytes(UTF_8));
         assertThat(tail.exitCode()).isZero();

@@ -26,7 +26,7 @@ class LostFilesTest {
     String[] command = {"verify", "--data-path=" + data};
     assertThat(
             HeraldCommand.run(
-                settings -> {
+                (settings, serving) -> {
                   throw new AssertionError("starts nothing");
                 },
                 print,

@@ -74,6 +74,7 @@ class NodeHttpTest {
           List.of(
               tombstone,
               "/topic/delete?cluster=true&topic=t&name_only=true",
+              "/cluster/drain",
               "/cluster/forget?cluster=true")) {
         HttpRequest plain =
             request("http", node.http(), change, "").POST(BodyPublishers.noBody()).build();
@@ -125,15 +126,19 @@ class NodeHttpTest {
 
       Path tokenFile = Files.writeString(directory.resolve("token"), token + "\n");
       String authorities = "--tls-root-ca-file=" + directory.resolve("ca.pem");
-      String[] list = {"topic", "list", "--http=" + https};
-      assertThat(herald(list, authorities, "--token-file=" + tokenFile)).isEqualTo("0: t\n");
-      assertThat(herald(list, authorities, "--token=" + token)).isEqualTo("0: t\n");
+      String[] list = {"topic", "list", "--interval=0", "--server=" + https};
+      assertThat(herald(list, authorities, "--token-file=" + tokenFile))
+          .startsWith("0: TOPIC ")
+          .contains("\nt ");
+      assertThat(herald(list, authorities, "--token=" + token))
+          .startsWith("0: TOPIC ")
+          .contains("\nt ");
       assertThat(herald(list, authorities))
-          .isEqualTo("1: herald: " + https + " returned 401 for /stats: UNAUTHORIZED\n");
+          .startsWith("1: herald: " + https + ": the request needs a valid token");
       assertThat(herald(list, "--tls")).startsWith("1: herald: " + https + ": TLS failed: ");
-      assertThat(herald(new String[] {"topic", "list", "--http=" + node.http()}))
+      assertThat(herald(new String[] {"topic", "list", "--server=" + node.http()}))
           .isEqualTo(
-              "1: herald: %s returned 403 for /stats: TLS_REQUIRED (HTTPS is on port %d)\n"
+              "1: herald: %s: this request requires HTTPS (HTTPS is on port %d)\n"
                   .formatted(node.http(), https.port()));
     } finally {
       node.stop().run();
@@ -299,7 +304,7 @@ class NodeHttpTest {
       ops.writeTo(files);
       assertThat(
               herald(
-                  new String[] {"cluster", "status", "--lookup-http-address=" + node.lookupHttp()},
+                  new String[] {"cluster", "status", "--server=" + node.lookupHttp()},
                   "--tls-root-ca-file=" + directory.resolve("ca.pem"),
                   "--tls-cert=" + files.resolve("cert.pem"),
                   "--tls-key=" + files.resolve("key.pem")))
@@ -333,7 +338,10 @@ class NodeHttpTest {
       HttpRequest drain =
           request("http", lookup, "/cluster/drain", "").POST(BodyPublishers.noBody()).build();
       assertThat(anybody.send(drain, BodyHandlers.ofString()).body())
-          .isEqualTo("{\"message\": \"TLS_REQUIRED\", \"https_port\": " + lookup.port() + "}");
+          .isEqualTo(
+              "{\"code\":\"TLS_REQUIRED\",\"message\":\"this request requires HTTPS\",\"https_port\":"
+                  + lookup.port()
+                  + "}");
       assertThat(get(anybody, "http", lookup, "/lookup?topic=t", "").body())
           .as("consumers find their topics as at nsqlookupd")
           .contains("\"producers\":[{");
@@ -379,7 +387,7 @@ class NodeHttpTest {
     String[] all = Stream.of(command, options).flatMap(Stream::of).toArray(String[]::new);
     int code =
         HeraldCommand.run(
-            settings -> {
+            (settings, serving) -> {
               throw new AssertionError("starts nothing");
             },
             both,

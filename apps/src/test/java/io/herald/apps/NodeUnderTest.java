@@ -100,6 +100,10 @@ final class NodeUnderTest {
     return send(status, request(target).GET());
   }
 
+  String text(String target) throws Exception {
+    return http.send(request(target).build(), BodyHandlers.ofString()).body();
+  }
+
   JsonNode post(String target) throws Exception {
     return post(200, target);
   }
@@ -132,12 +136,12 @@ final class NodeUnderTest {
   String herald(String... arguments) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     String[] all =
-        Stream.concat(Stream.of(arguments), Stream.of("--http=" + node.http()))
+        Stream.concat(Stream.of(arguments), Stream.of("--server=" + node.http()))
             .toArray(String[]::new);
     PrintStream print = new PrintStream(out, true, UTF_8);
     int status =
         HeraldCommand.run(
-            settings -> {
+            (settings, serving) -> {
               throw new AssertionError("starts nothing");
             },
             print,

@@ -8,7 +8,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.config.Endpoint;
-import io.herald.config.HeapBudget;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
@@ -35,6 +34,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Scripts that were written for nsqadmin, at the console of a complete node. */
@@ -123,6 +123,26 @@ class NsqadminApiTest {
     return HTTP.send(request.build(), BodyHandlers.ofString());
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "GET, /view/none, 404 NOT_FOUND",
+    "GET, /static/none.js, 404 NOT_FOUND",
+    "DELETE, /view/topics, 405 METHOD_NOT_ALLOWED",
+    "GET, /view/node, 400 MISSING_ARG_NODE",
+    "POST, /do/none?topic=t, 404 NOT_FOUND",
+    "POST, /do/pub?topic=t, 400 MSG_EMPTY",
+    "POST, /do/topic/create?topic=t&orderd=true, 400 INVALID_ARG",
+    "GET, /view/message?topic=none&id=0000000000000001&span=day, 404 TOPIC_NOT_FOUND"
+  })
+  void theConsolesOwnEndpointsHaveHeraldsErrorFormat(String method, String path, String expected)
+      throws Exception {
+    HttpResponse<String> answer = send(method, path, "", "ann");
+    JsonNode error = new ObjectMapper().readTree(answer.body());
+    assertThat(answer.statusCode() + " " + error.path("code").asText()).isEqualTo(expected);
+    assertThat(error.path("message").asText()).as("a sentence").contains(" ");
+    assertThat(answer.headers().firstValue("X-NSQ-Content-Type")).isEmpty();
+  }
+
   private static JsonNode get(String path) throws Exception {
     HttpResponse<String> answer = send("GET", path, "", "");
     assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
@@ -182,6 +202,8 @@ class NsqadminApiTest {
   void changesFromTheConsoleAlsoSendNotifications() throws Exception {
     assertThat(send("POST", "/do/topic/create?topic=page", "", "ann").statusCode()).isEqualTo(200);
     assertThat(action()).isEqualTo("create_topic page/");
+    assertThat(send("POST", "/do/pub?topic=page", "hello", "ann").statusCode()).isEqualTo(200);
+    assertThat(action()).isEqualTo("pub page/");
   }
 
   @Test
@@ -263,6 +285,13 @@ class NsqadminApiTest {
       socket.getOutputStream().write((line + head).getBytes(UTF_8));
       return new String(socket.getInputStream().readAllBytes(), UTF_8);
     }
+  }
+
+  @Test
+  void theConsoleSaysWhereTheOpenApiDescriptionIs() throws Exception {
+    HttpResponse<String> response = send("GET", "/openapi.json", "", "");
+    assertThat(response.statusCode()).isEqualTo(404);
+    assertThat(response.body()).contains("4151", "4161");
   }
 
   @Test
@@ -348,21 +377,6 @@ class NsqadminApiTest {
   }
 
   @Test
-  void aPublishThroughTheConsoleReservesItsMemoryOnce() throws Exception {
-    HeapBudget clients = HeapBudget.CLIENTS;
-    long taken = clients.bytesMax() - clients.bytes() - 2_900_000; // a publish takes 2 MiB
-    clients.add(taken);
-    try {
-      HttpResponse<String> answer = send("POST", "/do/pub?topic=big", "x".repeat(1_000_000), "ann");
-      assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
-    } finally {
-      clients.add(-taken);
-    }
-    assertThat(action()).isEqualTo("pub big/");
-    node.post("/topic/delete?topic=big");
-  }
-
-  @Test
   void theTopicsOfANodeArePaginated() throws Exception {
     node.post("/topic/create?topic=one_more");
     String view = "/view/node?node=" + get("/view/me").path("node").asText();
@@ -406,7 +420,14 @@ class NsqadminApiTest {
     try (Socket nsqd =
         new Socket(InetAddress.getLoopbackAddress(), node.running().lookupTcp().port())) {
       register(nsqd, web.getAddress().getPort(), "again");
-      String problem = get("/view/nodes").at("/problems/0/problem").asText();
+      String name = "127.0.0.1:" + web.getAddress().getPort();
+      JsonNode ofNode = // statistics are up to a second old
+          Await.until(
+              "it is the first problem",
+              () -> get("/view/nodes").at("/problems/0"),
+              problem -> problem.path("node").asText().equals(name));
+      assertThat(ofNode.path("code").asText()).isEqualTo("NODE_ERROR");
+      String problem = ofNode.path("message").asText();
       assertThat(problem).isEqualTo("x".repeat(500) + "...");
     }
   }

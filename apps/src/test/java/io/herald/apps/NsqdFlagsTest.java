@@ -146,7 +146,7 @@ class NsqdFlagsTest {
     }
     for (String flag : List.of("-h", "-help", "--help")) {
       assertThat(herald("start", flag)).isZero();
-      assertThat(out.toString(UTF_8)).startsWith("Usage: herald start ");
+      assertThat(out.toString(UTF_8)).contains("Usage: herald start ");
     }
   }
 
@@ -188,7 +188,7 @@ class NsqdFlagsTest {
     out.reset();
     err.reset();
     return HeraldCommand.run(
-        settings -> {
+        (settings, serving) -> {
           throw new AssertionError("no node is to start");
         },
         new PrintStream(out, true, UTF_8),

@@ -5,12 +5,15 @@ import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.broker.stats.Count;
 import io.herald.client.ClientSettings;
 import io.herald.config.Program;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
 import io.herald.config.SettingTable;
+import io.herald.http.route.ApiDescription;
 import io.herald.persistence.RecordSerializer;
 import io.herald.protocol.command.CommandDecoder;
 import io.herald.protocol.error.ErrorCode;
@@ -28,6 +31,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -299,6 +303,140 @@ class ReferenceTest {
             "commands", commands,
             "identify", table(fields, "Field", "Type"),
             "errors", table(errors, "Code", "Meaning")));
+  }
+
+  @Test
+  void httpApi() throws IOException {
+    JsonNode nsqd = ApiDescription.NSQD.openApi(false);
+    JsonNode lookup = ApiDescription.LOOKUP.openApi(false);
+    Map<String, String> schemas = new TreeMap<>();
+    for (JsonNode document : List.of(nsqd, lookup)) {
+      for (var schema : document.at("/components/schemas").properties()) {
+        schemas.put(schema.getKey(), schema(schema.getKey(), schema.getValue()));
+      }
+    }
+    check(
+        "http-api",
+        Map.of(
+            "introduction", nsqd.at("/info/description").asText(),
+            "nsqd", operations(nsqd, MissingNode.getInstance()),
+            "lookup", operations(lookup, nsqd),
+            "schemas", String.join("", schemas.values())));
+  }
+
+  /** The operations by tag. Those that are the same in {@code earlier} are only listed. */
+  private static String operations(JsonNode document, JsonNode earlier) {
+    Map<String, String> byTag = new LinkedHashMap<>();
+    List<String> same = new ArrayList<>();
+    for (var path : document.get("paths").properties()) {
+      for (var method : path.getValue().properties()) {
+        String route = method.getKey().toUpperCase(Locale.ROOT) + " " + path.getKey();
+        JsonNode operation = method.getValue();
+        if (operation.equals(earlier.path("paths").path(path.getKey()).path(method.getKey()))) {
+          same.add(code(route));
+        } else {
+          byTag.merge(
+              operation.at("/tags/0").asText(), operation(route, operation), String::concat);
+        }
+      }
+    }
+    StringBuilder page = new StringBuilder();
+    page.append(same.isEmpty() ? "" : "As on port 4151: " + String.join(", ", same) + ".\n\n");
+    byTag.forEach((tag, text) -> page.append("### " + tag + "\n\n" + text));
+    return page.toString();
+  }
+
+  private static String operation(String route, JsonNode operation) {
+    List<String> rows = new ArrayList<>();
+    for (JsonNode parameter : operation.get("parameters")) {
+      String in = parameter.get("in").asText();
+      String name = code(parameter.get("name").asText()) + (in.equals("header") ? " header" : "");
+      rows.add(member(name, parameter.get("required").asBoolean(), parameter));
+    }
+    if (operation.has("requestBody")) {
+      JsonNode body = operation.get("requestBody");
+      rows.add(member("body", body.get("required").asBoolean(), body));
+    }
+    StringBuilder responses = new StringBuilder();
+    for (var each : operation.get("responses").properties()) {
+      JsonNode response = each.getValue();
+      if (!each.getKey().equals("default")) {
+        String text = response.get("description").asText().replace("Success.", "");
+        responses.append(
+            ("- " + each.getKey() + ": " + typeOf(response) + ". " + text).strip() + "\n");
+        for (var header : response.path("headers").properties()) {
+          String meaning = header.getValue().get("description").asText();
+          responses.append("    - " + code(header.getKey()) + " header: " + meaning + "\n");
+        }
+      }
+    }
+    String facts =
+        "Operation `%s`. Role: %s. Origin: %s.%s"
+            .formatted(
+                operation.get("operationId").asText(),
+                operation.get("x-role").asText(),
+                Map.of("herald", "Herald", "nsq", "NSQ", "youzan", "Youzan's NSQ")
+                    .get(operation.get("x-origin").asText()),
+                operation.get("x-cluster").asBoolean() ? " Accepts `cluster=true`." : "");
+    String about =
+        operation.get("summary").asText() + ". " + operation.path("description").asText();
+    return "#### %s\n\n%s\n\n%s\n\n%s%s\n"
+        .formatted(
+            route,
+            about.strip(),
+            facts,
+            rows.isEmpty() ? "" : table(rows, "Parameter", "Type", "Description") + "\n",
+            responses);
+  }
+
+  private static String schema(String name, JsonNode schema) {
+    List<String> required = schema.path("required").valueStream().map(JsonNode::asText).toList();
+    List<String> rows = new ArrayList<>();
+    for (var field : schema.path("properties").properties()) {
+      rows.add(member(code(field.getKey()), required.contains(field.getKey()), field.getValue()));
+    }
+    String about = schema.has("description") ? schema.get("description").asText() + "\n\n" : "";
+    String shape =
+        rows.isEmpty()
+            ? "Type: " + typeOf(schema) + ".\n"
+            : table(rows, "Field", "Type", "Description");
+    return "### " + name + "\n\n" + about + shape + "\n";
+  }
+
+  private static String member(String name, boolean isRequired, JsonNode member) {
+    String description = member.path("description").asText().replace("|", "&#124;");
+    return row(name, typeOf(member) + (isRequired ? "" : ", optional"), description);
+  }
+
+  /** The type of a schema, or of a parameter, body or response that has one. */
+  private static String typeOf(JsonNode schema) {
+    if (schema.has("schema")) {
+      return typeOf(schema.get("schema"));
+    }
+    String type = schema.path("format").asText(schema.path("type").asText("any"));
+    if (schema.has("content")) {
+      type =
+          schema.get("content").properties().stream()
+              .map(it -> it.getKey().endsWith("/json") ? typeOf(it.getValue()) : code(it.getKey()))
+              .collect(joining(" or "));
+    } else if (schema.has("$ref")) {
+      String name = schema.get("$ref").asText().replaceAll(".*/", "");
+      type = "[" + name + "](#" + name.toLowerCase(Locale.ROOT) + ")";
+    } else if (schema.has("anyOf")) {
+      type = schema.get("anyOf").valueStream().map(ReferenceTest::typeOf).collect(joining(" or "));
+    } else if (schema.has("enum")) {
+      type = schema.get("enum").valueStream().map(it -> code(it.asText())).collect(joining(", "));
+    } else if (schema.has("items")) {
+      type = "array of " + typeOf(schema.get("items"));
+    } else if (schema.has("additionalProperties")) {
+      type = "map of " + typeOf(schema.get("additionalProperties"));
+    } else if (schema.has("minimum")) {
+      type = schema.get("minimum") + " to " + schema.get("maximum");
+    } else if (!schema.has("type") && schema.has("description")) {
+      type = "no body";
+    }
+    return type
+        + (schema.has("default") ? " (default " + code(schema.get("default").asText()) + ")" : "");
   }
 
   @Test

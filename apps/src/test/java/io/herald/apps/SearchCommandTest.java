@@ -44,11 +44,11 @@ class SearchCommandTest {
 
   private int herald(String... command) {
     List<String> arguments = new ArrayList<>(List.of(command));
-    arguments.addAll(List.of("--http", node.http().toString()));
+    arguments.addAll(List.of("--server", node.http().toString()));
     out.reset();
     err.reset();
     return HeraldCommand.run(
-        settings -> {
+        (settings, serving) -> {
           throw new AssertionError("nothing is started");
         },
         new PrintStream(out, true, UTF_8),
@@ -71,14 +71,14 @@ class SearchCommandTest {
   @Test
   void showsMatchesAndTheRangeSearched() throws Exception {
     lines("topic", "create", "s", "--partitions=2");
-    lines("message", "publish", "s", "{\"user\":{\"name\":\"ann\"}}", "--key=a");
-    lines("message", "publish", "s", "{\"user\":{\"name\":\"bob\"}}", "--key=b");
-    lines("message", "publish", "s", "plain\nbob", "--key=c");
+    lines("publish", "s", "{\"user\":{\"name\":\"ann\"}}", "--key=a");
+    lines("publish", "s", "{\"user\":{\"name\":\"bob\"}}", "--key=b");
+    lines("publish", "s", "plain\nbob", "--key=c");
     List<String> found = lines("search", "s", "--field", "user.name=bob");
     assertThat(found).hasSize(6);
-    assertThat(found.get(0)).matches("ID +PARTITION +OFFSET +PUBLISHED +BYTES +BODY");
+    assertThat(found.get(0)).matches("ID +PUBLISHED +SIZE +BODY");
     assertThat(found.get(1)).endsWith("{\"user\":{\"name\":\"bob\"}}");
-    assertThat(found.subList(4, 6)).allSatisfy(line -> assertThat(line).endsWith("to the end"));
+    assertThat(found.subList(4, 6)).allSatisfy(line -> assertThat(line).endsWith("yes"));
     assertThat(lines("search", "s", "--contains=bob")).hasSize(7);
     assertThat(lines("search", "s", "plain").get(1)).endsWith("plain bob");
 
@@ -102,11 +102,7 @@ class SearchCommandTest {
   @Test
   void anInvalidSearchIsReportedInOneLine() {
     assertThat(herald("search", "none")).isEqualTo(1);
-    assertThat(err.toString(UTF_8))
-        .isEqualTo(
-            "herald: "
-                + node.http()
-                + " returned 404 for /message/search: there is no such topic\n");
+    assertThat(err.toString(UTF_8)).isEqualTo("herald: topic none does not exist\n");
     assertThat(herald("search", "a/b")).isEqualTo(2);
     lines("topic", "create", "misused");
     assertThat(herald("search", "misused", "--limit=0")).isEqualTo(1);

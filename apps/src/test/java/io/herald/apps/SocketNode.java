@@ -7,9 +7,11 @@ import io.herald.config.SocketApi;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ServerSocket;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 
@@ -36,17 +38,24 @@ final class SocketNode {
     System.setProperty("logback.statusListenerClass", LoggingStart.class.getName());
     System.exit(
         HeraldCommand.run(
-            loaded -> new SocketNode().start(loaded.settings()),
+            (loaded, serving) -> new SocketNode().start(loaded.settings(), serving),
             System.out,
             System.err,
             arguments));
   }
 
-  private RunningNode start(Settings settings) throws IOException {
+  private RunningNode start(Settings settings, RunningNode.Serving serving) throws IOException {
     String behaviour = settings.node().nodeName();
     if (behaviour.equals("slow-start")) {
       System.out.println("starting");
       park();
+    }
+    if (behaviour.equals("serves-early")) {
+      serving.begins(() -> ended.complete(null), Duration.ofMinutes(1));
+      System.out.println("serving");
+      ended.join();
+      System.out.println("drained");
+      throw new CancellationException();
     }
     if (behaviour.equals("quotes")) {
       throw new IllegalStateException("cannot read \u001b\n" + "message ".repeat(1000));

@@ -154,6 +154,15 @@ class StartCommandTest {
   }
 
   @Test
+  void aSignalDrainsAStartingNodeThatAlreadyServesClients() throws Exception {
+    try (Fork node = start("--node-name=serves-early").awaitLine("serving")) {
+      node.signal("TERM");
+      node.awaitLine("drained");
+      assertThat(node.exitCode()).isZero();
+    }
+  }
+
+  @Test
   void aSecondSignalDoesNotWait() throws Exception {
     try (Fork node = start("--node-name=slow-stop", "--drain-timeout=10m").awaitLine("READY")) {
       node.signal("TERM");

@@ -42,6 +42,7 @@ echo "$@"
       """
       #!/bin/sh
       echo built >>builds
+      echo '[INFO] Building Herald Protocol 1.0.0-SNAPSHOT      [2/11]'
       ! rm broken || exit 1
       while [ -f slow ]; do sleep 0.1; done
       mkdir -p apps/target/herald/lib
@@ -165,6 +166,14 @@ echo "$@"
       assertThat(List.of(one.exitCode(), other.exitCode())).containsOnly(0);
     }
     assertThat(Files.readAllLines(directory.resolve("builds"))).hasSize(1);
+  }
+
+  @Test
+  void aBuildShowsItsProgress() throws Exception {
+    try (Fork build = inCheckout(script.toString(), "build")) {
+      assertThat(build.exitCode()).isZero();
+      assertThat(build.errors()).contains("  [2/11] Herald Protocol");
+    }
   }
 
   private Fork inCheckout(String... command) throws IOException {

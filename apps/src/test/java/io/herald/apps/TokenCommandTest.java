@@ -87,7 +87,7 @@ class TokenCommandTest {
 
   private int herald(String... arguments) {
     return HeraldCommand.run(
-        settings -> {
+        (settings, serving) -> {
           throw new AssertionError("starts nothing");
         },
         new PrintStream(out, true, UTF_8),

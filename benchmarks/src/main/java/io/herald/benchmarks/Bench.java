@@ -127,14 +127,18 @@ public final class Bench implements Callable<Integer> {
     return 0;
   }
 
-  private void compare(List<Target> targets) throws IOException {
-    if (targets.size() > 2) {
+  private void compare(List<Target> given) throws IOException, InterruptedException {
+    if (given.size() > 2) {
       throw new IllegalArgumentException("more than two brokers require --cluster or --fail");
     }
     ObjectNode root = mapper.createObjectNode().put("rounds", rounds);
     root.put(seconds > 0 ? "seconds" : "scale", seconds > 0 ? seconds : scale);
     ArrayNode results = root.putArray("loads");
-    for (Workload workload : chosen(targets)) {
+    for (Workload workload : chosen()) {
+      List<Target> targets = supporting(workload, given);
+      if (targets.isEmpty()) {
+        continue;
+      }
       List<List<Measurement>> measured = race(workload, targets);
       print(workload, targets, measured.stream().map(Bench::median).toList());
       ObjectNode result = results.addObject();
@@ -150,11 +154,27 @@ public final class Bench implements Callable<Integer> {
     }
   }
 
-  /** Returns the loads selected by {@code --only}, or all loads that these brokers support. */
-  private List<Workload> chosen(List<Target> targets) {
+  /** Returns the brokers that can run the load, and prints why the others are skipped. */
+  private static List<Target> supporting(Workload workload, List<Target> targets)
+      throws IOException, InterruptedException {
+    List<Target> able = new ArrayList<>();
+    for (Target target : targets) {
+      workload
+          .skipReason(target)
+          .ifPresentOrElse(
+              why ->
+                  System.out.printf(
+                      "%-10s %-8s skipped: %s%n", workload.word(), target.name(), why),
+              () -> able.add(target));
+    }
+    return able;
+  }
+
+  /** Returns the loads selected by {@code --only}, or else all loads. */
+  private List<Workload> chosen() {
     List<Workload> all = List.of(Workload.values());
     if (only.isEmpty()) {
-      return all.stream().filter(load -> targets.stream().allMatch(load::suits)).toList();
+      return all;
     }
     List<Workload> chosen = all.stream().filter(load -> only.contains(load.word())).toList();
     if (chosen.size() < only.size()) {

@@ -51,8 +51,13 @@ final class LoadGenerator {
    * @param connections number of publishers
    * @param batch messages per command; 1 means PUB, more MPUB
    * @param window maximum commands in flight per connection
+   * @param keys number of partition keys, which the commands use in turn; 0 = none
    */
-  record Publishing(int connections, int batch, int window) {}
+  record Publishing(int connections, int batch, int window, int keys) {
+    Publishing(int connections, int batch, int window) {
+      this(connections, batch, window, 0);
+    }
+  }
 
   /** Publishes, then verifies outside the measurement that all messages are delivered. */
   Measurement publish(Publishing how) throws Exception {
@@ -126,6 +131,21 @@ final class LoadGenerator {
         LoadLoop publisherLoop = new LoadLoop(publishers(how))) {
       Measurement measured = measure(count * channels, List.of(consumerLoop, publisherLoop));
       return verified(measured, consuming);
+    }
+  }
+
+  /**
+   * Publishes and consumes at the same time on a channel with {@code order-by=key}, and verifies
+   * each key's order. There is one publisher, so that the order is defined.
+   */
+  Measurement orderByKey(int keys, int consumers) throws Exception {
+    target.createOrderedChannel(topic, CHANNEL);
+    ChannelConsumers channel =
+        new ChannelConsumers(topic, CHANNEL, Receipts.inKeyOrder(count, keys));
+    channel.connect(target, consumers, READY);
+    try (LoadLoop consumerLoop = new LoadLoop(channel.connections());
+        LoadLoop publisherLoop = new LoadLoop(publishers(new Publishing(1, 1, 2000, keys)))) {
+      return channel.receipts().verified(measure(count, List.of(consumerLoop, publisherLoop)));
     }
   }
 

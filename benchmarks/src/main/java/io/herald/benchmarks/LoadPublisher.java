@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import io.herald.benchmarks.LoadGenerator.Publishing;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import org.HdrHistogram.Histogram;
 
 /**
@@ -17,7 +18,7 @@ final class LoadPublisher extends LoadConnection {
   private static final int COMMAND_OVERHEAD = 100; // the command line and the size fields
   private static final int WRITE_BYTES = 128 * 1024;
 
-  private final byte[] line;
+  private final byte[][] lines; // one for each key
   private final NumberedMessages messages;
   private final Publishing how;
   private final Histogram okTimes;
@@ -33,7 +34,11 @@ final class LoadPublisher extends LoadConnection {
       Target target, String topic, NumberedMessages messages, Publishing how, Histogram okTimes)
       throws IOException {
     super(target, ANSWER_BYTES, outBytes(how));
-    this.line = ((how.batch() == 1 ? "PUB " : "MPUB ") + topic + "\n").getBytes(US_ASCII);
+    String command = (how.batch() == 1 ? "PUB " : "MPUB ") + topic;
+    this.lines = new byte[Math.max(1, how.keys())][];
+    Arrays.setAll(
+        lines,
+        key -> (command + (how.keys() == 0 ? "" : " key=k" + key) + "\n").getBytes(US_ASCII));
     this.messages = messages;
     this.how = how;
     this.okTimes = okTimes;
@@ -87,7 +92,7 @@ final class LoadPublisher extends LoadConnection {
 
   private void encode(ByteBuffer command) {
     long first = messages.take(how.batch());
-    command.put(line);
+    command.put(lines[lines.length == 1 ? 0 : (int) (first % lines.length)]);
     if (how.batch() > 1) {
       int size = (int) (messages.next() - first);
       int bytes = Integer.BYTES + size * (Integer.BYTES + NumberedMessages.BODY_BYTES);

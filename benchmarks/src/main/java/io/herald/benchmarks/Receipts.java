@@ -1,5 +1,7 @@
 package io.herald.benchmarks;
 
+import java.util.Arrays;
+
 /**
  * Tracks the delivery of messages 0 to count - 1 on a channel, to detect losses, duplicates and
  * reordering. Not thread-safe: all consumers of a channel share one thread, which keeps the cost to
@@ -23,6 +25,28 @@ class Receipts {
     this.count = count;
     this.ordered = ordered;
     this.seen = new long[(int) ((count >> BITS) + 1)];
+  }
+
+  /**
+   * Receipts that fail as soon as a message overtakes another with its key, which is its number
+   * modulo {@code keys}.
+   */
+  static Receipts inKeyOrder(long count, int keys) {
+    long[] next = new long[keys];
+    Arrays.setAll(next, key -> key);
+    return new Receipts(count, false) {
+      @Override
+      void tick(long number) {
+        int key = (int) (number % keys);
+        if (number > next[key]) {
+          throw new IllegalStateException(
+              "message %d overtook message %d, which has the same key"
+                  .formatted(number, next[key]));
+        }
+        next[key] = Math.max(next[key], number + keys);
+        super.tick(number);
+      }
+    };
   }
 
   /** Records the delivery of a message numbered from 0 to count - 1. */

@@ -3,11 +3,13 @@ package io.herald.benchmarks;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ProcessUsage;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -54,26 +56,42 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     }
   }
 
+  /** Whether the broker has Herald's endpoints; nsqd responds to them with 404. */
+  boolean isHerald() throws IOException, InterruptedException {
+    return HTTP.send(request("/topic/describe").build(), BodyHandlers.discarding()).statusCode()
+        != HttpURLConnection.HTTP_NOT_FOUND;
+  }
+
+  /** Creates a channel with {@code order-by=key}; requires Herald and its HTTP port. */
+  void createOrderedChannel(String topic, String channel) throws IOException, InterruptedException {
+    String wanted = "{\"channels\": {\"%s\": {\"order-by\": \"key\"}}}".formatted(channel);
+    HttpResponse<String> response =
+        HTTP.send(
+            request("/topic/apply?topic=" + topic).POST(BodyPublishers.ofString(wanted)).build(),
+            BodyHandlers.ofString());
+    if (response.statusCode() != HttpURLConnection.HTTP_OK) {
+      throw new IllegalStateException("cannot set order-by: " + response.body());
+    }
+  }
+
+  private HttpRequest.Builder request(String path) throws IOException {
+    return HttpRequest.newBuilder(
+        URI.create("http://%s:%d%s".formatted(tcp.getHostString(), http().getPort(), path)));
+  }
+
   /** Deletes a topic after a measurement; does nothing if the HTTP port is unknown. */
   void deleteTopic(String topic) throws IOException, InterruptedException {
     if (httpPort.isPresent()) {
-      String url =
-          "http://%s:%d/topic/delete?topic=%s"
-              .formatted(tcp.getHostString(), httpPort.get(), topic);
       HTTP.send(
-          HttpRequest.newBuilder(URI.create(url)).POST(BodyPublishers.noBody()).build(),
+          request("/topic/delete?topic=" + topic).POST(BodyPublishers.noBody()).build(),
           BodyHandlers.discarding());
     }
   }
 
   /** Whether this cluster node owns the topic. */
   boolean runs(String topic) throws IOException, InterruptedException {
-    String url =
-        "http://%s:%d/stats?format=json&local=true&topic=%s"
-            .formatted(tcp.getHostString(), http().getPort(), topic);
-    return HTTP.send(HttpRequest.newBuilder(URI.create(url)).build(), BodyHandlers.ofString())
-        .body()
-        .contains(topic);
+    HttpRequest stats = request("/stats?format=json&local=true&topic=" + topic).build();
+    return HTTP.send(stats, BodyHandlers.ofString()).body().contains(topic);
   }
 
   /** The address of the HTTP port; fails if it is unknown. */

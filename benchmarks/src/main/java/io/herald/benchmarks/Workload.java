@@ -1,7 +1,9 @@
 package io.herald.benchmarks;
 
 import io.herald.benchmarks.LoadGenerator.Publishing;
+import java.io.IOException;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 
 /** The loads for comparing brokers. Message bodies are 200 bytes. */
@@ -15,6 +17,10 @@ enum Workload {
   PUBSUB1("PUB and consume, 1 connection each", 1_500_000, publishAndConsume(1, 2000)),
   PUBSUB8("PUB and consume, 8 connections each", 1_500_000, publishAndConsume(8, 2000)),
   SHORT8("PUB, window 500, and consume, 8 connections each", 1_500_000, publishAndConsume(8, 500)),
+  KEYS10K(
+      "PUB with 10,000 keys, and 8 consumers with order-by=key",
+      1_500_000,
+      load -> load.orderByKey(10_000, 8)),
   FANOUT5("1 publisher, 5 channels", 300_000, fanOut(5)),
   FANOUT20("1 publisher, 20 channels", 100_000, fanOut(20)),
   PSYNC1("PUB and wait for OK, 1 connection", 100_000, publish(1, 1, 1)),
@@ -67,9 +73,14 @@ enum Workload {
     return description;
   }
 
-  /** Whether this load can run against the broker. Some loads require the HTTP port. */
-  boolean suits(Target target) {
-    return !word().startsWith("http") || target.httpPort().isPresent();
+  /** Why this load cannot run against the broker; empty if it can. */
+  Optional<String> skipReason(Target target) throws IOException, InterruptedException {
+    if ((this == KEYS10K || word().startsWith("http")) && target.httpPort().isEmpty()) {
+      return Optional.of("requires the HTTP port, as in name=host:port/httpPort");
+    }
+    return this == KEYS10K && !target.isHerald()
+        ? Optional.of("requires order-by, which only Herald has")
+        : Optional.empty();
   }
 
   /** The name on the command line. */

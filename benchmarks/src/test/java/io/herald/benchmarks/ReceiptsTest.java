@@ -69,4 +69,14 @@ class ReceiptsTest {
         .as("seed %d", seed)
         .hasMessageEndingWith("and " + duplicates + " duplicated");
   }
+
+  @Test
+  void onlyMessagesWithOtherKeysMayOvertake() {
+    Receipts receipts = Receipts.inKeyOrder(6, 2);
+    receipts.tick(1);
+    receipts.tick(3);
+    receipts.tick(0);
+    assertThatThrownBy(() -> receipts.tick(4))
+        .hasMessage("message 4 overtook message 2, which has the same key");
+  }
 }

@@ -6,11 +6,13 @@ import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.Change.SettleMessages;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.topic.Publisher;
+import io.herald.cluster.membership.ReplicaReport;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
@@ -27,9 +29,9 @@ public interface Broker {
   /**
    * Publishes messages in order. Creates the topic if it does not exist.
    *
-   * @param key partition key: messages with the same key go to the same partition. If empty, an
-   *     ordered topic uses its first partition, and other topics choose by deduplication key, or
-   *     use any partition if there is none
+   * @param key partition key, which is stored with the messages. Messages with the same key go to
+   *     the same partition. If empty, an ordered topic uses its first partition, and other topics
+   *     choose by deduplication key, or use any partition if there is none
    * @param bodies at least one; each has at least one byte
    * @param deferMillis delivery delay; 0 = none
    */
@@ -65,11 +67,13 @@ public interface Broker {
 
   /**
    * Adds partitions to the topic. Its consumers also receive from the new ones, and messages in
-   * flight are not affected. Afterwards, messages with a key may go to a different partition.
+   * flight are not affected. Afterwards, messages with a key may go to a different partition,
+   * unless the topic or one of its channels is ordered.
    *
    * @param partitions the new total, which must not be lower than the current one
+   * @param remapsKeys whether to spread even ordered keys over all partitions
    */
-  CompletionStage<Done> expandTopic(TopicName topic, int partitions);
+  CompletionStage<Expanded> expandTopic(TopicName topic, int partitions, boolean remapsKeys);
 
   /** Deletes the topic with its channels and messages, and disconnects its consumers. */
   CompletionStage<Done> deleteTopic(TopicName topic);
@@ -106,7 +110,7 @@ public interface Broker {
 
   /**
    * The topics available to {@link #ask}: this node's topics or, with a shared store, those of the
-   * whole cluster.
+   * whole cluster. Fails with a {@link BrokerException} while this node waits for its cluster.
    */
   CompletionStage<Set<TopicName>> topics();
 
@@ -118,6 +122,7 @@ public interface Broker {
    *
    * @param isNew true to start a new comparison, false to return the result of the last one
    * @return empty if the store is not replicated
+   * @throws BrokerException while this node waits for its cluster
    */
   Optional<ReplicaReport> compareReplicas(boolean isNew);
 

@@ -1,13 +1,14 @@
 package io.herald.broker;
 
 import akka.persistence.query.javadsl.ReadJournal;
+import io.herald.cluster.leadership.Leadership;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
-import io.herald.persistence.leadership.Leadership;
-import io.herald.persistence.lease.RaftGroups;
+import io.herald.persistence.replicated.status.RaftGroups;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -18,7 +19,8 @@ import java.util.function.Supplier;
  * @param purge deletes all data for a persistence ID
  * @param leadership determines which node runs a topic or partition
  * @param parts the store's Raft groups, if some are closer to this node than others
- * @param restoredMillis time of the last restore from a backup, since the epoch; 0 = never
+ * @param restoredMillis time of the last restore from a backup, since the epoch; 0 = never. A new
+ *     replica learns it before it leads a shard
  * @param trouble the last failure, or empty if the store is healthy
  */
 public record BrokerStore(
@@ -29,15 +31,11 @@ public record BrokerStore(
     DiskSpace disk,
     Leadership leadership,
     Optional<RaftGroups> parts,
-    long restoredMillis,
+    LongSupplier restoredMillis,
     Supplier<Optional<String>> trouble) {
 
   /** Returns the read journal, which must support the given query type. */
   <Q> Q query(Class<Q> capability) {
     return capability.cast(journal);
-  }
-
-  Optional<String> unhealthyBecause() {
-    return trouble.get();
   }
 }

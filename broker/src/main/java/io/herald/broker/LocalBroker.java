@@ -9,8 +9,8 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
+import akka.stream.javadsl.Source;
 import io.herald.broker.auth.AuthServers;
-import io.herald.broker.cluster.Shards;
 import io.herald.broker.connection.ConnectionContext;
 import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.connection.ConnectionMessage.Drain;
@@ -22,10 +22,13 @@ import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
-import io.herald.broker.placement.LoadMeter;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.shard.LoadMeter;
+import io.herald.broker.shard.Shards;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.MetricsSampler;
@@ -42,17 +45,19 @@ import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.topic.UndeliveredResponder;
-import io.herald.broker.wire.RemoteWatch;
+import io.herald.cluster.membership.ReplicaReport;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
-import io.herald.lookup.actor.NodeActors;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.lease.PeerDisks;
-import io.herald.persistence.lease.RaftGroups;
+import io.herald.persistence.replicated.status.PeerDisks;
+import io.herald.persistence.replicated.status.RaftGroups;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.net.SocketAddress;
@@ -65,6 +70,8 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -79,7 +86,9 @@ public final class LocalBroker implements Broker {
    */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(55);
 
-  private static final Duration RECOVERY_TIMEOUT = Duration.ofDays(1);
+  /** How long statistics wait for a store that is slow to load a cursor. */
+  private static final long LOADING_LIMIT_MILLIS = 1_000;
+
   private static final Props ON_LOOP = DispatcherSelector.fromConfig(EventLoops.dispatcher(0));
 
   private final ActorSystem<?> system;
@@ -91,7 +100,7 @@ public final class LocalBroker implements Broker {
   private final TopicDirectory directory = new TopicDirectory();
   private final Connections connections;
   private final Optional<AuthServers> authServers;
-  private final Optional<Shards> shards;
+  private final Shards shards;
   private final DiskReserve reserve;
   private final LoadMeter meter;
   private final ActorRef<Topics.Command> topics;
@@ -135,14 +144,10 @@ public final class LocalBroker implements Broker {
     store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
     shared = topicContext(listener, knownChannels);
     startDiskKeeper();
-    boolean isShared = settings.store().store().isShared();
-    if (isShared) {
+    this.shards = new Shards(system, shared, store.leadership(), store.trouble());
+    if (shards.isShared()) {
       RemoteWatch.start(system, settings.cluster().clusterFailureAfter());
     }
-    this.shards =
-        isShared
-            ? Optional.of(new Shards(system, shared, store.leadership(), store::unhealthyBecause))
-            : Optional.empty();
     this.meter =
         new LoadMeter(
             stats,
@@ -156,10 +161,12 @@ public final class LocalBroker implements Broker {
     Behavior<Topics.Command> all =
         Topics.create(
             shared,
-            shards.map(started -> started),
+            shards,
+            shards.isShared(),
             settings.cluster().defaultPartitions(),
             connections::tellAll);
     this.topics = NodeActors.start(system, all, "herald-topics", ON_LOOP);
+    directory.openedBy(topics);
     this.topicRequests =
         new TopicRequests(system, topics, ASK_TIMEOUT, CHANGE_TIMEOUT, this::unhealthyReason);
     NodeActors.start(system, UndeliveredResponder.create(), "herald-lost-letters", ON_LOOP);
@@ -230,22 +237,17 @@ public final class LocalBroker implements Broker {
    * all of them have been opened.
    */
   public CompletionStage<Done> findStoredTopics() {
-    if (shards.isPresent()) {
-      shards.get().start(store.query(CurrentPersistenceIdsQuery.class));
+    if (shards.isShared()) {
+      var unused = shards.start(store.query(CurrentPersistenceIdsQuery.class));
       return recovered;
     }
     return persistenceIds()
         .thenApply(
             ids -> {
               TopicHeap.check(ids, Runtime.getRuntime().maxMemory());
-              List<TopicName> names =
-                  ids.stream().filter(Topics::isTopic).map(Topics::topicName).toList();
-              recovered =
-                  AskPattern.ask(
-                      topics,
-                      (ActorRef<Done> replyTo) -> new Topics.OpenAll(names, replyTo),
-                      RECOVERY_TIMEOUT,
-                      system.scheduler());
+              List<String> stored = ids.stream().filter(Topics::isTopic).toList();
+              topics.tell(new Topics.Stored(stored.stream().map(Topics::topicName).toList()));
+              recovered = shards.start(() -> Source.from(stored));
               return Done.getInstance();
             });
   }
@@ -264,7 +266,9 @@ public final class LocalBroker implements Broker {
 
   @Override
   public CompletionStage<Set<TopicName>> topics() {
-    return storedTopics() // includes topics that run elsewhere or cannot be read
+    return CompletableFuture.runAsync(shards::requireStarted, Runnable::run)
+        .thenCompose(
+            started -> storedTopics()) // includes those that run elsewhere or are unreadable
         .thenApply(
             names -> {
               Set<TopicName> all = new HashSet<>(names);
@@ -285,13 +289,25 @@ public final class LocalBroker implements Broker {
             loops
                 .caughtUp()
                 .thenCompose(
+                    ran ->
+                        stats
+                            .channelsLoaded()
+                            .completeOnTimeout(null, LOADING_LIMIT_MILLIS, TimeUnit.MILLISECONDS))
+                .thenCompose(
                     ran -> NodeActors.of(system).checkHealth()) // refreshes the health status
                 .thenApply(asked -> Done.getInstance()));
   }
 
-  /** Accepts TCP connections from NSQ clients. */
+  /**
+   * Accepts TCP connections from NSQ clients.
+   *
+   * @param administration see {@link ConnectionContext#administration}
+   */
   public CompletionStage<TcpListener> listen(
-      SocketAddress address, String version, Optional<ServerTls> tls) {
+      SocketAddress address,
+      String version,
+      Optional<ServerTls> tls,
+      Function<ClientCommand, CompletionStage<?>> administration) {
     ConnectionContext context =
         new ConnectionContext(
             settings.broker(),
@@ -302,12 +318,27 @@ public final class LocalBroker implements Broker {
             connections,
             settings.tls().tlsRequired() != TlsSettings.Required.FALSE,
             tls,
-            authServers);
+            authServers,
+            administration);
     return TcpListener.bind(system, loops, address, context);
   }
 
+  /** The properties of a topic; fails with a {@link BrokerException} if it does not exist. */
+  public CompletionStage<TopicSpec> spec(TopicName topic) {
+    return topicRequests.ask(false, replyTo -> new Topics.FindSpec(topic, replyTo));
+  }
+
+  /** The indexes of the topic's partitions that run on this node. */
+  public List<Integer> localPartitions(TopicName topic) {
+    return Stream.ofNullable(directory.find(topic))
+        .flatMap(open -> open.partitions().stream())
+        .filter(TopicDirectory.PartitionRef::isLocal)
+        .map(TopicDirectory.PartitionRef::index)
+        .toList();
+  }
+
   public int partitions() {
-    return shards.map(Shards::partitions).orElseGet(directory::partitions);
+    return shards.partitions();
   }
 
   /** The load of this node's partitions in messages per second; see {@link LoadMeter}. */
@@ -353,8 +384,7 @@ public final class LocalBroker implements Broker {
               authServers.ifPresent(AuthServers::close);
               return AskPattern.ask(topics, Topics.Drain::new, ASK_TIMEOUT, system.scheduler());
             })
-        .thenCompose(
-            done -> shards.map(Shards::stop).orElse(CompletableFuture.completedFuture(done)));
+        .thenCompose(done -> shards.stop());
   }
 
   @Override
@@ -364,12 +394,9 @@ public final class LocalBroker implements Broker {
       List<byte[]> bodies,
       long deferMillis,
       PublishMetadata metadata) {
+    PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
     return publish(
-        publisher,
-        topic,
-        key,
-        PartitionChoice.ANY,
-        Publisher.layOut(bodies, deferMillis, metadata));
+        publisher, topic, key, PartitionChoice.ANY, Publisher.layOut(bodies, deferMillis, keyed));
   }
 
   @Override
@@ -402,8 +429,10 @@ public final class LocalBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Done> expandTopic(TopicName topic, int partitions) {
-    return topicRequests.change(replyTo -> new Topics.ExpandTopic(topic, partitions, replyTo));
+  public CompletionStage<Expanded> expandTopic(
+      TopicName topic, int partitions, boolean remapsKeys) {
+    return topicRequests.change(
+        replyTo -> new Topics.ExpandTopic(topic, partitions, remapsKeys, replyTo));
   }
 
   @Override
@@ -435,7 +464,8 @@ public final class LocalBroker implements Broker {
 
   @Override
   public Optional<ReplicaReport> compareReplicas(boolean isNew) {
-    return store.parts().map(parts -> ReplicaReport.of(parts.compareReplicas(isNew)));
+    shards.requireStarted();
+    return store.parts().map(parts -> parts.compareReplicas(isNew));
   }
 
   @Override
@@ -445,7 +475,7 @@ public final class LocalBroker implements Broker {
 
   /** The reason why messages cannot be stored, or empty if they can. */
   public Optional<String> writeFailureReason() {
-    return Stream.of(Optional.ofNullable(reserve.trouble()), store.unhealthyBecause())
+    return Stream.of(Optional.ofNullable(reserve.trouble()), store.trouble().get())
         .flatMap(Optional::stream)
         .reduce((full, failed) -> full + ". Also: " + failed); // freeing space may not be enough
   }

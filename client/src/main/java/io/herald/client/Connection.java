@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.frame.FrameType;
+import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.ServerAddress;
 import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.Printable;
@@ -79,7 +80,7 @@ final class Connection implements AutoCloseable {
     /**
      * Called with a message of {@code length} bytes starting at {@code from}, which must be copied.
      */
-    void onMessage(byte[] bytes, int from, int length, boolean hasHeaders) throws IOException;
+    void onMessage(byte[] bytes, int from, int length, int frameType) throws IOException;
 
     /** Called once all received frames have been dispatched. */
     void caughtUp();
@@ -200,6 +201,7 @@ final class Connection implements AutoCloseable {
         .put("user_agent", settings.value(USER_AGENT))
         .put("feature_negotiation", true)
         .put("headers", true)
+        .put("partition_keys", true)
         .put("message_ids", true)
         .put("heartbeat_interval", settings.value(HEARTBEAT_INTERVAL).toMillis())
         .put("sample_rate", settings.value(SAMPLE_RATE))
@@ -504,9 +506,8 @@ final class Connection implements AutoCloseable {
       }
       int type = frames.getInt(at + Integer.BYTES);
       int length = size - Integer.BYTES;
-      boolean hasHeaders = type == FrameType.MESSAGE_WITH_HEADERS.code();
-      if (type == FrameType.MESSAGE.code() || hasHeaders) {
-        handler.onMessage(frames.array(), at + FRAME_HEADER, length, hasHeaders);
+      if (MessageFrame.isMessage(type)) {
+        handler.onMessage(frames.array(), at + FRAME_HEADER, length, type);
       } else {
         received(type, new String(frames.array(), at + FRAME_HEADER, length, UTF_8), handler);
       }

@@ -2,6 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
+import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -45,7 +46,8 @@ import org.slf4j.LoggerFactory;
  * or a timeout can cause a redelivery.
  *
  * <p>Each broker connection has a reader thread and a writer thread. The handler runs on {@code
- * handler_threads} threads; with the default of one, messages are handled in arrival order.
+ * handler_threads} threads; with the default of one, messages are handled in arrival order. On a
+ * channel with {@code order-by}, each key stays in order with any number of threads and consumers.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // the scheduled tasks cannot fail
 public final class Consumer implements AutoCloseable {
@@ -293,8 +295,8 @@ public final class Consumer implements AutoCloseable {
       if (!settings.value(HEADER_FILTER).isEmpty() && !opened.supportsHeaders()) {
         throw new IOException("the broker does not support headers, but header_filter is set");
       }
-      opened.ask(CommandEncoder.line("SUB", topic, channel));
-      session = new Session(opened, address());
+      String answer = opened.ask(CommandEncoder.line("SUB", topic, channel));
+      session = new Session(opened, address(), answer.equals("OK ordered"));
       synchronized (Consumer.this) {
         if (isStopped()) { // stopped by a lookup result while connecting
           throw new IOException("the connection is no longer needed");
@@ -361,6 +363,7 @@ public final class Consumer implements AutoCloseable {
   final class Session implements Connection.Handler, Message.Holder {
     private final Connection connection;
     private final String address;
+    private final boolean isTopicOrdered;
     private final ReadyCounts.Share share;
     private final long touchAfterNanos;
     private List<Message> arrived = new ArrayList<>(); // used by the reading thread only
@@ -373,8 +376,9 @@ public final class Consumer implements AutoCloseable {
     private int inFlight;
     private volatile boolean hasEnded;
 
-    private Session(Connection connection, String address) {
+    private Session(Connection connection, String address, boolean isTopicOrdered) {
       this.connection = connection;
+      this.isTopicOrdered = isTopicOrdered;
       this.address = address;
       this.share = new ReadyCounts.Share(connection.readyCountMax(), System.nanoTime());
       this.touchAfterNanos =
@@ -396,6 +400,11 @@ public final class Consumer implements AutoCloseable {
     @Override
     public String address() {
       return address;
+    }
+
+    @Override
+    public boolean isTopicOrdered() {
+      return isTopicOrdered;
     }
 
     @Override
@@ -430,8 +439,8 @@ public final class Consumer implements AutoCloseable {
     }
 
     @Override
-    public void onMessage(byte[] bytes, int from, int length, boolean hasHeaders) {
-      arrived.add(new Message(this, bytes, from, length, hasHeaders));
+    public void onMessage(byte[] bytes, int from, int length, int frameType) {
+      arrived.add(new Message(this, bytes, from, length, frameType));
     }
 
     @Override
@@ -554,14 +563,17 @@ public final class Consumer implements AutoCloseable {
             Message.Outcome.REQUEUED,
             delayAfter(message.attempts()),
             true,
-            option("why", failure.toString()));
+            option("reason", failure.toString()));
       }
     }
 
     @Override
     public void deadLetter(Message message, String why, boolean backsOff) {
       if (connection.supportsDeadLetters()) {
-        String option = option("dead", why);
+        String option =
+            Req.deadProblem(why).isEmpty()
+                ? option("dead", why)
+                : " dead=true" + option("reason", why);
         requeue(message, Message.Outcome.DEAD_LETTERED, Duration.ZERO, backsOff, option);
         return;
       }

@@ -4,10 +4,13 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageFrame.Extras;
+import io.herald.protocol.message.MessageId;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -22,7 +25,7 @@ import java.util.concurrent.TimeUnit;
  *   | ns     | attempt | id           | body
  * </pre>
  *
- * <p>Headers, if present, precede the body: a format byte, a two-byte length, and the JSON.
+ * <p>The headers and the partition key, if present, precede the body.
  */
 public final class Message {
   /** The outcome of handling a message. */
@@ -42,6 +45,8 @@ public final class Message {
     String channel();
 
     String address();
+
+    boolean isTopicOrdered();
 
     boolean hasEnded();
 
@@ -65,7 +70,7 @@ public final class Message {
   private final int attempts;
   final long idHead;
   final long idTail;
-  private final String headers; // as JSON
+  private final Extras extras;
   private final byte[] body;
   private volatile boolean isFinishedLater;
 
@@ -75,14 +80,14 @@ public final class Message {
   long touchedAt;
   volatile Outcome outcome = Outcome.NONE;
 
-  Message(Holder session, byte[] bytes, int from, int length, boolean hasHeaders) {
+  Message(Holder session, byte[] bytes, int from, int length, int frameType) {
     ByteBuffer data = ByteBuffer.wrap(bytes, from, length);
     this.session = session;
     this.timestampNanos = data.getLong();
     this.attempts = Short.toUnsignedInt(data.getShort());
     this.idHead = data.getLong();
     this.idTail = data.getLong();
-    this.headers = hasHeaders ? headers(data) : "";
+    this.extras = Extras.read(frameType, data);
     this.body = new byte[data.remaining()];
     data.get(body);
   }
@@ -93,7 +98,7 @@ public final class Message {
     this.attempts = attempts;
     this.idHead = NO_ID;
     this.idTail = NO_ID;
-    this.headers = new String(Headers.encode(publication.headers()), UTF_8);
+    this.extras = new Extras(Headers.toJson(publication.headers()), publication.partitionKey());
     this.body = publication.body();
   }
 
@@ -116,6 +121,11 @@ public final class Message {
     @Override
     public String address() {
       return "127.0.0.1:0";
+    }
+
+    @Override
+    public boolean isTopicOrdered() {
+      return false;
     }
 
     @Override
@@ -163,17 +173,24 @@ public final class Message {
     }
   }
 
-  /** Reads the headers that precede the body. */
-  static String headers(ByteBuffer data) {
-    data.get(); // the format byte (JSON)
-    byte[] json = new byte[Short.toUnsignedInt(data.getShort())];
-    data.get(json);
-    return new String(json, UTF_8);
-  }
-
   /** The key-value pairs published with the body; always empty with nsqd. */
   public Map<String, String> headers() {
-    return headers.isEmpty() ? Map.of() : Headers.parse(headers);
+    return extras.headers().isEmpty() ? Map.of() : Headers.parse(extras.headers());
+  }
+
+  /** The partition key that it was published with; empty if it has none, and always with nsqd. */
+  public String partitionKey() {
+    return extras.key();
+  }
+
+  /**
+   * The partition whose order the message is part of, with or without a key. Empty unless the topic
+   * is ordered.
+   */
+  public OptionalInt orderedPartition() {
+    return session.isTopicOrdered()
+        ? OptionalInt.of(MessageId.partition(Long.parseUnsignedLong(id(), 16)))
+        : OptionalInt.empty();
   }
 
   /** The message ID, as 16 hex digits. */

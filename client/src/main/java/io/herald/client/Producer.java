@@ -2,6 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.PartitionUnavailable;
@@ -11,6 +12,7 @@ import io.herald.protocol.message.MessageId;
 import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.Printable;
 import java.io.IOException;
+import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -52,6 +54,10 @@ import org.slf4j.LoggerFactory;
  * the first stays down. Herald deduplicates these retries ({@code idempotent}), whereas nsqd stores
  * duplicates. While a partition is unreachable, new messages go to other partitions, and messages
  * that it may already have stored wait for it to recover.
+ *
+ * <p>Messages with the same partition key are sent and resent in order: while one is unconfirmed,
+ * the next goes to the same broker. A command has only one key, so messages with different keys are
+ * pipelined as separate commands, which the broker stores together.
  *
  * <pre>
  *   send ──► TopicQueue ─────────► Batch ──written──► unanswered ──OK──► future completes
@@ -97,7 +103,7 @@ public final class Producer implements AutoCloseable {
 
   private static final long TICK_MILLIS = 100;
 
-  /** The suffix of Herald's OK when a message has a partition key but the topic is not ordered. */
+  /** The suffix of Herald's OK when a message has a partition key that no channel is ordered by. */
   private static final String NOT_ORDERED = " not ordered";
 
   /** Marks a duplicate in Herald's OK, after the ID of the first message. */
@@ -136,6 +142,10 @@ public final class Producer implements AutoCloseable {
   private final Tracing tracing;
   private final Discovery discovery;
   private final Map<Lookup, Map<String, Set<String>>> named = new ConcurrentHashMap<>();
+
+  /** The newest unconfirmed message of each partition key. */
+  private final Map<TopicKey, Pending> newest = new ConcurrentHashMap<>();
+
   private final LongAdder confirmed = new LongAdder();
   private final LongAdder failed = new LongAdder();
   private final LongAdder resent = new LongAdder();
@@ -244,18 +254,26 @@ public final class Producer implements AutoCloseable {
 
   // Publishing
 
+  private record TopicKey(String topic, String partitionKey) {}
+
   /** An unconfirmed message, and the future that its sender holds. */
   private static final class Pending extends CompletableFuture<PublishResult> {
     private final Publication publication;
     private final long deadline;
     private final boolean isAwaited; // the sender is blocked on it, and the future is not shared
     private final byte[] headers; // as JSON; empty = none
+    private final TopicKey key; // null without a partition key
+    private Broker broker; // null while stranded; guarded by the lock
 
     Pending(Publication publication, long deadline, boolean isAwaited) {
       this.publication = publication;
       this.deadline = deadline;
       this.isAwaited = isAwaited;
       this.headers = Headers.encode(publication.headers());
+      this.key =
+          publication.partitionKey().isEmpty()
+              ? null
+              : new TopicKey(publication.topic(), publication.partitionKey());
     }
 
     int bytes() {
@@ -406,7 +424,7 @@ public final class Producer implements AutoCloseable {
       }
       pendingBytes += message.bytes();
       accepted++;
-      broker = route(message);
+      broker = route(message, message.key == null ? null : newest.put(message.key, message));
       isWrittenHere =
           broker != null && broker.bytes <= (isAwaited ? LITTLE_BYTES : WRITTEN_AT_ONCE_BYTES);
     } finally {
@@ -441,9 +459,17 @@ public final class Producer implements AutoCloseable {
     return Callbacks.isRunningHere() ? pendingBytes : pendingBytes + answeredBytes;
   }
 
-  /** Assigns a message to a broker; returns the broker if its writer must be woken. */
-  private Broker route(Pending message) {
-    Broker broker = brokerFor(message.publication.topic(), message.publication.partitionKey());
+  /**
+   * Assigns a message to a broker; returns the broker if its writer must be woken.
+   *
+   * @param previous the unconfirmed message that it must not overtake, or null. If that message's
+   *     broker is disconnected, both wait for it or are reassigned together
+   */
+  private Broker route(Pending message, Pending previous) {
+    Broker broker =
+        previous != null && previous.broker != null && !previous.broker.isStopped()
+            ? previous.broker
+            : brokerFor(message.publication.topic(), message.publication.partitionKey());
     if (broker == null) {
       stranded.add(message);
       return null;
@@ -490,7 +516,11 @@ public final class Producer implements AutoCloseable {
   /** Completes futures without running callbacks on this thread, which must not block. */
   private void end(Completion answer) {
     for (int i = 0; i < answer.size(); i++) {
-      if (answer.messages.get(i).isAwaited) {
+      Pending message = answer.messages.get(i);
+      if (message.key != null) {
+        newest.remove(message.key, message);
+      }
+      if (message.isAwaited) {
         answer.complete(i);
       }
     }
@@ -557,6 +587,13 @@ public final class Producer implements AutoCloseable {
     private int unanswered;
     private int newestSize; // messages in the most recent batch
     private boolean isReady;
+    private String lastKey = ""; // the partition key of the message that was added last
+
+    /**
+     * The last waiting message whose partition key differs from its predecessor's, or null. The
+     * batches before it cannot grow, so nothing is gained by holding them back.
+     */
+    private Pending keyChange;
 
     TopicQueue(String topic) {
       this.topic = topic;
@@ -631,6 +668,7 @@ public final class Producer implements AutoCloseable {
     private long bytes;
     private boolean wasForOneThread; // refers to the last response
     private int failures;
+    private boolean isRejecting; // its messages are reassigned when the connection has closed
     private volatile Connection connection;
 
     /** {@code isFixed}: configured by the user rather than discovered through a lookup. */
@@ -703,6 +741,11 @@ public final class Producer implements AutoCloseable {
     /** Returns whether there is something to write now. */
     private boolean add(Pending message) {
       TopicQueue queue = queue(message.publication.topic());
+      message.broker = this;
+      if (!message.publication.partitionKey().equals(queue.lastKey)) {
+        queue.lastKey = message.publication.partitionKey();
+        queue.keyChange = message;
+      }
       queue.waiting.add(message);
       queue.bytes += message.bytes();
       bytes += message.bytes();
@@ -727,7 +770,10 @@ public final class Producer implements AutoCloseable {
         return false;
       }
       int most = first.isAwaited && queue.newestSize >= TOGETHER ? 1 : UNANSWERED_MAX;
-      return queue.unanswered < most || queue.bytes >= batchBytesMax || first.isAlone();
+      return queue.unanswered < most
+          || queue.bytes >= batchBytesMax
+          || first.isAlone()
+          || queue.keyChange != null;
     }
 
     @Override
@@ -742,7 +788,7 @@ public final class Producer implements AutoCloseable {
         connected.add(this);
         brokers.stream().filter(broker -> broker.failures > 1).forEach(Broker::reassignAll);
         while (!stranded.isEmpty()) {
-          route(stranded.remove());
+          route(stranded.remove(), null);
         }
       } finally {
         lock.unlock();
@@ -765,9 +811,10 @@ public final class Producer implements AutoCloseable {
           retries.addFirst(batch);
         }
         failures++;
-        if (failures > 1) {
-          reassignAll(); // the broker is unlikely to be back soon
+        if (failures > 1 || isRejecting) {
+          reassignAll(); // the broker is unlikely to be usable soon
         }
+        isRejecting = false;
         if (isClosed && (isStopped() || pendingBytes == 0)) {
           return; // no messages are waiting for it
         }
@@ -781,12 +828,19 @@ public final class Producer implements AutoCloseable {
       }
     }
 
-    /** Reassigns the rejected batch to another broker. */
+    /**
+     * Reassigns the rejected batch to another broker. One with a partition key takes all later
+     * messages along, to keep them in order.
+     */
     private void reassignFirst() {
       lock.lock();
       try {
         connected.remove(this); // the connection is about to close
         if (unanswered.isEmpty() || connected.isEmpty()) {
+          return;
+        }
+        if (unanswered.element().last().key != null) {
+          isRejecting = true;
           return;
         }
         Batch batch = unanswered.remove();
@@ -827,6 +881,7 @@ public final class Producer implements AutoCloseable {
       Broker heir = brokerFor(batch.queue.topic, batch.messages.get(0).publication.partitionKey());
       batch.queue = heir.queue(batch.queue.topic);
       batch.queue.unanswered++;
+      batch.messages.forEach(message -> message.broker = heir);
       heir.bytes += batch.bytes;
       heir.retries.add(batch);
       return heir;
@@ -873,6 +928,7 @@ public final class Producer implements AutoCloseable {
           && message.publication.partitionKey().equals(partitionKey)
           && batch.bytes + message.bytes() <= batchBytesMax);
       queue.bytes -= batch.bytes;
+      queue.keyChange = queue.keyChange == first ? null : queue.keyChange;
       queue.newestSize = batch.messages.size();
       queue.unanswered++;
       queue.isReady = false;
@@ -896,8 +952,8 @@ public final class Producer implements AutoCloseable {
         } while (avoid != null && avoid.concerns(batch));
       }
       batch.options =
-          (isAnywhere ? "" : " key=" + first.partitionKey())
-              + (once.isEmpty() ? "" : " once=" + once)
+          (isAnywhere ? "" : " key=" + URLEncoder.encode(first.partitionKey(), UTF_8))
+              + (once.isEmpty() ? "" : " once=" + URLEncoder.encode(once, UTF_8))
               + "\n";
     }
 
@@ -946,8 +1002,8 @@ public final class Producer implements AutoCloseable {
       if (answer.endsWith(NOT_ORDERED) && unordered.add(batch.queue.topic)) {
         LOG.warn(
             "topic {} is not ordered: messages with the same partition key may be"
-                + " delivered out of order; ordering can only be enabled when a topic is"
-                + " created, for example with a TopicDeclaration",
+                + " delivered out of order; to preserve their order, set order-by=key"
+                + " on its channels, for example with a TopicDeclaration",
             batch.queue.topic);
       }
       worked();
@@ -1029,8 +1085,7 @@ public final class Producer implements AutoCloseable {
     }
 
     @Override
-    public void onMessage(byte[] bytes, int from, int length, boolean hasHeaders)
-        throws IOException {
+    public void onMessage(byte[] bytes, int from, int length, int frameType) throws IOException {
       throw new IOException("unexpected message from the broker");
     }
 
@@ -1074,6 +1129,9 @@ public final class Producer implements AutoCloseable {
       }
       for (TopicQueue queue : new ArrayList<>(queues.values())) {
         int gone = removeOld(queue.waiting, now, expired);
+        if (queue.keyChange != null && now - queue.keyChange.deadline > 0) {
+          queue.keyChange = null;
+        }
         queue.bytes -= gone;
         bytes -= gone;
         if (queue.waiting.isEmpty()) {

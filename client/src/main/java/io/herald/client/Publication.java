@@ -18,8 +18,9 @@ import java.util.Objects;
  * @param topic the topic to publish to
  * @param body the message body, which must not be empty and is not copied
  * @param delay the delay before the first delivery (DPUB)
- * @param partitionKey the partition key, or empty for none. Herald keeps messages with the same key
- *     in order if they are sent to the same broker
+ * @param partitionKey the partition key, or empty for none. Herald stores it with the message.
+ *     Messages with the same key are delivered in order if the channel has {@code order-by=key} or
+ *     the topic is ordered
  * @param dedupKey the deduplication key. Herald stores only the first message with a given key. If
  *     empty, only this producer's retries are deduplicated
  * @param headers key-value pairs sent with the body; not sent to nsqd
@@ -58,7 +59,7 @@ public record Publication(
 
   private static void checkKey(String key) {
     if (!key.isEmpty() && !DedupKey.isValid(key)) {
-      throw new IllegalArgumentException("a key must have " + DedupKey.RULE + ": " + key);
+      throw new IllegalArgumentException("a key must be " + DedupKey.RULE + ": " + key);
     }
   }
 

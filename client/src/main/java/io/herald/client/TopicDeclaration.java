@@ -18,10 +18,10 @@ import java.util.TreeSet;
  *
  * <pre>{@code
  * TopicDeclaration.of("orders")
- *     .ordered()
  *     .with("partitions", 4)
  *     .with("retention-age", "168h")
  *     .withChannel("billing", Map.of("max-attempts", 3))
+ *     .withChannel("ledger", Map.of("order-by", "key", "order-on-failure", "block"))
  *     .withChannel("shipping")
  *     .apply(ClientSettings.DEFAULTS, "127.0.0.1:4161");
  * }</pre>
@@ -50,8 +50,8 @@ public final class TopicDeclaration {
   }
 
   /**
-   * Makes the topic ordered: messages with the same partition key are delivered in order, one at a
-   * time.
+   * Makes the topic ordered: every channel delivers each partition in order, one message at a time.
+   * To process many keys in parallel, give a channel the setting {@code order-by} instead.
    */
   public TopicDeclaration ordered() {
     return with("ordered", true);

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageFrame.Extras;
 import io.herald.protocol.message.MessageId;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,8 +35,6 @@ import java.util.stream.Stream;
 public final class TopicReader {
   /** The size of a frame's length, type, timestamp, attempts and ID (NSQ protocol, data format). */
   private static final int FRAME_HEADER_BYTES = 34;
-
-  private static final int WITH_HEADERS = 3;
 
   private static final JsonMapper JSON = JsonMapper.builder().build();
 
@@ -68,10 +67,16 @@ public final class TopicReader {
    * A stored message.
    *
    * @param timestampNanos the publish time, in nanoseconds since the Unix epoch
+   * @param partitionKey empty if it has none
    */
   @SuppressWarnings("ArrayRecordComponent") // messages are never compared
   public record Stored(
-      long offset, String id, long timestampNanos, Map<String, String> headers, byte[] body) {}
+      long offset,
+      String id,
+      long timestampNanos,
+      String partitionKey,
+      Map<String, String> headers,
+      byte[] body) {}
 
   /** Returns the topic's partitions with their current offsets. */
   public List<Partition> partitions() throws IOException {
@@ -189,27 +194,33 @@ public final class TopicReader {
       Response answer =
           TopicReader.this.ask(
               "GET",
-              "/message/read?topic=%s&partition=%d&from=%s"
+              "/message/read?topic=%s&partition=%d&from=%s&keys=true"
                   .formatted(topic, partition, URLEncoder.encode(position, UTF_8)));
       frames = ByteBuffer.wrap(answer.body());
-      isIncomplete |= from >= 0 && answer.number("X-Herald-From") > from;
-      from = answer.number("X-Herald-Next");
-      end = answer.number("X-Herald-End");
+      isIncomplete |= from >= 0 && answer.number("Herald-From") > from;
+      from = answer.number("Herald-Next");
+      end = answer.number("Herald-End");
       position = "offset:" + from;
     }
 
     private Stored message() {
       int at = frames.position();
       int next = at + Integer.BYTES + frames.getInt(at);
-      boolean hasHeaders = frames.getInt(at + 4) == WITH_HEADERS;
       long id = MessageId.decode(frames.array(), at + FRAME_HEADER_BYTES - MessageId.LENGTH);
       long timestampNanos = frames.getLong(at + 8);
       frames.position(at + FRAME_HEADER_BYTES);
-      Map<String, String> headers = hasHeaders ? Headers.parse(Message.headers(frames)) : Map.of();
+      Extras extras = Extras.read(frames.getInt(at + 4), frames);
+      Map<String, String> headers =
+          extras.headers().isEmpty() ? Map.of() : Headers.parse(extras.headers());
       byte[] body = new byte[next - frames.position()];
       frames.get(body);
       return new Stored(
-          MessageId.offset(id), MessageId.toString(id), timestampNanos, headers, body);
+          MessageId.offset(id),
+          MessageId.toString(id),
+          timestampNanos,
+          extras.key(),
+          headers,
+          body);
     }
   }
 }

@@ -187,4 +187,24 @@ class PublishTogetherTest {
       // Closed by the producer or the test.
     }
   }
+
+  @Test
+  void messagesWithDifferentKeysDoNotWaitForEachOthersResponses() throws Exception {
+    try (Producer producer = start(ClientSettings.DEFAULTS)) {
+      for (int n = 0; n < 50; n++) {
+        var unused = producer.send(Publication.of("t", BODY).withPartitionKey("k" + n % 7));
+      }
+      for (int n = 0; n < 50; n++) {
+        expectBatch(1);
+      }
+      for (int n = 0; n < 10; n++) { // the same key as the last one: these can form a batch
+        var unused = producer.send(Publication.of("t", BODY).withPartitionKey("k0"));
+      }
+      for (int n = 0; n < 50; n++) {
+        answers.write(FrameEncoder.response("OK"));
+      }
+      expectBatch(10);
+      confirm(producer, 60);
+    }
+  }
 }

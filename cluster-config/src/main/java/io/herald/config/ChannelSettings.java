@@ -20,11 +20,17 @@ public record ChannelSettings(
     String deadLetterTopic,
     Optional<Integer> traceOneIn,
     Unwanted unwanted,
+    Envelope envelope,
     long rateLimit,
     long rateLimitBytes,
     boolean skip,
     Duration expireUnused,
+    OrderBy orderBy,
+    OnFailure orderOnFailure,
     Instant unusedSince) {
+  /** The attempt limit for failures with a reported reason, unless max-attempts is set. */
+  public static final int FAILURES_MAX = 10;
+
   private static final int ONE_IN_MAX = 1_000_000_000;
 
   /** The highest attempt count, which is a 16-bit field on the wire. */
@@ -62,6 +68,12 @@ public record ChannelSettings(
               "What happens to messages that match no connected consumer's filter: wait"
                   + " leaves them queued, finish discards them.");
 
+  static final Setting<Envelope> ENVELOPE =
+      Setting.of("envelope", ValueType.words(Envelope.class), Envelope.NONE)
+          .describedAs(
+              "The format of delivered messages: none is the body as published, cloudevents"
+                  + " is a CloudEvents JSON event with the body, headers and key.");
+
   static final Setting<Integer> RATE_LIMIT =
       Setting.of("rate-limit", ValueType.COUNT, 0)
           .within(0, Integer.MAX_VALUE)
@@ -89,6 +101,21 @@ public record ChannelSettings(
               "Delete the channel and its messages after it has had no consumer for this"
                   + " long; 0 = never.");
 
+  static final Setting<OrderBy> ORDER_BY =
+      Setting.of("order-by", ValueType.ORDER_BY, OrderBy.NONE)
+          .describedAs(
+              "Deliver messages that have the same key one at a time, in order. The key is the"
+                  + " partition key (key), a header (header:NAME), a field of a JSON body"
+                  + " (json:PATH), the publisher or the partition; unset = partition if the topic"
+                  + " is ordered, otherwise no order.");
+
+  static final Setting<OnFailure> ORDER_ON_FAILURE =
+      Setting.of("order-on-failure", ValueType.words(OnFailure.class), OnFailure.SKIP)
+          .describedAs(
+              "What an ordered channel does with a message that fails permanently: skip"
+                  + " dead-letters it and continues with its key, block holds the key until an"
+                  + " operator unblocks it.");
+
   /** When the channel lost its last consumer. Set by Herald and hidden from users. */
   static final Setting<Instant> UNUSED_SINCE =
       Setting.of("unused-since", ValueType.TIME, Instant.EPOCH);
@@ -107,11 +134,24 @@ public record ChannelSettings(
         DEAD_LETTER_TOPIC.valueIn(values),
         TRACE_ONE_IN.findIn(values),
         UNWANTED.valueIn(values),
+        ENVELOPE.valueIn(values),
         RATE_LIMIT.valueIn(values),
         RATE_LIMIT_BYTES.valueIn(values),
         SKIP.valueIn(values),
         EXPIRE_UNUSED.valueIn(values),
+        ORDER_BY.valueIn(values),
+        ORDER_ON_FAILURE.valueIn(values),
         UNUSED_SINCE.valueIn(values));
+  }
+
+  /** Parses only {@code order-by}. */
+  public static OrderBy orderByIn(Map<String, String> values) {
+    return ORDER_BY.valueIn(values);
+  }
+
+  /** What the channel is ordered by. In an ordered topic, the default is the partition. */
+  public OrderBy effectiveOrderBy(boolean isTopicOrdered) {
+    return isTopicOrdered && !orderBy.isSet() ? OrderBy.PARTITION : orderBy;
   }
 
   /**
@@ -125,5 +165,17 @@ public record ChannelSettings(
   public enum Unwanted {
     WAIT,
     FINISH
+  }
+
+  /** What an ordered channel does with a message that would be dead-lettered. */
+  public enum OnFailure {
+    SKIP,
+    BLOCK
+  }
+
+  /** What a delivered message is wrapped in. */
+  public enum Envelope {
+    NONE,
+    CLOUDEVENTS
   }
 }

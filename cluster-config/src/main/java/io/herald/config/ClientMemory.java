@@ -34,10 +34,10 @@ public final class ClientMemory {
    */
   public static final long PUBLISH_MESSAGES_MAX = Runtime.getRuntime().maxMemory() / 384;
 
-  /** The error for a publish that exceeds {@link #PUBLISH_MESSAGES_MAX}. */
-  public static final String TOO_MANY_MESSAGES =
-      "this node has memory for %d messages in one publish; send fewer, or raise HERALD_HEAP"
-          .formatted(PUBLISH_MESSAGES_MAX);
+  /**
+   * A message with headers counts as this many messages, because headers are copied between maps.
+   */
+  private static final int HEADERS_WEIGHT = 16;
 
   /** Heap overhead per stored message: the frame header and the start position. */
   private static final int MESSAGE_BYTES = 40;
@@ -75,6 +75,21 @@ public final class ClientMemory {
   /** The process-wide instance, which all ports share. */
   public static ClientMemory ofThisProcess() {
     return OF_THIS_PROCESS;
+  }
+
+  /**
+   * The number of messages that a publish counts as, here and for {@link #PUBLISH_MESSAGES_MAX}.
+   */
+  public static long weighted(long messages, boolean hasHeaders) {
+    return hasHeaders ? messages * HEADERS_WEIGHT : messages;
+  }
+
+  /** The error for a publish that exceeds {@link #PUBLISH_MESSAGES_MAX}. */
+  public static String tooManyMessages(boolean hasHeaders) {
+    return "this node has memory for %d messages in one publish; send fewer, or raise HERALD_HEAP%s"
+        .formatted(
+            PUBLISH_MESSAGES_MAX,
+            hasHeaders ? "; a message with headers counts as " + HEADERS_WEIGHT : "");
   }
 
   /** The memory that a publish uses until it is stored: the raw body plus the message frames. */

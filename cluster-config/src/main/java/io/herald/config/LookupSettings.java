@@ -12,7 +12,8 @@ public record LookupSettings(
     Endpoint lookupHttpAddress,
     Duration inactiveProducerTimeout,
     Duration tombstoneLifetime,
-    List<Endpoint> lookupdTcpAddress) {
+    List<Endpoint> lookupdTcpAddress,
+    Duration lookupdRetryTimeout) {
   private static final Duration YEAR = Duration.ofDays(365);
 
   static final Setting<Endpoint> LOOKUP_TCP_ADDRESS =
@@ -44,6 +45,14 @@ public record LookupSettings(
               "TCP address of an external nsqlookupd with which this node also registers"
                   + " its topics; may be repeated. Not needed if consumers query Herald's own"
                   + " --lookup-http-address.");
+
+  static final Setting<Duration> LOOKUPD_RETRY_TIMEOUT =
+      Setting.of("lookupd-retry-timeout", DURATION, Duration.ofHours(1))
+          .within(Duration.ZERO, YEAR)
+          .describedAs(
+              "How long a new topic retries if an external nsqlookupd does not return its"
+                  + " channels. Until then, the topic deletes no messages, and new channels start"
+                  + " at the oldest one.");
 
   public LookupSettings {
     lookupdTcpAddress = List.copyOf(lookupdTcpAddress);

@@ -1,13 +1,18 @@
 package io.herald.config;
 
+import static io.herald.config.ValueType.COUNT;
 import static io.herald.config.ValueType.PATH;
 import static io.herald.config.ValueType.TEXT;
 
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 
-/** Name, data directory and log of the node. */
-public record NodeSettings(String nodeName, Path dataPath, LogLevel logLevel, String logPrefix) {
+/** Name, data directory, port offset and log of the node. */
+public record NodeSettings(
+    String nodeName, Path dataPath, int portOffset, LogLevel logLevel, String logPrefix) {
+  /** The largest {@code --port-offset}, which keeps every default port below 65,536. */
+  public static final int PORT_OFFSET_MAX = 60_000;
+
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,63}");
 
   static final Setting<String> NODE_NAME =
@@ -23,6 +28,14 @@ public record NodeSettings(String nodeName, Path dataPath, LogLevel logLevel, St
               "Directory for everything the node stores (nsqd's default is the working"
                   + " directory).");
 
+  static final Setting<Integer> PORT_OFFSET =
+      Setting.of("port-offset", COUNT, 0)
+          .within(0, PORT_OFFSET_MAX)
+          .describedAs(
+              "Number added to every default port, for several nodes on one machine: with 100,"
+                  + " clients use 4250 and 4251. It is also appended to the default node name, and"
+                  + " selects this node among the local seeds of a replicated store (port 4650).");
+
   static final Setting<LogLevel> LOG_LEVEL =
       Setting.ofNsqd("log-level", ValueType.words(LogLevel.class), LogLevel.INFO)
           .describedAs("Minimum level that is logged; can be changed at runtime.");
@@ -36,7 +49,11 @@ public record NodeSettings(String nodeName, Path dataPath, LogLevel logLevel, St
   }
 
   private static String defaultName() {
-    String host = Host.name();
-    return NAME.matcher(host).matches() ? host : "herald";
+    return defaultName("");
+  }
+
+  static String defaultName(String suffix) {
+    String name = Host.name() + suffix;
+    return NAME.matcher(name).matches() ? name : "herald" + suffix;
   }
 }

@@ -1,5 +1,6 @@
 package io.herald.config;
 
+import io.herald.protocol.text.NameSuggestion;
 import java.util.List;
 import java.util.Optional;
 
@@ -20,15 +21,17 @@ public record RuntimeSettings(List<Setting<?>> all) {
    * Throws SettingException if the setting is unknown or the value is out of range.
    */
   public String checkGiven(String name, String text) {
-    Setting<?> setting =
-        find(name)
-            .orElseThrow(
-                () ->
-                    new SettingException(
-                        name
-                            + ": unknown setting; valid settings are "
-                            + String.join(", ", all.stream().map(Setting::name).toList())));
+    Setting<?> setting = find(name).orElseThrow(() -> unknown(name));
     return text.isEmpty() ? "" : normal(setting, text);
+  }
+
+  private SettingException unknown(String name) {
+    List<String> names = all.stream().map(Setting::name).toList();
+    String hint =
+        NameSuggestion.resembled(name, names)
+            .map(meant -> "did you mean " + meant + "?")
+            .orElse("valid settings are " + String.join(", ", names));
+    return new SettingException(name + ": unknown setting; " + hint);
   }
 
   private static <T> String normal(Setting<T> setting, String text) {

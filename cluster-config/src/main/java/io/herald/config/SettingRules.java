@@ -97,12 +97,21 @@ final class SettingRules {
           "needs three to nine different --cluster-seed addresses: all nodes of the"
               + " cluster, including this one");
     }
+    for (Endpoint seed : seeds) {
+      Endpoint raft = seed.withPort(seed.port() + 1);
+      if (seeds.contains(raft)) {
+        throw reject(
+            ClusterSettings.CLUSTER_SEED,
+            "%s cannot be a seed, because the node at %s also uses that port, for Raft"
+                .formatted(raft, seed));
+      }
+    }
     if (cluster.clusterAddress().isEmpty() && mayBecomeClear(seeds)) {
       throw new SettingException(
           "cannot tell yet which --cluster-seed is this node; set --cluster-address"
               + " to specify it"
               + Endpoint.unresolvedAmong(seeds),
-          true);
+          settings);
     }
     if (!seeds.contains(cluster.advertisedAddress())) {
       throw reject(

@@ -3,13 +3,18 @@ package io.herald.config;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The help text for every setting, generated from {@link SettingTable}. */
 public final class SettingsHelp {
   private static final String INDENT = "      ";
 
-  /** Wraps lines at 90 characters. */
-  private static final Pattern LINE = Pattern.compile("(.{1,90})(?: |$)");
+  /** The longest line. Picocli would wrap a line that fills all 80 columns again. */
+  private static final int WIDTH = 79;
+
+  /** The words that fit on an indented line, or a single word that does not. */
+  private static final Pattern LINE =
+      Pattern.compile("(.{1," + (WIDTH - INDENT.length()) + "}|\\S+)(?: |$)");
 
   private SettingsHelp() {}
 
@@ -28,15 +33,16 @@ public final class SettingsHelp {
 
   /** The help lines for a setting; the flag may differ from the setting's name. */
   static List<String> lines(String flag, Setting<?> setting) {
-    List<String> lines = new ArrayList<>();
-    lines.add(usage(flag, setting));
-    LINE.matcher(setting.description())
-        .results()
-        .forEach(line -> lines.add(INDENT + line.group(1)));
+    List<String> lines = new ArrayList<>(usage(flag, setting));
+    lines.addAll(indented(setting.description()));
     return lines;
   }
 
-  private static String usage(String name, Setting<?> setting) {
+  private static List<String> indented(String text) {
+    return LINE.matcher(text).results().map(line -> INDENT + line.group(1)).toList();
+  }
+
+  private static List<String> usage(String name, Setting<?> setting) {
     List<String> facts = new ArrayList<>();
     if (!setting.defaultText().isEmpty()) {
       facts.add("default " + setting.defaultText());
@@ -45,6 +51,13 @@ public final class SettingsHelp {
       facts.add(setting.bounds());
     }
     String flag = "  --" + name + "=<" + setting.label() + ">";
-    return facts.isEmpty() ? flag : flag + "  (" + String.join(", ", facts) + ")";
+    if (facts.isEmpty()) {
+      return List.of(flag);
+    }
+    String note = "(" + String.join(", ", facts) + ")";
+    String line = flag + "  " + note;
+    return line.length() <= WIDTH
+        ? List.of(line)
+        : Stream.concat(Stream.of(flag), indented(note).stream()).toList();
   }
 }

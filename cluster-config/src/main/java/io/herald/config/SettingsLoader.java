@@ -7,6 +7,7 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigSyntax;
 import com.typesafe.config.ConfigValue;
+import io.herald.protocol.text.NameSuggestion;
 import java.io.File;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
@@ -82,6 +83,7 @@ public final class SettingsLoader {
     UpstreamSettings.ALL.forEach(loader::fallBack);
     if (program.isNode()) {
       loader.bindConsoleToHttpHost();
+      loader.applyPortOffset();
       loader.applyReplicatedDefaults();
       loader.announceClusterAddress();
     }
@@ -161,6 +163,35 @@ public final class SettingsLoader {
     putDefault(ConsoleSettings.CONSOLE_ADDRESS, Optional.of(ConsoleSettings.defaultAddress(http)));
   }
 
+  private int portOffset() {
+    return (Integer) valuesByName.get(NodeSettings.PORT_OFFSET.name());
+  }
+
+  /** Moves the ports that no source provides, and keeps nodes on one machine distinguishable. */
+  private void applyPortOffset() {
+    if (portOffset() == 0) {
+      return;
+    }
+    for (Setting<Endpoint> port :
+        List.of(
+            BrokerSettings.TCP_ADDRESS,
+            HttpSettings.HTTP_ADDRESS,
+            LookupSettings.LOOKUP_TCP_ADDRESS,
+            LookupSettings.LOOKUP_HTTP_ADDRESS)) {
+      putDefault(port, shifted(port.defaultValue()));
+    }
+    for (Setting<Optional<Endpoint>> port :
+        List.of(HttpSettings.HTTPS_ADDRESS, ConsoleSettings.CONSOLE_ADDRESS)) {
+      Optional<?> address = (Optional<?>) valuesByName.get(port.name());
+      putDefault(port, address.map(Endpoint.class::cast).map(this::shifted));
+    }
+    putDefault(NodeSettings.NODE_NAME, NodeSettings.defaultName("-" + portOffset()));
+  }
+
+  private Endpoint shifted(Endpoint address) {
+    return address.withPort(address.port() + portOffset());
+  }
+
   /**
    * Applies the defaults for a replicated store: a node finds its own address among the seeds, and
    * timeouts are shorter than with Cassandra.
@@ -171,6 +202,10 @@ public final class SettingsLoader {
     }
     List<?> seeds = (List<?>) valuesByName.get(ClusterSettings.CLUSTER_SEED.name());
     List<Endpoint> own = seeds.stream().map(Endpoint.class::cast).filter(Endpoint::isHere).toList();
+    if (own.size() > 1) {
+      own =
+          own.stream().filter(seed -> seed.port() == Endpoint.CLUSTER_PORT + portOffset()).toList();
+    }
     if (own.size() == 1) {
       putDefault(ClusterSettings.CLUSTER_ADDRESS, Optional.of(own.get(0)));
     }
@@ -272,7 +307,7 @@ public final class SettingsLoader {
 
     private static SettingException unknown(Program program, String name) {
       String hint =
-          NameSuggestion.of(name)
+          nearSetting(name)
               .filter(near -> program.setting(near).isPresent())
               .map(near -> "did you mean --" + near + "?")
               .orElse(
@@ -281,6 +316,10 @@ public final class SettingsLoader {
                       : program.word() + " --help lists all flags");
       return new SettingException("unknown flag --" + name + ": " + hint);
     }
+  }
+
+  private static Optional<String> nearSetting(String name) {
+    return NameSuggestion.near(name, SettingTable.all().stream().map(Setting::name).toList());
   }
 
   /**
@@ -294,6 +333,10 @@ public final class SettingsLoader {
     private static final Set<String> LAUNCHER =
         Set.of("HERALD_HEAP", "HERALD_GC", "HERALD_JAVA_OPTS", "HERALD_HOME");
 
+    /** Variables of the commands that call a node, which may run in the same shell. */
+    private static final Pattern COMMANDS =
+        Pattern.compile("HERALD_(SERVER|TOKEN|TOKEN_FILE|CLIENT_(CA_FILE|CERT|KEY))");
+
     /** Variables that Kubernetes and Docker links set for a service called herald. */
     private static final Pattern SERVICE_LINK =
         Pattern.compile("HERALD_(.+_)?(SERVICE_HOST|SERVICE_PORT.*|PORT|PORT_\\d+_(TCP|UDP).*)");
@@ -302,7 +345,7 @@ public final class SettingsLoader {
       List<GivenValue> given = new ArrayList<>();
       for (Map.Entry<String, String> variable : new TreeMap<>(environment).entrySet()) {
         String key = variable.getKey();
-        if (key.startsWith(PREFIX) && !LAUNCHER.contains(key)) {
+        if (key.startsWith(PREFIX) && !LAUNCHER.contains(key) && !COMMANDS.matcher(key).matches()) {
           String name = key.substring(PREFIX.length()).toLowerCase(Locale.ROOT).replace('_', '-');
           if (SettingTable.byEnvironment(key).isPresent() || UnusedFlag.byName(name).isPresent()) {
             given.add(
@@ -324,7 +367,7 @@ public final class SettingsLoader {
 
     private static SettingException unknown(String key, String name) {
       String hint =
-          NameSuggestion.of(name)
+          nearSetting(name)
               .flatMap(SettingTable::byName)
               .<String>map(near -> "did you mean " + near.environmentName() + "?")
               .orElse("herald start --help lists all settings");
@@ -391,7 +434,7 @@ public final class SettingsLoader {
 
     private SettingException unknown(String key, ConfigValue value) {
       String hint =
-          NameSuggestion.of(key)
+          nearSetting(key)
               .map(near -> "did you mean " + ROOT + "." + near + "?")
               .orElse("herald start --help lists all settings");
       return new SettingException(

@@ -8,6 +8,9 @@ import java.util.Optional;
 /**
  * The settings of one topic, which can change at runtime. An empty {@code Optional} means that the
  * node's setting applies.
+ *
+ * @param discovering whether the topic may still lack channels that an nsqlookupd lists. It is
+ *     stored with the settings but hidden from users
  */
 public record TopicSettings(
     Optional<Duration> retentionAge,
@@ -15,7 +18,8 @@ public record TopicSettings(
     long limitBytes,
     WhenFull whenFull,
     Duration ttl,
-    int traceOneIn) {
+    int traceOneIn,
+    boolean discovering) {
   private static final int ONE_IN_MAX = 1_000_000_000;
   static final Duration AGE_MAX = Duration.ofDays(36_500);
   private static final long BYTES_MAX = 1L << 50;
@@ -60,7 +64,12 @@ public record TopicSettings(
               "Record the timeline of one in this many messages, in every channel; 1 ="
                   + " all, 0 = none.");
 
-  static final List<Setting<?>> ALL = Setting.of(TopicSettings.class);
+  static final Setting<Boolean> DISCOVERING = Setting.of("discovering", ValueType.SWITCH, false);
+
+  static final List<Setting<?>> ALL =
+      Setting.of(TopicSettings.class).stream()
+          .filter(setting -> !setting.equals(DISCOVERING))
+          .toList();
 
   public static final TopicSettings DEFAULTS = of(Map.of());
 
@@ -72,7 +81,13 @@ public record TopicSettings(
         LIMIT_BYTES.valueIn(values),
         WHEN_FULL.valueIn(values),
         TTL.valueIn(values),
-        TRACE_ONE_IN.valueIn(values));
+        TRACE_ONE_IN.valueIn(values),
+        DISCOVERING.valueIn(values));
+  }
+
+  /** The settings change that starts or ends the discovery of channels. */
+  public static Map<String, String> discovering(boolean isOn) {
+    return Map.of(DISCOVERING.name(), isOn ? DISCOVERING.write(true) : "");
   }
 
   /** What happens when a partition reaches limit-bytes. */

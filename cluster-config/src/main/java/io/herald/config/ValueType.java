@@ -98,6 +98,9 @@ record ValueType<T>(
   static final ValueType<Long> SIZE =
       single("bytes", "a size such as 1048576, 64MiB or 1GiB", ByteSize::parse, ByteSize::format);
 
+  static final ValueType<OrderBy> ORDER_BY =
+      single("key", OrderBy.FORM, OrderBy::parse, OrderBy::toString);
+
   /** Comma-separated numbers, sorted in descending order as in nsqd. */
   static final ValueType<List<Double>> FRACTIONS =
       new ValueType<>(

@@ -210,6 +210,16 @@ class BadValuesTest {
         .matches(refused -> !((SettingException) refused).isTemporary());
   }
 
+  @Test
+  void aSeedCannotUseTheRaftPortOfAnother() {
+    String seeds = " --cluster-seed=127.0.0.1:4550 --cluster-seed=127.0.0.1:4551";
+    assertThatThrownBy(
+            () -> Settings.ofFlags(split("--store=replicated --cluster-seed=127.0.0.1:1" + seeds)))
+        .hasMessageEndingWith(
+            "127.0.0.1:4551 cannot be a seed, because the node at 127.0.0.1:4550 also uses that"
+                + " port, for Raft");
+  }
+
   /** Splits only before dashes, so that values may contain spaces. */
   private static String[] split(String flags) {
     List<String> arguments = new ArrayList<>(Arrays.asList(flags.split(" (?=--)")));

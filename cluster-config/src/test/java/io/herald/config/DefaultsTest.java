@@ -205,6 +205,26 @@ class DefaultsTest {
   }
 
   @Test
+  void aPortOffsetMovesOnlyDefaultPortsAndSelectsTheLocalSeed() {
+    Settings second =
+        Settings.ofFlags(
+            "--port-offset=100",
+            "--http-address=127.0.0.1:8080",
+            "--store=replicated",
+            "--cluster-seed=127.0.0.1:4550",
+            "--cluster-seed=127.0.0.1:4650",
+            "--cluster-seed=127.0.0.1:4750");
+    assertThat(second.broker().tcpAddress()).hasToString("0.0.0.0:4250");
+    assertThat(second.http().httpAddress()).hasToString("127.0.0.1:8080");
+    assertThat(second.http().httpsAddress()).contains(Endpoint.allInterfaces(4252));
+    assertThat(second.lookup().lookupTcpAddress()).hasToString("0.0.0.0:4260");
+    assertThat(second.lookup().lookupHttpAddress()).hasToString("0.0.0.0:4261");
+    assertThat(second.console().consoleAddress()).contains(new Endpoint("127.0.0.1", 4271));
+    assertThat(second.cluster().advertisedAddress()).hasToString("127.0.0.1:4650");
+    assertThat(second.node().nodeName()).endsWith("-100");
+  }
+
+  @Test
   void everyDefaultRoundTrips() {
     for (Setting<?> setting : SettingTable.all()) {
       assertThat(setting.read(List.of(setting.defaultText())))

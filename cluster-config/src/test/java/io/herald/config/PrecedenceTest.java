@@ -171,6 +171,8 @@ class PrecedenceTest {
                 "HERALD_PORT", "tcp://10.0.0.1:4150",
                 "HERALD_SERVICE_HOST", "10.0.0.1",
                 "HERALD_PORT_4150_TCP_ADDR", "10.0.0.1",
+                "HERALD_SERVER", "node1",
+                "HERALD_TOKEN_FILE", "token",
                 "HERALD_HEAP", "1g"));
     assertThat(loaded.settings()).isEqualTo(Settings.defaults());
   }

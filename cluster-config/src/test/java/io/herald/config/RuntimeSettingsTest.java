@@ -38,8 +38,8 @@ class RuntimeSettingsTest {
         .isInstanceOf(SettingException.class)
         .hasMessage(
             "ttl: unknown setting; valid settings are max-attempts, dead-letter-topic, trace-one-in,"
-                + " unwanted, rate-limit, rate-limit-bytes, skip,"
-                + " expire-unused");
+                + " unwanted, envelope, rate-limit, rate-limit-bytes, skip,"
+                + " expire-unused, order-by, order-on-failure");
   }
 
   @Test
@@ -56,10 +56,13 @@ class RuntimeSettingsTest {
                 "",
                 Optional.empty(),
                 Unwanted.WAIT,
+                ChannelSettings.Envelope.NONE,
                 0,
                 0,
                 false,
                 Duration.ZERO,
+                OrderBy.NONE,
+                ChannelSettings.OnFailure.SKIP,
                 Instant.EPOCH));
   }
 }

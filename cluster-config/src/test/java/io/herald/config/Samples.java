@@ -11,6 +11,7 @@ final class Samples {
       """
       node-name           another-node
       data-path           /var/lib/herald
+      port-offset         100
       log-level           debug
       log-prefix          [test]
       tcp-address         127.0.0.1:5150
@@ -98,6 +99,7 @@ final class Samples {
       inactive-producer-timeout 6m
       tombstone-lifetime  46s
       lookupd-tcp-address lookupd.example:4160
+      lookupd-retry-timeout 2h
       cluster-address     127.0.0.1:5157
       cluster-bind-address 0.0.0.0:4550
       cluster-seed        10.0.0.1:2551

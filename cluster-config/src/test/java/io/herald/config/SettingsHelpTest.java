@@ -15,8 +15,8 @@ class SettingsHelpTest {
     assertThat(lines)
         .contains(
             "  --msg-timeout=<duration>  (default 1m, from 1ms to 8760h)",
-            "      How long a message can stay in flight before it is requeued, unless the client requests a",
-            "      different timeout.",
+            "      How long a message can stay in flight before it is requeued, unless the",
+            "      client requests a different timeout.",
             "  --durability=<power|process>  (default power)",
             "  --cluster-seed=<host[:port]>");
     for (Setting<?> setting : SettingTable.all()) {
@@ -26,6 +26,6 @@ class SettingsHelpTest {
 
   @Test
   void fitsInATerminal() {
-    assertThat(lines).allMatch(line -> line.length() <= 100);
+    assertThat(lines).allMatch(line -> line.length() < 80);
   }
 }

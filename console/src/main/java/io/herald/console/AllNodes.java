@@ -1,5 +1,6 @@
 package io.herald.console;
 
+import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.StatusCodes;
@@ -106,6 +107,14 @@ public final class AllNodes {
   CompletionStage<HttpResponse> ask(ConsoleUser caller, byte[] body) {
     String method = caller.request().method().value();
     String path = caller.request().getUri().getPathString().substring(1);
+    for (HttpHeader header : caller.request().getHeaders()) {
+      boolean isOfMessage =
+          header.is("idempotency-key") || header.lowercaseName().startsWith(FastPath.HEADER_PREFIX);
+      if (isOfMessage && path.contains("pub")) {
+        throw HttpError.invalid(
+            header.name() + ": not forwarded with cluster=true; use once= or header.NAME= instead");
+      }
+    }
     Optional<String> one = caller.query().find(ONE);
     String rest = Changes.without(Changes.without(caller.rawQuery(), FOR_ALL), ONE);
     HttpRequest request = caller.request().withUri(Uri.create("/" + path + "?" + rest));
@@ -113,9 +122,9 @@ public final class AllNodes {
     QueryParameters query = QueryParameters.parse(rest);
     CompletionStage<Outcome> outcome;
     if (one.isPresent()) {
-      outcome = ask(List.of(nodes.named(one.get())), user, method, path);
+      outcome = ask(List.of(nodes.named(one.get())), user, method, path, body);
     } else if (method.equals("GET")) {
-      outcome = ask(concerned(path, query), user, method, path);
+      outcome = ask(concerned(path, query), user, method, path, new byte[0]);
     } else {
       outcome = changes.make(user, method, path, query, body);
     }
@@ -123,14 +132,14 @@ public final class AllNodes {
   }
 
   private CompletionStage<Outcome> ask(
-      List<Node> of, ConsoleUser user, String method, String path) {
+      List<Node> of, ConsoleUser user, String method, String path, byte[] body) {
     String target = "/" + path + "?" + user.rawQuery();
     return nodes
         .gather(
             of,
             node ->
                 node.isHerald() || path.equals(STATS)
-                    ? nodes.ask(node, user, method, target, Nodes.LONG_TIMEOUT)
+                    ? nodes.ask(node, user, method, target, body, Nodes.LONG_TIMEOUT)
                     : CompletableFuture.failedStage(new HttpError(501, "NSQD", NSQD)))
         .thenApply(Changes::outcome);
   }

@@ -53,6 +53,7 @@ final class AuditTrail {
           Map.entry("setoffset", new Verb("move", "moved", "%s to another message")),
           Map.entry("cancel", new Verb("cancel", "canceled", "a deferred message in %s")),
           Map.entry("redrive", new Verb("redrive", "redrove", "dead letters to %s")),
+          Map.entry("unblock", new Verb("unblock", "unblocked", "keys in %s")),
           Map.entry("enable", new Verb("trace", "traced", "%s")),
           Map.entry("disable", new Verb("stop", "stopped", "tracing %s")),
           Map.entry("log_level", new Verb("set", "set", "the log level")),

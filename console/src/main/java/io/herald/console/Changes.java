@@ -43,13 +43,16 @@ record Changes(
           "topic/unpause",
           "channel/cancel",
           "channel/config",
-          "channel/create",
           "channel/empty",
           "channel/pause",
           "channel/redrive",
+          "channel/unblock",
           "channel/unpause",
           "message/trace/enable",
           "message/trace/disable");
+
+  /** Changes that may be limited to one node, because independent nodes can assign the same ID. */
+  private static final Set<String> BY_ID = Set.of("channel/redrive", "channel/unblock");
 
   /** Changes that a single node applies, preferably this one. */
   private static final Set<String> ON_ONE = Set.of("pub", "topic/create");
@@ -102,7 +105,17 @@ record Changes(
           .thenCompose(done -> all(holders, user, method, target, body));
     }
     if (path.equals("channel/seek")) {
-      return seek(holders, user, raw);
+      return seek(holders, user, path, "to");
+    }
+    if (path.equals("channel/create")) {
+      return seek(holders, user, path, "from");
+    }
+    if (path.equals("channel/requeue") && query.find("id").isPresent()) {
+      return all(holders, user, method, target, body); // the timestamp selects one of them
+    }
+    if (BY_ID.contains(path) && query.find("node").isPresent()) {
+      Node one = nodes.named(query.require("node", "MISSING_ARG_NODE"));
+      return all(List.of(one), user, method, "/" + path + "?" + without(raw, "node"), body);
     }
     if (OF_TOPIC.contains(path)) {
       return all(holders, user, method, target, body);
@@ -115,12 +128,12 @@ record Changes(
               .orElse(holders.get(0));
       if (nodes.isStandalone() && path.equals("topic/create")) { // so that it is listed immediately
         return nodes
-            .ask(lookup, user.ask(method, target, body))
+            .ask(lookup, user.ask(method, "/topic/create?topic=" + Paths.encode(topic), body))
             .thenCompose(done -> all(List.of(one), user, method, target, body));
       }
       return all(List.of(one), user, method, target, body);
     }
-    throw new HttpError(404, "NOT_FOUND");
+    throw new HttpError(404, "NOT_FOUND", "no such endpoint can be forwarded to other nodes");
   }
 
   private CompletionStage<Outcome> all(
@@ -131,11 +144,14 @@ record Changes(
   }
 
   /**
-   * Seeks a channel on all nodes. As with the partitions of one node, a node whose log starts after
-   * the target time seeks to its beginning, unless that is true of all nodes.
+   * Seeks or creates a channel on all nodes. As with the partitions of one node, a node whose log
+   * starts after the target time seeks to its beginning, unless that is true of all nodes.
    */
-  private CompletionStage<Outcome> seek(List<Node> holders, ConsoleUser user, String query) {
-    return gather(holders, user, query)
+  private CompletionStage<Outcome> seek(
+      List<Node> holders, ConsoleUser user, String path, String position) {
+    String query = user.rawQuery();
+    String fromOldest = without(query, position) + "&" + position + "=beginning";
+    return gather(holders, user, "/" + path + "?" + query)
         .thenCompose(
             gathered -> {
               List<Node> younger =
@@ -145,14 +161,13 @@ record Changes(
                       .toList();
               return younger.size() == gathered.answers().size()
                   ? CompletableFuture.completedFuture(gathered)
-                  : gather(younger, user, without(query, "to") + "&to=beginning")
+                  : gather(younger, user, "/" + path + "?" + fromOldest)
                       .thenApply(again -> merge(gathered, again));
             })
         .thenApply(Changes::outcome);
   }
 
-  private CompletionStage<Gathered<Reply>> gather(List<Node> of, ConsoleUser user, String seek) {
-    String target = "/channel/seek?" + seek;
+  private CompletionStage<Gathered<Reply>> gather(List<Node> of, ConsoleUser user, String target) {
     return nodes.gather(of, node -> nodes.ask(node, user, "POST", target, Nodes.LONG_TIMEOUT));
   }
 
@@ -183,7 +198,7 @@ record Changes(
         answers.put(node, each.getValue().orRefusal().json());
       } catch (HttpError refused) {
         if (refused.status() != NOT_FOUND) { // a node without the channel has nothing to do
-          problems.add(new Problem(node, refused.sentence()));
+          problems.add(new Problem(node, refused));
         }
         refusal = refusal == null || refusal.status() == NOT_FOUND ? refused : refusal;
       }

@@ -1,6 +1,7 @@
 package io.herald.console;
 
 import static io.herald.broker.stats.Count.*;
+import static io.herald.broker.stats.Count.GAVE_UP;
 
 import com.fasterxml.jackson.annotation.JsonAnyGetter;
 import com.fasterxml.jackson.annotation.JsonIgnore;
@@ -83,6 +84,7 @@ record ClusterCounters(
   record TopicRow(
       String topic,
       boolean isPaused,
+      boolean isOrdered,
       @JsonIgnore Counts counts,
       @JsonIgnore Counts ofChannels,
       int consumers,
@@ -116,6 +118,7 @@ record ClusterCounters(
       return new TopicRow(
           now.topicName(),
           now.isPaused(),
+          now.isOrdered(),
           now.counts(),
           ofChannels,
           (int) sum(channels, ChannelRow::consumers),
@@ -134,6 +137,7 @@ record ClusterCounters(
       return new TopicRow(
           topic,
           isPaused || other.isPaused,
+          isOrdered || other.isOrdered,
           counts.plus(other.counts),
           ofChannels.plus(other.ofChannels),
           consumers + other.consumers,
@@ -166,6 +170,7 @@ record ClusterCounters(
       String topic,
       String channel,
       boolean isPaused,
+      String orderBy,
       @JsonIgnore Counts counts,
       int consumers,
       double receivedPerSecond,
@@ -183,6 +188,7 @@ record ClusterCounters(
           topic,
           now.channelName(),
           now.isPaused(),
+          now.orderBy(),
           now.counts(),
           now.clientCount(),
           rate(MESSAGES, now.counts(), before, seconds),
@@ -195,6 +201,7 @@ record ClusterCounters(
           topic,
           channel,
           isPaused || other.isPaused,
+          orderBy.isEmpty() ? other.orderBy : orderBy,
           counts.plus(other.counts),
           consumers + other.consumers,
           add(receivedPerSecond, other.receivedPerSecond),
@@ -205,6 +212,31 @@ record ClusterCounters(
     @JsonProperty
     long waiting() {
       return counts.value(DEPTH);
+    }
+
+    @JsonProperty
+    long gaveUp() {
+      return counts.value(GAVE_UP);
+    }
+
+    @JsonProperty
+    long activeKeys() {
+      return counts.value(ACTIVE_KEYS);
+    }
+
+    @JsonProperty
+    long waitingForKey() {
+      return counts.value(WAITING_FOR_KEY);
+    }
+
+    @JsonProperty
+    long blockedKeys() {
+      return counts.value(BLOCKED_KEYS);
+    }
+
+    @JsonProperty("limit_reached")
+    boolean isLimitReached() {
+      return counts.value(ORDER_LIMIT) > 0;
     }
 
     /** {@link Count#EXPIRES} in Unix milliseconds. */

@@ -237,7 +237,14 @@ public final class ConsoleSite implements HttpSite {
         .thenCompose(known -> metered(request, this::route))
         .whenComplete((made, failure) -> expire(request))
         .exceptionally(failure -> refusal(request, failure))
+        .thenApply(made -> isNsqadmins(request) ? made : Responses.own(made))
         .thenApply(made -> made.addHeaders(SAFETY));
+  }
+
+  /** Whether a request is for one of nsqadmin's endpoints, which keep nsqadmin's format. */
+  private boolean isNsqadmins(HttpRequest request) {
+    String path = request.getUri().getPathString();
+    return path.startsWith(root + "api/") || path.startsWith(root + "config/");
   }
 
   /** Handles an nsqd API request for all nodes; see {@link AllNodes}. */
@@ -262,8 +269,9 @@ public final class ConsoleSite implements HttpSite {
       request.discardEntityBytes(runtime.materializer());
       answer = CompletableFuture.failedStage(refusal);
     }
-    return answer.exceptionally(
-        failure -> Responses.problem(audited(request, HttpError.of(failure))));
+    return answer
+        .thenApply(Responses::own)
+        .exceptionally(failure -> Responses.problem(audited(request, HttpError.of(failure))));
   }
 
   /** Completes this node's response to {@code /stats} for a topic that runs on other nodes. */
@@ -310,8 +318,7 @@ public final class ConsoleSite implements HttpSite {
     if (error.code().startsWith("FOREIGN_")) { // the user needs the explanation
       return Responses.problem(audited(request, error));
     }
-    String path = request.getUri().getPathString();
-    return path.startsWith(root + "api/") || path.startsWith(root + "config/")
+    return isNsqadmins(request)
         ? Responses.error(new HttpError(error.status(), error.code()))
         : Responses.problem(error);
   }
@@ -393,6 +400,12 @@ public final class ConsoleSite implements HttpSite {
       case "config" -> nsqadmin.config(user(request), rest, new byte[0]);
       case "render" -> render(request);
       case "ping" -> completedFuture(Responses.plain(200, "OK"));
+      case "openapi.json" ->
+          throw new HttpError(
+              404,
+              "NOT_FOUND",
+              "the console has no OpenAPI description; get /openapi.json from a node's HTTP port"
+                  + " (4151 by default) or its lookup HTTP port (4161)");
       default -> completedFuture(assets.page(request));
     };
   }
@@ -548,7 +561,7 @@ public final class ConsoleSite implements HttpSite {
 
   private record Refusal(int status, String code, String message) {
     static Refusal of(HttpError error) {
-      return new Refusal(error.status(), error.code(), error.sentence());
+      return new Refusal(error.status(), error.bareCode(), error.sentence());
     }
   }
 

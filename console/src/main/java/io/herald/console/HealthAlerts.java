@@ -1,8 +1,10 @@
 package io.herald.console;
 
+import static io.herald.broker.stats.Count.GAVE_UP_AT;
 import static io.herald.console.Paths.channel;
 import static io.herald.console.Paths.topic;
 
+import io.herald.config.OrderBy;
 import io.herald.console.ClusterCounters.ChannelRow;
 import io.herald.console.ClusterCounters.NodeRow;
 import io.herald.console.ClusterCounters.TopicRow;
@@ -43,6 +45,9 @@ final class HealthAlerts {
 
   /** The age of a channel's oldest waiting message above which the channel is reported. */
   private static final Duration OLD = Duration.ofMinutes(10);
+
+  /** How long a channel is reported after a client last discarded one of its messages. */
+  private static final Duration GAVE_UP_SHOWN = Duration.ofDays(1);
 
   private static final double TIMEOUTS_MIN_PER_SECOND = 0.1;
 
@@ -89,7 +94,7 @@ final class HealthAlerts {
     for (Problem each : snapshot.problems()) {
       silent.add(each.node());
       String name = names.getOrDefault(each.node(), each.node());
-      found.add(urgent(NODES, "Node %s is not responding: %s.", name, each.problem()));
+      found.add(urgent(NODES, "Node %s is not responding: %s.", name, each.message()));
     }
     members.stream()
         .filter(member -> !silent.contains(member.httpAddress())) // already reported
@@ -101,6 +106,12 @@ final class HealthAlerts {
     }
     List<ChannelRow> channels =
         snapshot.topics().stream().flatMap(topic -> topic.channels().stream()).toList();
+    channels.stream()
+        .filter(each -> hasRecentDiscards(each, now))
+        .sorted(Comparator.comparingLong(ChannelRow::gaveUp).reversed())
+        .limit(NAMED_MAX)
+        .forEach(each -> found.add(gaveUp(each)));
+    addOrdering(channels, found);
     addBacklogs(channels, found);
     addNeglectedChannels(channels, now, found);
     snapshot.topics().stream()
@@ -110,6 +121,39 @@ final class HealthAlerts {
         .forEach(topic -> found.add(kept(topic)));
     found.sort(Comparator.comparing(Alert::isUrgent).reversed());
     return found;
+  }
+
+  /** Adds ordered channels that have reached their limit or have blocked keys. */
+  private static void addOrdering(List<ChannelRow> channels, List<Alert> found) {
+    name(
+        found,
+        channels.stream().filter(ChannelRow::isLimitReached).toList(),
+        true,
+        "%1$s has stopped reading ahead, because too many of its %2$s wait for their keys.",
+        "message",
+        HealthAlerts::keys);
+    channels.stream()
+        .filter(each -> each.blockedKeys() > 0)
+        .sorted(Comparator.comparingLong(ChannelRow::blockedKeys).reversed())
+        .limit(NAMED_MAX)
+        .forEach(each -> found.add(blocked(each)));
+  }
+
+  private static Alert blocked(ChannelRow channel) {
+    return urgent(
+        keys(channel),
+        "%s/%s has %s. Retry or skip the failed messages.",
+        channel.topic(),
+        channel.channel(),
+        count(channel.blockedKeys(), "blocked " + (isByPartition(channel) ? "partition" : "key")));
+  }
+
+  private static boolean isByPartition(ChannelRow channel) {
+    return channel.orderBy().equals(OrderBy.PARTITION.toString());
+  }
+
+  private static String keys(ChannelRow channel) {
+    return channel(channel) + "?tab=keys";
   }
 
   /** Adds channels whose messages are stuck: dead letters, no consumer, or paused. */
@@ -240,7 +284,7 @@ final class HealthAlerts {
         false,
         "The oldest unfinished message is %s old, in %s/%s."
             .formatted(age(age), channel.topic(), channel.channel()),
-        channel(channel),
+        channel.orderBy().isEmpty() ? channel(channel) : keys(channel),
         now.toEpochMilli()); // the text already contains the age
   }
 
@@ -259,6 +303,22 @@ final class HealthAlerts {
         channel.topic(),
         channel.channel(),
         Instant.ofEpochMilli(channel.expiresAt()).truncatedTo(ChronoUnit.MINUTES));
+  }
+
+  private static boolean hasRecentDiscards(ChannelRow channel, Instant now) {
+    Instant last = Instant.ofEpochSecond(0, channel.counts().value(GAVE_UP_AT));
+    return channel.gaveUp() > 0 && last.plus(GAVE_UP_SHOWN).isAfter(now);
+  }
+
+  private static Alert gaveUp(ChannelRow channel) {
+    return urgent(
+        channel(channel) + "?tab=gave_up",
+        "Consumers of %s/%s have probably discarded %s, because their client gives up after five"
+            + " attempts. Set MaxAttempts (go-nsq) or max_tries (pynsq) to 0, and set the"
+            + " channel's max-attempts. The Discarded tab lists the latest ones.",
+        channel.topic(),
+        channel.channel(),
+        count(channel.gaveUp(), "message"));
   }
 
   private static Alert timeouts(ChannelRow channel) {

@@ -1,10 +1,15 @@
 package io.herald.console;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.ResponseBodies.ChannelKeys;
+import io.herald.http.response.ResponseBodies.DeadLetterReasons;
 import io.herald.http.route.QueryParameters;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -17,12 +22,19 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 
 /** The views that show messages, from all nodes that have a topic. */
 record MessageViews(Nodes nodes) {
   /** The number of recent messages that are read to find a topic's publishers. */
   private static final int NEWEST = 200;
+
+  /** The number of dead letters per node on one page; a redrive accepts as many IDs. */
+  private static final int PAGE = 100;
+
+  /** The number of keys on a channel's page. */
+  private static final int KEYS = 50;
 
   /**
    * Messages of a topic.
@@ -106,12 +118,7 @@ record MessageViews(Nodes nodes) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String target = "/message/search?" + user.rawQuery();
     return nodes
-        .gather(
-            nodes.heralds(topic),
-            node ->
-                nodes
-                    .ask(node, user, "GET", target, Nodes.LONG_TIMEOUT)
-                    .thenApply(reply -> reply.orRefusal().json()))
+        .gather(nodes.heralds(topic), node -> scan(node, user, target))
         .thenApply(gathered -> Matches.of(gathered.orRefusal()));
   }
 
@@ -172,7 +179,8 @@ record MessageViews(Nodes nodes) {
   /** One message and its timeline, from the node that stores it. */
   CompletionStage<JsonNode> message(ConsoleUser user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    return nodes.first(nodes.of(topic), user, "/message/trace?" + user.rawQuery());
+    String ofNode = Changes.without(user.rawQuery(), "span"); // the page adds it to every view
+    return nodes.first(nodes.of(topic), user, "/message/trace?" + ofNode);
   }
 
   /**
@@ -192,36 +200,104 @@ record MessageViews(Nodes nodes) {
    */
   CompletionStage<Optional<Peeked>> peek(
       ConsoleUser user, String topic, String query, String skip) {
+    return gather(topic, query, skip, (node, target) -> nodes.get(node, user, target))
+        .thenApply(gathered -> Optional.of(page(skip, gathered)));
+  }
+
+  private CompletionStage<Gathered<JsonNode>> gather(
+      String topic,
+      String query,
+      String skip,
+      BiFunction<Node, String, CompletionStage<JsonNode>> get) {
     Map<String, String> places = new HashMap<>();
     for (String place : skip.split(" ", -1)) {
       int slash = place.lastIndexOf('/');
       places.put(place.substring(0, Math.max(0, slash)), place.substring(slash + 1));
     }
-    return nodes
-        .gather(
-            nodes.heralds(topic),
-            node -> {
-              String from = Paths.encode(places.getOrDefault(node.name(), "0"));
-              return nodes.get(node, user, "/channel/peek?" + query + "&skip=" + from);
-            })
-        .thenApply(gathered -> page(skip, gathered));
+    return nodes.gather(
+        nodes.heralds(topic),
+        node -> {
+          String from = Paths.encode(places.getOrDefault(node.name(), "0"));
+          return get.apply(node, "/channel/peek?" + query + "&skip=" + from);
+        });
   }
 
-  private static Optional<Peeked> page(String skip, Gathered<JsonNode> gathered) {
+  /** A page of a channel's dead letters, optionally with one {@code reason} or {@code id}. */
+  CompletionStage<Peeked> deadLetters(ConsoleUser user, QueryParameters query) {
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    String filters = Changes.without(Changes.without(user.rawQuery(), "skip"), "limit");
+    long limit = query.number("limit", 1, PAGE, PAGE);
+    String skip = query.find("skip").orElse("");
+    return gather(
+            topic,
+            filters + "&state=dead&limit=" + limit,
+            skip,
+            (node, target) -> scan(node, user, target))
+        .thenApply(gathered -> page(skip, gathered.orRefusal()));
+  }
+
+  /** A channel's dead letters on all nodes, counted by reason. */
+  record Reasons(@JsonUnwrapped DeadLetterReasons counts, List<Problem> problems) {}
+
+  CompletionStage<Reasons> reasons(ConsoleUser user, QueryParameters query) {
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    String target = "/channel/dead/reasons?" + user.rawQuery();
+    return nodes
+        .gather(nodes.heralds(topic), node -> scan(node, user, target))
+        .thenApply(
+            gathered ->
+                new Reasons(
+                    gathered.orRefusal().answers().values().stream()
+                        .map(json -> HeraldJson.MAPPER.convertValue(json, DeadLetterReasons.class))
+                        .reduce(DeadLetterReasons::plus)
+                        .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
+                    gathered.problems()));
+  }
+
+  /** An ordered channel's busiest keys on all nodes. */
+  record Keys(@JsonUnwrapped ChannelKeys listed, List<Problem> problems) {}
+
+  CompletionStage<Keys> keys(ConsoleUser user, QueryParameters query) {
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    String target = "/channel/keys?" + user.rawQuery() + "&limit=" + KEYS;
+    return nodes
+        .gather(nodes.heralds(topic), node -> scan(node, user, target))
+        .thenApply(
+            gathered ->
+                new Keys(
+                    gathered.orRefusal().answers().entrySet().stream()
+                        .map(each -> keys(each.getKey(), each.getValue()))
+                        .reduce((sum, more) -> sum.plus(more, KEYS))
+                        .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
+                    gathered.problems()));
+  }
+
+  private static ChannelKeys keys(Node node, JsonNode listed) {
+    listed.path("keys").forEach(key -> ((ObjectNode) key).put("node", node.name()));
+    return HeraldJson.MAPPER.convertValue(listed, ChannelKeys.class);
+  }
+
+  /** Sends a query that may read many messages, and therefore has a longer timeout. */
+  private CompletionStage<JsonNode> scan(Node node, ConsoleUser user, String target) {
+    return nodes
+        .ask(node, user, "GET", target, Nodes.LONG_TIMEOUT)
+        .thenApply(reply -> reply.orRefusal().json());
+  }
+
+  private static Peeked page(String skip, Gathered<JsonNode> gathered) {
     List<String> next = new ArrayList<>();
     gathered
         .answers()
         .forEach((node, answer) -> next.add(node.name() + "/" + answer.path("next").asText()));
     boolean hasMore =
         gathered.answers().values().stream().anyMatch(answer -> answer.path("more").asBoolean());
-    return Optional.of(
-        new Peeked(
-            skip,
-            gathered.answers().values().stream()
-                .mapToLong(answer -> answer.path("total").asLong())
-                .sum(),
-            Nodes.elements(gathered, "/messages"),
-            hasMore ? String.join(" ", next) : "",
-            gathered.problems()));
+    return new Peeked(
+        skip,
+        gathered.answers().values().stream()
+            .mapToLong(answer -> answer.path("total").asLong())
+            .sum(),
+        Nodes.elements(gathered, "/messages"),
+        hasMore ? String.join(" ", next) : "",
+        gathered.problems());
   }
 }

@@ -61,6 +61,7 @@ record NodeCounters(
   record TopicCounters(
       String topicName,
       boolean isPaused,
+      boolean isOrdered,
       Counts counts,
       long partitions,
       List<ChannelCounters> channels) {
@@ -74,6 +75,7 @@ record NodeCounters(
       return new TopicCounters(
           topic.name().value(),
           topic.paused(),
+          topic.ordered(),
           Counts.of(topic::total),
           topic.partitionCount(),
           channels);
@@ -86,18 +88,21 @@ record NodeCounters(
       return new TopicCounters(
           topic.path("topic_name").textValue(),
           topic.path("paused").asBoolean(),
+          topic.path("ordered").asBoolean(),
           NodeCounters.counts(topic),
           topic.path("partitions").asLong(),
           channels);
     }
   }
 
-  /** A channel on one node. */
-  record ChannelCounters(String channelName, boolean isPaused, Counts counts, int clientCount) {
+  /** A channel on one node; {@code orderBy} is empty if it is not ordered. */
+  record ChannelCounters(
+      String channelName, boolean isPaused, String orderBy, Counts counts, int clientCount) {
     static ChannelCounters of(ChannelStats channel) {
       return new ChannelCounters(
           channel.name().value(),
           channel.paused(),
+          channel.orderBy().toString(),
           Counts.of(channel::total),
           channel.clientCount());
     }
@@ -113,6 +118,7 @@ record NodeCounters(
       return new ChannelCounters(
           channel.path("channel_name").textValue(),
           channel.path("paused").asBoolean(),
+          channel.path("order_by").asText(""),
           counts,
           channel.path("client_count").asInt());
     }

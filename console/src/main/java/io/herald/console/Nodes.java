@@ -157,7 +157,17 @@ final class Nodes {
     }
   }
 
-  record Problem(String node, String problem) {}
+  /** The error of one node, in Herald's error format. */
+  record Problem(String node, String code, String message) {
+    Problem(String node, HttpError error) {
+      this(node, error.bareCode(), error.sentence());
+    }
+
+    /** A node that is not responding. */
+    Problem(String node, String message) {
+      this(node, SILENT, message);
+    }
+  }
 
   /**
    * The responses from several nodes.
@@ -175,7 +185,7 @@ final class Nodes {
     /** Returns these responses, or throws the first error if there are none. */
     Gathered<A> orRefusal() {
       if (answers.isEmpty() && !problems.isEmpty()) {
-        throw new HttpError(502, "NODE_ERROR", problems.get(0).problem());
+        throw new HttpError(502, "NODE_ERROR", problems.get(0).message());
       }
       return this;
     }
@@ -285,7 +295,10 @@ final class Nodes {
         : place.directory().producers().stream()
             .map(Nodes::name)
             .filter(name -> !name.equals(self))
-            .map(name -> new Problem(name, "it requires your certificate; open its own console"))
+            .map(
+                name ->
+                    new Problem(
+                        name, "NODE_HIDDEN", "it requires your certificate; open its own console"))
             .toList();
   }
 
@@ -402,8 +415,7 @@ final class Nodes {
               asked.forEach(
                   (node, answer) -> {
                     if (answer.isCompletedExceptionally()) {
-                      problems.add(
-                          new Problem(node.name(), HttpError.of(reason(answer)).sentence()));
+                      problems.add(new Problem(node.name(), HttpError.of(reason(answer))));
                     } else {
                       answers.put(node, answer.join());
                     }
@@ -463,14 +475,17 @@ final class Nodes {
     return answer;
   }
 
-  /** Like {@link #get}, but the error for an unresponsive node includes its name. */
+  /**
+   * Like {@link #get}, but the response, or the error if there is none, includes the node's name.
+   */
   private CompletionStage<JsonNode> getNaming(Node node, ConsoleUser user, String target) {
     return get(node, user, target)
+        .thenApply(node::mark)
         .exceptionallyCompose(
             failure ->
                 CompletableFuture.failedStage(
                     isSilence(failure)
-                        ? silent(new Problem(node.name(), HttpError.of(failure).sentence()))
+                        ? silent(new Problem(node.name(), HttpError.of(failure)))
                         : failure));
   }
 
@@ -479,7 +494,7 @@ final class Nodes {
     return new HttpError(
         502,
         SILENT,
-        "node %s may have it, but is not responding: %s".formatted(of.node(), of.problem()));
+        "node %s may have it, but is not responding: %s".formatted(of.node(), of.message()));
   }
 
   private static boolean isSilence(Throwable failure) {

@@ -227,7 +227,7 @@ record NsqadminApi(
     return problems.isEmpty()
         ? ""
         : problems.stream()
-            .map(each -> each.node() + ": " + each.problem())
+            .map(each -> each.node() + ": " + each.message())
             .collect(Collectors.joining("; ", prefix, ""));
   }
 

@@ -117,6 +117,9 @@ final class Views {
       case "channel" -> this::channel;
       case "search" -> messageViews::search;
       case "message" -> messageViews::message;
+      case "dead" -> messageViews::deadLetters;
+      case "reasons" -> messageViews::reasons;
+      case "keys" -> messageViews::keys;
       case "publishers" -> this::publishers;
       case "config" -> this::config;
       case "nodes" -> this::nodes;
@@ -131,6 +134,7 @@ final class Views {
    * The current user.
    *
    * @param isOneOfSeveral whether the console shows only its own node, although there are others
+   * @param hasIndependentNodes whether there are several nodes that each have their own topics
    * @param tcpPort the port of {@code node} for NSQ clients; 0 if unknown
    * @param lookupPort the port of {@code node} where consumers look up topics; 0 if there is none
    * @param names node display names, by address
@@ -142,6 +146,7 @@ final class Views {
       boolean isLimited,
       String node,
       boolean isOneOfSeveral,
+      boolean hasIndependentNodes,
       int tcpPort,
       int lookupPort,
       Map<String, String> names,
@@ -156,6 +161,7 @@ final class Views {
             user.caller().isLimited(),
             nodes.self().name(),
             !nodes.hidden().isEmpty(),
+            nodes.haveOwnTopics() && nodes.all().size() + nodes.hidden().size() > 1,
             port(MemberResponse::tcpAddress),
             port(MemberResponse::lookupHttpAddress),
             nodes.names(),
@@ -591,7 +597,7 @@ final class Views {
     if (!silent.isEmpty()) {
       Problem first = silent.get(0);
       String text = "%s is on node %s, which is not responding: %s";
-      return new HttpError(502, Nodes.SILENT, text.formatted(topic, first.node(), first.problem()));
+      return new HttpError(502, Nodes.SILENT, text.formatted(topic, first.node(), first.message()));
     }
     String holders = String.join(" or ", holders(topic));
     if (nodes.topics().contains(topic) && !holders(topic).isEmpty()) {

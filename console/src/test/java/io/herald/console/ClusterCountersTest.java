@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.CounterPoller.Observation;
 import io.herald.console.HealthAlerts.Alert;
@@ -17,7 +18,6 @@ import io.herald.console.Nodes.Problem;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MemberResponse;
-import io.herald.http.response.ReplicaResponse;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -40,7 +40,7 @@ class ClusterCountersTest {
     Counts counts = new Counts();
     counts.set(Count.MESSAGES, published);
     counts.set(Count.STORED_BYTES, 100);
-    return new TopicCounters(name, false, counts, 1, List.of(channel));
+    return new TopicCounters(name, false, false, counts, 1, List.of(channel));
   }
 
   /** A channel of a node that does not count FINs. */
@@ -182,9 +182,9 @@ class ClusterCountersTest {
   void reportsAStalledReplicaAndWarnsAgainstStoppingAnotherNode() {
     List<MemberResponse> members =
         Stream.of(
-                new ReplicaResponse(1, "leader", 2, "n:1", 900, 0, 1, true, 0),
-                new ReplicaResponse(1, "follower", 2, "n:1", 400, 500, 1, false, 75),
-                new ReplicaResponse(1, "follower", 2, "n:1", 900, 0, 1, true, 0))
+                new ReplicaSummary(1, "leader", 2, "n:1", 900, 0, 1, true, 0),
+                new ReplicaSummary(1, "follower", 2, "n:1", 400, 500, 1, false, 75),
+                new ReplicaSummary(1, "follower", 2, "n:1", 900, 0, 1, true, 0))
             .map(
                 replica ->
                     new MemberResponse(
@@ -227,6 +227,37 @@ class ClusterCountersTest {
     TopicCounters dead = topic("orders.ch.dead", 5, letters);
     assertThat(concerns(node(topic("orders", 1, 0, 1), dead)).path())
         .isEqualTo("topics/orders/ch?tab=dead");
+  }
+
+  @Test
+  void blockedKeysAndTheReadAheadLimitLinkToTheKeys() {
+    ChannelCounters channel = channel("ch", 9, 9, 0, 1);
+    NodeCounters node = node(topic("orders", 9, channel));
+    channel.counts().set(Count.BLOCKED_KEYS, 2);
+    assertThat(concerns(node).text()).startsWith("orders/ch has 2 blocked keys.");
+    assertThat(concerns(node).path()).isEqualTo("topics/orders/ch?tab=keys");
+
+    channel.counts().set(Count.BLOCKED_KEYS, 0);
+    channel.counts().set(Count.ORDER_LIMIT, 1);
+    assertThat(concerns(node).text()).startsWith("orders/ch has stopped reading ahead");
+    assertThat(concerns(node).path()).isEqualTo("topics/orders/ch?tab=keys");
+  }
+
+  @Test
+  void reportsDiscardedMessagesForADay() {
+    ChannelCounters channel = channel("ch", 0, 5, 0, 1);
+    channel.counts().set(Count.GAVE_UP, 2);
+    channel.counts().set(Count.GAVE_UP_AT, Instant.now().getEpochSecond() * 1_000_000_000);
+    NodeCounters node = node(topic("orders", 5, channel));
+    assertThat(concerns(node).path()).isEqualTo("topics/orders/ch?tab=gave_up");
+    assertThat(concerns(node).text()).contains("discarded 2 messages", "MaxAttempts", "max_tries");
+    assertThat(
+            HealthAlerts.of(
+                snapshot(Map.of(ONE, new Observation(node, node, 0))),
+                new ClusterResponse("", "", "", List.of()),
+                List.of(),
+                Instant.now().plusSeconds(25 * 3600)))
+        .isEmpty();
   }
 
   @Test

@@ -6,8 +6,8 @@ import static java.util.function.Predicate.not;
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.Broker;
 import io.herald.broker.inspect.CancelMessage;
-import io.herald.broker.redrive.Redrive;
-import io.herald.broker.redrive.Redrive.RedriveFilter;
+import io.herald.broker.inspect.UnblockKeys;
+import io.herald.broker.inspect.UnblockKeys.KeysUnblocked;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
@@ -21,7 +21,7 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.Cancelled;
 import io.herald.http.response.ResponseBodies.ChannelCreated;
 import io.herald.http.response.ResponseBodies.Moved;
-import io.herald.http.response.ResponseBodies.Redriven;
+import io.herald.http.response.ResponseBodies.Unblocked;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
@@ -42,16 +42,12 @@ import java.util.function.Function;
 import java.util.function.ToLongFunction;
 
 /**
- * Channel endpoints that nsqd does not have: replay, canceling deferred messages, and redriving
- * dead letters.
+ * Channel endpoints that nsqd does not have: replay, canceling deferred messages and unblocking
+ * keys.
  */
 record ChannelRoutes(Broker broker) {
   private static final int BODY_BYTES_MAX = 256;
   private static final int CANCEL_IDS_MAX = 100;
-  private static final int REDRIVE_LIMIT_DEFAULT = 1000;
-
-  /** Heap for one redrive batch: a 1 MiB message read as a dead letter, parsed and republished. */
-  private static final long REDRIVE_BYTES = 8 << 20;
 
   static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
     Function<Exchange, ChannelRoutes> of = it -> new ChannelRoutes(brokers.apply(it));
@@ -60,7 +56,7 @@ record ChannelRoutes(Broker broker) {
         .addReading("POST", "/channel/setoffset", ADMIN_TOPIC, it -> of.apply(it).setOffset(it))
         .addOwn("POST", "/channel/seek", ADMIN_TOPIC, it -> of.apply(it).seek(it))
         .addOwn("POST", "/channel/cancel", ADMIN_TOPIC, it -> of.apply(it).cancel(it))
-        .addOwn("POST", "/channel/redrive", ADMIN_TOPIC, it -> of.apply(it).redrive(it));
+        .addOwn("POST", "/channel/unblock", ADMIN_TOPIC, it -> of.apply(it).unblock(it));
   }
 
   /**
@@ -136,6 +132,23 @@ record ChannelRoutes(Broker broker) {
     return partition;
   }
 
+  private CompletionStage<Unblocked> unblock(Exchange exchange) {
+    TopicName topic = exchange.topic();
+    ChannelName channel = exchange.channel();
+    QueryParameters query = exchange.query();
+    String action = query.find("action").orElse("");
+    if (!action.equals("retry") && !action.equals("skip")) {
+      throw HttpError.invalid("action: must be retry or skip");
+    }
+    long id = query.find("id").isPresent() ? query.messageIds(1).get(0) : MessageId.NONE;
+    return broker
+        .ask(topic, new UnblockKeys(channel, id, action.equals("retry")))
+        .thenApply(answers -> answers.as(KeysUnblocked.class).values().stream())
+        .thenApply(
+            all ->
+                new Unblocked(topic, channel, action, all.mapToLong(KeysUnblocked::count).sum()));
+  }
+
   /** Cancels the messages one by one. Fails only if none of them is deferred. */
   private CompletionStage<Cancelled> cancel(Exchange exchange) {
     TopicName topic = exchange.topic();
@@ -176,19 +189,5 @@ record ChannelRoutes(Broker broker) {
               refused.put(MessageId.toString(request.id()), error);
               return null;
             });
-  }
-
-  private CompletionStage<Redriven> redrive(Exchange exchange) {
-    TopicName topic = exchange.topic();
-    ChannelName channel = exchange.channel();
-    QueryParameters query = exchange.query();
-    int limit = (int) query.number("limit", 1, Redrive.LIMIT_MAX, REDRIVE_LIMIT_DEFAULT);
-    Optional<Long> id = query.find("id").map(given -> query.messageId());
-    RedriveFilter filter = new RedriveFilter(id, query.find("contains"));
-    boolean isDryRun = query.isTrue("dry_run");
-    return exchange
-        .holding(
-            REDRIVE_BYTES, () -> new Redrive(broker).run(topic, channel, filter, limit, isDryRun))
-        .thenApply(outcome -> new Redriven(topic, channel, outcome));
   }
 }

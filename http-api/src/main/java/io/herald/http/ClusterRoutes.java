@@ -7,15 +7,15 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpResponse;
+import io.herald.cluster.membership.RemovalResult;
+import io.herald.cluster.node.NodeActors;
 import io.herald.http.NodeStatus.HealthResult;
-import io.herald.http.NodeStatus.RemovalResult;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
-import io.herald.lookup.actor.NodeActors;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -37,8 +37,8 @@ final class ClusterRoutes {
       RouteTable routes, NodeStatus node, HttpRuntime runtime, Supplier<Optional<String>> trouble) {
     routes
         .add("GET", "/ping", OPEN, exchange -> ping(runtime, trouble))
-        .add("GET", "/ready", OPEN, exchange -> health(node.ready(), Ready::new, runtime))
-        .add("GET", "/alive", OPEN, exchange -> health(node.alive(), Alive::new, runtime));
+        .addOwn("GET", "/ready", OPEN, any -> health(node.ready(), Ready::new, "NOT_READY"))
+        .addOwn("GET", "/alive", OPEN, any -> health(node.alive(), Alive::new, "NOT_ALIVE"));
   }
 
   private static CompletionStage<HttpResponse> ping(
@@ -125,14 +125,18 @@ final class ClusterRoutes {
             });
   }
 
-  private static CompletionStage<HttpResponse> health(
+  private static CompletionStage<Record> health(
       CompletionStage<HealthResult> health,
       BiFunction<Boolean, SortedMap<String, String>, Record> answer,
-      HttpRuntime runtime) {
-    return health.thenApplyAsync(
-        found ->
-            Responses.json(answer.apply(found.ok(), new TreeMap<>(found.problems())))
-                .withStatus(found.ok() ? 200 : 503),
-        runtime.executor());
+      String codeIfNot) {
+    return health.thenApply(
+        found -> {
+          SortedMap<String, String> problems = new TreeMap<>(found.problems());
+          Record body = answer.apply(found.ok(), problems);
+          if (!found.ok()) {
+            throw new HttpError(503, codeIfNot, String.join("; ", problems.values())).with(body);
+          }
+          return body;
+        });
   }
 }

@@ -9,10 +9,15 @@ import io.herald.broker.Broker;
 import io.herald.broker.redrive.DeadLetterPath;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.ConfigChange;
+import io.herald.broker.request.Change.DeclareTopic;
+import io.herald.broker.request.OrderingRules;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.config.ChannelSettings;
+import io.herald.config.EffectiveValue;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
+import io.herald.config.StoreSettings;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.Config;
 import io.herald.http.response.ResponseBodies.ConfigValue;
@@ -23,11 +28,15 @@ import io.herald.http.route.RouteTable;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -35,12 +44,19 @@ import java.util.stream.Stream;
  * Shows and changes the settings of a topic or channel: /topic/config, /channel/config, and
  * /message/trace/enable as a shortcut. /topic/apply creates or updates a topic and all its channels
  * from a declaration.
+ *
+ * @param hasIndependentNodes whether other nodes may store their own part of a topic
  */
-record ConfigureRoutes(Broker broker) {
+record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasIndependentNodes) {
   private static final String DEAD_LETTER_TOPIC = "dead-letter-topic";
 
-  static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
-    Function<Exchange, ConfigureRoutes> of = it -> new ConfigureRoutes(brokers.apply(it));
+  static void addTo(
+      RouteTable routes,
+      Function<Exchange, Broker> brokers,
+      StoreSettings node,
+      BooleanSupplier hasIndependentNodes) {
+    Function<Exchange, ConfigureRoutes> of =
+        it -> new ConfigureRoutes(brokers.apply(it), node, hasIndependentNodes);
     routes
         .addOwn("GET", "/topic/config", READ_TOPIC, it -> of.apply(it).show(it, TOPIC))
         .addOwn("POST", "/topic/config", ADMIN_TOPIC, it -> of.apply(it).change(it, TOPIC))
@@ -82,7 +98,7 @@ record ConfigureRoutes(Broker broker) {
   }
 
   private CompletionStage<Config> show(Exchange exchange, RuntimeSettings settings) {
-    return show(exchange.topic(), channel(exchange, settings));
+    return show(exchange.topic(), channel(exchange, settings), false);
   }
 
   /** The channel whose settings are requested; empty for the topic's settings. */
@@ -98,9 +114,20 @@ record ConfigureRoutes(Broker broker) {
     if (change.values().isEmpty()) {
       throw HttpError.invalid("no setting given; add NAME=VALUE");
     }
-    return refuseCircle(topic, change)
+    return refuseCircle(topic, channel.map(name -> Map.of(name, change.values())).orElse(Map.of()))
         .thenCompose(done -> broker.change(topic, change))
-        .thenCompose(done -> BrokerException.afterStoring(show(topic, channel)));
+        .thenCompose(
+            done ->
+                BrokerException.afterStoring(show(topic, channel, isAboutOrder(change.values()))));
+  }
+
+  private static boolean isAboutOrder(Map<String, String> values) {
+    return values.containsKey("order-by") || values.containsKey("order-on-failure");
+  }
+
+  private List<String> warnings(ConfigShown shown, Map<String, String> channel) {
+    return OrderingRules.warnings(
+        shown.spec(), ChannelSettings.of(channel), hasIndependentNodes.getAsBoolean());
   }
 
   /** Creates the topic and its channels if they do not exist, and applies the declared settings. */
@@ -117,26 +144,56 @@ record ConfigureRoutes(Broker broker) {
   }
 
   private CompletionStage<Declared> apply(TopicName topic, DeclarationBody wanted) {
-    CompletionStage<Void> checked = CompletableFuture.completedFuture(null);
-    for (Map.Entry<ChannelName, Map<String, String>> each : wanted.channels().entrySet()) {
-      ConfigChange change = new ConfigChange(Optional.of(each.getKey()), each.getValue());
-      checked = checked.thenCompose(done -> refuseCircle(topic, change));
-    }
-    return checked
+    int partitions = initialPartitions(wanted);
+    return refuseCircle(topic, wanted.channels())
         .thenCompose(done -> ifExists(topic))
         .thenCompose(
             before ->
                 broker
-                    .createTopic(topic, wanted.partitions(), wanted.isOrdered())
+                    .createTopic(topic, partitions, wanted.isOrdered())
                     .thenCompose(done -> broker.ask(topic, wanted.request()))
                     .thenCompose(
-                        answers -> expand(topic, wanted, answers.byPartition().size(), before)));
+                        answers -> expand(topic, wanted, answers.byPartition().size(), before)))
+        .thenCompose(declared -> BrokerException.afterStoring(withWarnings(declared, wanted)));
+  }
+
+  /** The topic checks this too, but by then a new topic would have too many partitions. */
+  private static int initialPartitions(DeclarationBody wanted) {
+    if (wanted.channels().values().stream().noneMatch(ConfigureRoutes::isAboutOrder)) {
+      return wanted.partitions(); // converting thousands of channels would hold up the HTTP thread
+    }
+    DeclareTopic request = wanted.request();
+    OrderingRules.requireOnePartition(request.channels(), wanted.partitions());
+    return OrderingRules.needsOnePartition(request.channels()) ? 1 : wanted.partitions();
+  }
+
+  /** Adds the limits of the ordering that the declaration specifies. */
+  private CompletionStage<Declared> withWarnings(Declared declared, DeclarationBody wanted) {
+    List<ChannelName> ordered =
+        wanted.channels().keySet().stream()
+            .filter(channel -> isAboutOrder(wanted.channels().get(channel)))
+            .toList();
+    if (ordered.isEmpty() && !wanted.isOrdered()) {
+      return CompletableFuture.completedFuture(declared);
+    }
+    return shown(declared.topic())
+        .thenApply(
+            shown -> {
+              List<String> all = new ArrayList<>(warnings(shown, Map.of()));
+              ordered.forEach(each -> all.addAll(warnings(shown, shown.values(Optional.of(each)))));
+              return declared.plus(new Declared(declared.topic(), List.of(), all));
+            });
+  }
+
+  private CompletionStage<ConfigShown> shown(TopicName topic) {
+    return broker
+        .ask(topic, new ShowConfig())
+        .thenApply(answers -> answers.as(ConfigShown.class).get(0));
   }
 
   private CompletionStage<Optional<ConfigShown>> ifExists(TopicName topic) {
-    return broker
-        .ask(topic, new ShowConfig())
-        .thenApply(answers -> Optional.of(answers.as(ConfigShown.class).get(0)))
+    return shown(topic)
+        .thenApply(Optional::of)
         .exceptionallyCompose(
             failure ->
                 HttpError.of(failure).code().equals("TOPIC_NOT_FOUND")
@@ -148,20 +205,20 @@ record ConfigureRoutes(Broker broker) {
       TopicName topic, DeclarationBody wanted, int partitions, Optional<ConfigShown> before) {
     List<String> changes = wanted.changes(before);
     if (partitions >= wanted.partitions()) {
-      return CompletableFuture.completedFuture(new Declared(topic, changes));
+      return CompletableFuture.completedFuture(new Declared(topic, changes, List.of()));
     }
     changes.add("partitions=" + wanted.partitions());
     return broker
-        .expandTopic(topic, wanted.partitions())
-        .thenApply(done -> new Declared(topic, changes));
+        .expandTopic(topic, wanted.partitions(), false)
+        .thenApply(expanded -> new Declared(topic, changes, expanded.warnings()));
   }
 
-  private CompletionStage<Void> refuseCircle(TopicName topic, ConfigChange change) {
-    String deadLetterTopic = change.values().get(DEAD_LETTER_TOPIC);
-    if (deadLetterTopic == null) {
-      return CompletableFuture.completedFuture(null);
-    }
-    return DeadLetterPath.findCycle(broker, topic, change.channel().orElseThrow(), deadLetterTopic)
+  private CompletionStage<Void> refuseCircle(
+      TopicName topic, Map<ChannelName, Map<String, String>> channels) {
+    Map<ChannelName, String> targets = new TreeMap<>();
+    channels.forEach((channel, values) -> targets.put(channel, values.get(DEAD_LETTER_TOPIC)));
+    targets.values().removeIf(Objects::isNull);
+    return DeadLetterPath.findCycle(broker, topic, targets)
         .thenAccept(
             circle ->
                 circle.ifPresent(
@@ -186,7 +243,7 @@ record ConfigureRoutes(Broker broker) {
     ConfigChange change = new ConfigChange(channel, Map.of("trace-one-in", oneIn));
     return broker
         .change(topic, change)
-        .thenCompose(done -> BrokerException.afterStoring(show(topic, channel)));
+        .thenCompose(done -> BrokerException.afterStoring(show(topic, channel, false)));
   }
 
   /**
@@ -196,30 +253,48 @@ record ConfigureRoutes(Broker broker) {
   private static Map<String, String> values(QueryParameters query, RuntimeSettings settings) {
     Map<String, String> given = query.toMap();
     given.remove("topic");
-    given.remove("channel");
+    given.remove("cluster", "false");
+    if (settings.equals(CHANNEL)) {
+      given.remove("channel");
+    }
     return DeclarationBody.checked(settings, given, "");
   }
 
-  private CompletionStage<Config> show(TopicName topic, Optional<ChannelName> channel) {
-    return broker
-        .ask(topic, new ShowConfig())
+  private CompletionStage<Config> show(
+      TopicName topic, Optional<ChannelName> channel, boolean warns) {
+    return shown(topic)
         .thenApply(
-            answers -> {
-              ConfigShown shown = answers.as(ConfigShown.class).get(0);
+            shown -> {
               if (channel.isPresent() && !shown.channels().contains(channel.get())) {
                 throw new HttpError(404, "CHANNEL_NOT_FOUND");
               }
-              Map<String, String> values = shown.values(channel);
               RuntimeSettings settings = channel.isPresent() ? CHANNEL : TOPIC;
               return new Config(
                   topic,
                   channel,
-                  settings.all().stream().map(each -> value(each, values)).toList());
+                  settings.all().stream().map(each -> value(each, topic, channel, shown)).toList(),
+                  warns ? warnings(shown, shown.values(channel)) : List.of());
             });
   }
 
-  private static ConfigValue value(Setting<?> setting, Map<String, String> values) {
+  private ConfigValue value(
+      Setting<?> setting, TopicName topic, Optional<ChannelName> channel, ConfigShown shown) {
+    Map<String, String> values = shown.values(channel);
+    EffectiveValue effective =
+        channel.isPresent()
+            ? EffectiveValue.ofChannel(
+                setting,
+                topic,
+                channel.get(),
+                values,
+                shown.values(Optional.empty()),
+                shown.hasOrderedTopic())
+            : EffectiveValue.ofTopic(setting, values, node);
     return new ConfigValue(
-        setting.name(), Optional.ofNullable(values.get(setting.name())), setting.description());
+        setting.name(),
+        Optional.ofNullable(values.get(setting.name())),
+        effective.text(),
+        effective.source(),
+        setting.description());
   }
 }

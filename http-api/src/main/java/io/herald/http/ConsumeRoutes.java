@@ -14,9 +14,13 @@ import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.SettleMessages;
 import io.herald.broker.request.Change.SettleMessages.Settled;
+import io.herald.broker.request.FailMessages;
+import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.config.NodeClock;
+import io.herald.http.access.Caller;
+import io.herald.http.access.Role;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
@@ -24,7 +28,9 @@ import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
+import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.SessionPhase;
+import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
@@ -36,9 +42,12 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -57,6 +66,10 @@ record ConsumeRoutes(Broker broker) {
   private static final Duration WAIT_MAX = Duration.ofSeconds(50);
 
   private static final int AGENT_LENGTH_MAX = 256;
+
+  /** A reason is copied for each holding. The channel shortens it further and marks the cut. */
+  private static final int REASON_LENGTH_MAX = 1024;
+
   private static final Duration SHORTEST = Duration.ofSeconds(1);
 
   /**
@@ -79,6 +92,7 @@ record ConsumeRoutes(Broker broker) {
    * @param receipt proves in later requests that the caller received the message, since an ID can
    *     be guessed
    * @param attempts the number of deliveries, including this one
+   * @param key the partition key; null if the publisher specified none
    */
   record Message(
       String id,
@@ -86,6 +100,8 @@ record ConsumeRoutes(Broker broker) {
       Instant publishedAt,
       long timestamp,
       int attempts,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @JsonSerialize(using = HeraldJson.Payload.class)
+          String key,
       @JsonInclude(NON_EMPTY) @JsonSerialize(contentUsing = HeraldJson.Payload.class)
           Map<String, String> headers,
       @JsonSerialize(using = HeraldJson.Payload.class) String body,
@@ -98,6 +114,7 @@ record ConsumeRoutes(Broker broker) {
           Instant.ofEpochSecond(0, message.timestampNanos()),
           message.timestampNanos(),
           message.attempts(),
+          message.key().isEmpty() ? null : message.key(),
           Headers.parse(message.headers()),
           body.text(),
           body.encoding());
@@ -114,14 +131,21 @@ record ConsumeRoutes(Broker broker) {
   /** Messages that one request has received from one partition. */
   private record Holding(int partition, long holder) {}
 
-  static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
+  /**
+   * Adds the routes.
+   *
+   * @param hasAmbiguousIds whether other independent nodes have the topic, so that an ID may also
+   *     belong to one of their messages
+   */
+  static void addTo(
+      RouteTable routes, Function<Exchange, Broker> brokers, Predicate<TopicName> hasAmbiguousIds) {
     Function<Exchange, ConsumeRoutes> of = it -> new ConsumeRoutes(brokers.apply(it));
     routes
         .addOwn("POST", "/channel/receive", CONSUME, it -> of.apply(it).receive(it))
         .addOwnReading(
             "POST", "/channel/finish", CONSUME, it -> of.apply(it).settle(it, Settlement.FINISH))
         .addOwnReading(
-            "POST", "/channel/requeue", CONSUME, it -> of.apply(it).settle(it, Settlement.REQUEUE))
+            "POST", "/channel/requeue", CONSUME, it -> of.apply(it).requeue(it, hasAmbiguousIds))
         .addOwnReading(
             "POST", "/channel/touch", CONSUME, it -> of.apply(it).settle(it, Settlement.TOUCH));
   }
@@ -169,44 +193,110 @@ record ConsumeRoutes(Broker broker) {
     return client;
   }
 
-  private CompletionStage<Outcome> settle(Exchange exchange, byte kind) {
+  private CompletionStage<Outcome> requeue(
+      Exchange exchange, Predicate<TopicName> hasAmbiguousIds) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
-    long delay =
-        exchange
-            .query()
-            .duration("delay", Duration.ZERO, Duration.ofDays(365))
-            .orElse(Duration.ZERO)
-            .toMillis();
+    QueryParameters query = exchange.query();
+    Optional<String> dead = query.find("dead");
+    Optional<String> problem = dead.flatMap(Req::deadProblem);
+    if (problem.isPresent()) {
+      throw HttpError.invalid(problem.get());
+    }
+    String given = query.find("reason").or(() -> query.find("why")).or(() -> dead).orElse("");
+    String reason = given.substring(0, Math.min(given.length(), REASON_LENGTH_MAX));
+    if (reason.isEmpty() && dead.isEmpty()) {
+      refuse(query, "id", "needs dead=TEXT or reason=TEXT; to requeue a message, use its receipt");
+      return settle(exchange, Settlement.REQUEUE);
+    }
+    if (dead.isPresent()) {
+      refuse(query, "delay", "cannot be combined with dead");
+    }
+    long delay = dead.isPresent() ? Settlement.NEVER : delayMillis(query);
+    Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
+    boolean isDenied =
+        !caller.may(Role.PUBLISH) || !caller.mayUse(DeadLetterTopic.of(topic, channel, "").value());
+    if (query.find("id").isEmpty()) {
+      return settle(
+          exchange,
+          (holder, ids) -> new FailMessages(channel, ids, holder, 0, delay, reason, isDenied));
+    }
+    refuse(query, "receipt", "cannot be combined with id");
+    refuse(query, "delay", "cannot be combined with id; give it in the consumer's REQ");
+    long timestamp = timestamp(query, hasAmbiguousIds.test(topic));
+    List<Long> id = query.messageIds(1);
+    return settle(
+            topic,
+            channel,
+            Map.of(new Holding(MessageId.partition(id.get(0)), FailMessages.TCP_CONSUMER), id),
+            (holder, ids) ->
+                new FailMessages(channel, ids, holder, timestamp, delay, reason, isDenied))
+        .thenApply(outcome -> ifAny(outcome, "this message is not in flight to a TCP consumer"));
+  }
+
+  private static void refuse(QueryParameters query, String parameter, String problem) {
+    if (query.find(parameter).isPresent()) {
+      throw HttpError.invalid(parameter + ": " + problem);
+    }
+  }
+
+  /** The timestamp of the message, in nanoseconds since the epoch; 0 if none is given. */
+  private static long timestamp(QueryParameters query, boolean isRequired) {
+    String text = query.find("timestamp").orElse("0");
+    if (!text.matches("[0-8]?[0-9]{1,18}")) {
+      throw HttpError.invalid("timestamp: must be the message's timestamp in nanoseconds");
+    }
+    long nanos = Long.parseLong(text);
+    if (nanos == 0 && isRequired) {
+      throw HttpError.invalid(
+          "timestamp: missing; several independent nodes have this topic, and their message IDs"
+              + " can coincide. Add the message's timestamp in nanoseconds, and cluster=true");
+    }
+    return nanos;
+  }
+
+  private static long delayMillis(QueryParameters query) {
+    return query
+        .duration("delay", Duration.ZERO, Duration.ofDays(365))
+        .orElse(Duration.ZERO)
+        .toMillis();
+  }
+
+  private CompletionStage<Outcome> settle(Exchange exchange, byte kind) {
+    ChannelName channel = exchange.channel();
+    long delay = delayMillis(exchange.query());
+    return settle(exchange, (holder, ids) -> new SettleMessages(channel, kind, ids, delay, holder));
+  }
+
+  /**
+   * Settles the messages whose receipts are in the request.
+   *
+   * @param requests creates the request for a holder and its IDs from one partition
+   */
+  private CompletionStage<Outcome> settle(
+      Exchange exchange, BiFunction<Long, List<Long>, TopicRequest> requests) {
+    TopicName topic = exchange.topic();
+    ChannelName channel = exchange.channel();
     return exchange
         .body(BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
         .thenCompose(
             body -> // parsed twice, so that only the raw body is retained while waiting for memory
             exchange.holding(
                     heapBytes(idsOf(exchange.query(), body)) + body.length,
-                    () -> settle(topic, channel, kind, idsOf(exchange.query(), body), delay)))
+                    () -> settle(topic, channel, idsOf(exchange.query(), body), requests)))
         .thenApply(
-            outcome -> {
-              if (outcome.done() == 0) {
-                String message = "no message with this receipt is in flight to an HTTP consumer";
-                throw new HttpError(404, "MESSAGE_NOT_IN_FLIGHT", message);
-              }
-              return outcome;
-            });
+            outcome ->
+                ifAny(outcome, "no message with this receipt is in flight to an HTTP consumer"));
   }
 
   private CompletionStage<Outcome> settle(
       TopicName topic,
       ChannelName channel,
-      byte kind,
       Map<Holding, List<Long>> idsByHolding,
-      long delay) {
+      BiFunction<Long, List<Long>, TopicRequest> requests) {
     List<CompletableFuture<List<Long>>> answers =
         idsByHolding.entrySet().stream()
-            .map(
-                held ->
-                    new SettleMessages(
-                        channel, kind, held.getValue(), delay, held.getKey().holder()))
+            .map(held -> requests.apply(held.getKey().holder(), held.getValue()))
             .map(request -> broker.ask(topic, request))
             .map(
                 answered ->
@@ -233,6 +323,13 @@ record ConsumeRoutes(Broker broker) {
                       .toList();
               return new Outcome(topic, channel, asked - failed.size(), failed);
             });
+  }
+
+  private static Outcome ifAny(Outcome outcome, String problem) {
+    if (outcome.done() == 0) {
+      throw new HttpError(404, "MESSAGE_NOT_IN_FLIGHT", problem);
+    }
+    return outcome;
   }
 
   private static long heapBytes(Map<Holding, List<Long>> ids) {

@@ -3,19 +3,19 @@ package io.herald.http;
 import static io.herald.http.route.Access.READ_TOPIC;
 import static io.herald.http.route.Access.SEARCH_NODE;
 import static io.herald.http.route.Access.SEARCH_TOPIC;
-import static io.herald.protocol.deadletter.DeadLetterTopic.REDRIVE;
 import static java.util.stream.Collectors.joining;
 
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import io.herald.broker.Broker;
-import io.herald.broker.ReplicaReport;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribeHistory;
 import io.herald.broker.inspect.DescribeHistory.HistoryRange;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
+import io.herald.broker.inspect.ListKeys;
+import io.herald.broker.inspect.ListKeys.KeysListed;
 import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.MessageQuery;
 import io.herald.broker.inspect.PeekChannel;
@@ -28,18 +28,20 @@ import io.herald.broker.inspect.SearchMessages.SearchFound;
 import io.herald.broker.inspect.StoredMessage;
 import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;
-import io.herald.broker.redrive.Redrive;
+import io.herald.broker.redrive.DeadLetterFilter;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.broker.seek.SeekTarget;
+import io.herald.cluster.membership.ReplicaReport;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;
 import io.herald.http.response.MessageResponse.InChannel;
 import io.herald.http.response.MessageResponse.Place;
+import io.herald.http.response.ResponseBodies.ChannelKeys;
 import io.herald.http.response.ResponseBodies.ConsistencyReport;
 import io.herald.http.response.ResponseBodies.Found;
 import io.herald.http.response.ResponseBodies.OfTopic;
@@ -64,13 +66,15 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** Read-only queries of a topic's partitions, on whichever nodes they run. */
-record InspectRoutes(Broker broker, HttpRuntime runtime) {
+record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasIndependentNodes) {
   private static final int PEEK_LIMIT_DEFAULT = 10;
   private static final int SEARCH_LIMIT_DEFAULT = 100;
+  private static final int KEYS_LIMIT_DEFAULT = 20;
   private static final int PARTITION_MAX = 1023;
   private static final int TEXT_MAX = 4096;
 
@@ -83,8 +87,13 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
    */
   private static final int PREVIEW_BYTES = 1024;
 
-  static void addTo(RouteTable routes, Function<Exchange, Broker> brokers, HttpRuntime runtime) {
-    Function<Exchange, InspectRoutes> of = it -> new InspectRoutes(brokers.apply(it), runtime);
+  static void addTo(
+      RouteTable routes,
+      Function<Exchange, Broker> brokers,
+      HttpRuntime runtime,
+      BooleanSupplier hasIndependentNodes) {
+    Function<Exchange, InspectRoutes> of =
+        it -> new InspectRoutes(brokers.apply(it), runtime, hasIndependentNodes);
     routes
         .addOwn("GET", "/topic/describe", READ_TOPIC, it -> of.apply(it).describe(it))
         .addOwn("GET", "/verify", SEARCH_TOPIC, it -> of.apply(it).verify(it))
@@ -92,7 +101,8 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
         .addOwn("GET", "/message/trace", SEARCH_TOPIC, it -> of.apply(it).trace(it))
         .addOwn("GET", "/message/search", SEARCH_TOPIC, it -> of.apply(it).search(it))
         .addOwn("GET", "/message/read", SEARCH_TOPIC, it -> of.apply(it).read(it))
-        .addOwn("GET", "/channel/peek", SEARCH_TOPIC, it -> of.apply(it).peek(it));
+        .addOwn("GET", "/channel/peek", SEARCH_TOPIC, it -> of.apply(it).peek(it))
+        .addOwn("GET", "/channel/keys", SEARCH_TOPIC, it -> of.apply(it).keys(it));
   }
 
   /**
@@ -119,11 +129,13 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
     return ask(topic, new DescribePartition()).thenApply(answers -> description(topic, answers));
   }
 
-  private static TopicDescription description(TopicName topic, PartitionResults answers) {
+  private TopicDescription description(TopicName topic, PartitionResults answers) {
     PartitionDescription first = answers.as(PartitionDescription.class).values().iterator().next();
     return TopicDescription.of(
         topic,
         first.isPaused(),
+        first.order(),
+        hasIndependentNodes.getAsBoolean(),
         first.settings(),
         answers.rows(PartitionDescription.class, PartitionDescription::contents));
   }
@@ -160,7 +172,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
 
   /** With {@code start=true}, starts a replica comparison unless one is in progress. */
   private CompletionStage<ReplicaReport> verifyReplicas(Exchange exchange) {
-    boolean isNew = exchange.query().find("start").filter("true"::equals).isPresent();
+    boolean isNew = exchange.query().isTrue("start");
     String none = "this node does not use the replicated store";
     return CompletableFuture.completedFuture(
         broker
@@ -220,44 +232,24 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
     Optional<PeekState> state = state(query);
     int limit = (int) query.number("limit", 1, PeekChannel.LIMIT_MAX, PEEK_LIMIT_DEFAULT);
     int bodyBytes = bodyBytes(query);
-    List<Integer> skip = skip(query);
-    if (state.isPresent()) {
-      PeekChannel peek = PeekChannel.all(channel, state.get(), limit, bodyBytes, skip);
-      return collect(topic, peek, ChannelPeek.class)
-          .thenApply(answers -> first(channel, peek, answers, InspectRoutes::shown));
+    if (state.isEmpty()) {
+      return new DeadLetterRoutes(broker).peek(exchange, limit, bodyBytes);
     }
-    PeekChannel peek =
-        PeekChannel.all(REDRIVE, PeekState.UNFINISHED, limit, Integer.MAX_VALUE, skip);
-    return peek.collect(part -> new Redrive(broker).ask(topic, channel, part, ChannelPeek.class))
-        .thenApplyAsync(
-            letters ->
-                first(
-                    channel,
-                    peek,
-                    letters,
-                    entry ->
-                        entry
-                            .message()
-                            .deadLetter()
-                            .filter(letter -> Redrive.isOf(letter, topic, channel))
-                            .map(
-                                letter ->
-                                    MessageResponse.of(
-                                        letter, entry.message().headers(), bodyBytes))),
-            runtime.executor());
+    if (!DeadLetterRoutes.filter(query).equals(DeadLetterFilter.ANY)) {
+      throw HttpError.invalid("id, reason, contains: allowed only with state=dead");
+    }
+    PeekChannel peek = PeekChannel.all(channel, state.get(), limit, bodyBytes, skip(query));
+    return collect(topic, peek, ChannelPeek.class)
+        .thenApply(answers -> first(channel, peek, answers));
   }
 
-  private static Optional<InChannel> shown(ChannelPeek.Entry entry) {
-    return Optional.of(
-        new InChannel(MessageResponse.of(entry.message()), Place.of(entry.trace()), null));
+  private static InChannel shown(ChannelPeek.Entry entry) {
+    return new InChannel(MessageResponse.of(entry.message()), Place.of(entry.trace()), null);
   }
 
   /** Merges the messages of all partitions, up to the limit. */
   private static Peek first(
-      ChannelName channel,
-      PeekChannel peek,
-      SortedMap<Integer, ChannelPeek> partitions,
-      Function<ChannelPeek.Entry, Optional<InChannel>> shown) {
+      ChannelName channel, PeekChannel peek, SortedMap<Integer, ChannelPeek> partitions) {
     List<ChannelPeek.Entry> entries = new ArrayList<>();
     partitions.values().forEach(partition -> entries.addAll(partition.entries()));
     if (partitions.size() > 1) {
@@ -269,7 +261,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
     return new Peek(
         channel,
         partitions.values().stream().mapToLong(ChannelPeek::total).sum(),
-        entries.subList(0, end).stream().flatMap(each -> shown.apply(each).stream()).toList(),
+        entries.subList(0, end).stream().map(InspectRoutes::shown).toList(),
         partitions.values().stream()
             .flatMap(partition -> partition.lost().stream())
             .map(MessageId::toString)
@@ -294,13 +286,18 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
 
   /** The numbers in {@code skip}, one for each partition. */
   private static List<Integer> skip(QueryParameters query) {
-    String text = query.find("skip").orElse("0");
-    if (!text.matches("[0-9]{1,6}(,[0-9]{1,6}){0,%d}".formatted(PARTITION_MAX))) {
-      throw HttpError.invalid("skip: must be the 'next' field of the previous response");
+    // Split first, because a regex with a repeated group recurses for each repetition.
+    String[] numbers = query.find("skip").orElse("0").split(",", PARTITION_MAX + 1);
+    if (!Stream.of(numbers).allMatch(number -> number.matches("[0-9]{1,6}"))) {
+      throw invalidSkip();
     }
-    return Stream.of(text.split(","))
+    return Stream.of(numbers)
         .map(number -> Math.min(Integer.parseInt(number), PeekChannel.SKIP_MAX))
         .toList();
+  }
+
+  static HttpError invalidSkip() {
+    return HttpError.invalid("skip: must be the 'next' field of the previous response");
   }
 
   private static Comparator<ChannelPeek.Entry> order(PeekState state) {
@@ -315,9 +312,28 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
       case "ready" -> Optional.of(PeekState.READY);
       case "inflight" -> Optional.of(PeekState.INFLIGHT);
       case "deferred" -> Optional.of(PeekState.DEFERRED);
+      case "waiting_for_key" -> Optional.of(PeekState.WAITING_FOR_KEY);
+      case "blocked" -> Optional.of(PeekState.BLOCKED);
       case "dead" -> Optional.empty();
-      default -> throw HttpError.invalid("state: must be one of ready, inflight, deferred, dead");
+      case "gave_up" -> Optional.of(PeekState.GAVE_UP);
+      default ->
+          throw HttpError.invalid(
+              "state: must be one of ready, inflight, deferred, waiting_for_key, blocked, dead,"
+                  + " gave_up");
     };
+  }
+
+  private CompletionStage<ChannelKeys> keys(Exchange exchange) {
+    TopicName topic = exchange.topic();
+    ChannelName channel = exchange.channel();
+    int limit = (int) exchange.query().number("limit", 1, ListKeys.LIMIT_MAX, KEYS_LIMIT_DEFAULT);
+    return collect(topic, new ListKeys(PartitionRequest.ALL, channel, limit), KeysListed.class)
+        .thenApply(
+            answers ->
+                answers.values().stream()
+                    .map(partition -> ChannelKeys.of(topic, channel, partition))
+                    .reduce((sum, more) -> sum.plus(more, limit))
+                    .orElseThrow());
   }
 
   private CompletionStage<Found> search(Exchange exchange) {
@@ -342,14 +358,15 @@ record InspectRoutes(Broker broker, HttpRuntime runtime) {
   /** Messages in their stored format, for bulk readers. */
   private CompletionStage<HttpResponse> read(Exchange exchange) {
     int partition = (int) exchange.query().number("partition", 0, PARTITION_MAX, 0);
-    return ask(exchange.topic(), new ReadHistory(partition, from(exchange.query())))
+    boolean withKeys = exchange.query().flag("keys", false);
+    return ask(exchange.topic(), new ReadHistory(partition, from(exchange.query()), withKeys))
         .thenApply(answers -> answers.as(HistoryPart.class).get(partition))
         .thenApply(
             part ->
                 Responses.binary(part.frames())
-                    .addHeader(RawHeader.create("X-Herald-From", "" + part.fromOffset()))
-                    .addHeader(RawHeader.create("X-Herald-Next", "" + part.nextOffset()))
-                    .addHeader(RawHeader.create("X-Herald-End", "" + part.endOffset())));
+                    .addHeader(RawHeader.create("Herald-From", "" + part.fromOffset()))
+                    .addHeader(RawHeader.create("Herald-Next", "" + part.nextOffset()))
+                    .addHeader(RawHeader.create("Herald-End", "" + part.endOffset())));
   }
 
   private static SeekTarget from(QueryParameters query) {

@@ -9,25 +9,29 @@ import static io.herald.http.route.Access.READ_NODE;
 import static io.herald.http.route.Access.READ_TOPIC;
 
 import akka.Done;
+import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.core.type.TypeReference;
+import io.herald.cluster.node.NodeActors;
 import io.herald.config.HeraldVersion;
 import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
+import io.herald.http.route.ApiDescription;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
-import io.herald.lookup.actor.NodeActors;
 import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.PartitionMap;
 import io.herald.lookup.registry.ProducerInfo;
+import io.herald.protocol.message.MessageId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -42,10 +46,12 @@ public final class LookupRoutes extends RouteTable {
   private static final String MISSING_TOPIC = "MISSING_ARG_TOPIC";
 
   private final LookupRegistry lookup;
+  private Optional<HttpSite> broker = Optional.empty(); // empty for a standalone nsqlookupd
 
   public LookupRoutes(HttpRuntime runtime, HttpGate gate, LookupRegistry lookup, NodeStatus node) {
     super(runtime, gate);
     this.lookup = lookup;
+    describedBy(ApiDescription.LOOKUP);
     addNow("GET", "/info", READ_ANY, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
     addNow("GET", "/topics", READ_NODE, any -> Map.of("topics", lookup.topics()));
     addNow("GET", "/channels", READ_TOPIC, this::channels);
@@ -70,6 +76,7 @@ public final class LookupRoutes extends RouteTable {
    * @param nsqd the node's nsqd endpoints, which apply the change
    */
   public LookupRoutes withTopics(HttpSite nsqd) {
+    broker = Optional.of(nsqd);
     addOwnReading("POST", "/topic/apply", ADMIN_TOPIC, exchange -> nsqd.handle(exchange.request()));
     return this;
   }
@@ -104,33 +111,43 @@ public final class LookupRoutes extends RouteTable {
 
   private CompletionStage<Object> find(Exchange exchange) {
     String topic = exchange.query().require("topic", MISSING_TOPIC);
+    if (exchange.query().flag("metainfo", false)) {
+      return findPartitions(exchange, topic);
+    }
     CompletionStage<Optional<LookupRegistry.TopicResponse>> found =
         isToPublish(exchange)
             ? CompletableFuture.completedFuture(lookup.whereToPublish(topic))
             : lookup.whereToConsume(topic, exchange.query().flag("standby", false));
-    return found
-        .thenApply(answer -> answer.orElseThrow(() -> new HttpError(404, "TOPIC_NOT_FOUND")))
-        .thenApply(
-            answer ->
-                exchange.query().flag("metainfo", false) ? WithPartitions.of(answer) : answer);
+    return found.thenApply(answer -> answer.orElseThrow(LookupRoutes::noTopic));
   }
 
-  /**
-   * The lookup response that Youzan clients need before they publish or receive headers. They
-   * connect to one node per partition, so each node that has the topic is reported as a partition.
-   */
+  private static HttpError noTopic() {
+    return new HttpError(404, "TOPIC_NOT_FOUND");
+  }
+
+  private CompletionStage<Object> findPartitions(Exchange exchange, String topic) {
+    int only = (int) exchange.query().number("partition", 0, MessageId.PARTITION_MAX, -1);
+    return lookup
+        .partitionMap(topic, isToPublish(exchange))
+        .thenApply(
+            found -> {
+              PartitionMap map = found.orElseThrow(LookupRoutes::noTopic);
+              if (!map.isReliable()) {
+                throw new HttpError(503, "NOT_AVAILABLE - a node of the topic does not respond");
+              }
+              PartitionMap shown = only < 0 ? map : map.only(only);
+              Meta meta = new Meta(map.keyPartitions(), true, map.isOrdered());
+              return new WithPartitions(shown.topic(), shown.nodes(), meta);
+            });
+  }
+
+  /** The lookup response for Youzan's clients, which connect to one node for each partition. */
   private record WithPartitions(
       @JsonUnwrapped LookupRegistry.TopicResponse topic,
       Map<Integer, ProducerInfo> partitions,
-      Meta meta) {
-    static WithPartitions of(LookupRegistry.TopicResponse topic) {
-      Map<Integer, ProducerInfo> partitions = new TreeMap<>();
-      topic.producers().forEach(producer -> partitions.put(partitions.size(), producer));
-      return new WithPartitions(topic, partitions, new Meta(partitions.size(), true));
-    }
-  }
+      Meta meta) {}
 
-  private record Meta(int partitionNum, boolean extendSupport) {}
+  private record Meta(int partitionNum, boolean extendSupport, boolean ordered) {}
 
   /**
    * Youzan's {@code access} parameter: {@code w} for publishers, {@code r} or absent for consumers.
@@ -198,7 +215,14 @@ public final class LookupRoutes extends RouteTable {
     return fields;
   }
 
-  private CompletionStage<Done> createTopic(Exchange exchange) {
+  /**
+   * Registers a topic name or, with the parameter that Youzan's nsqlookupd requires, creates it.
+   */
+  private CompletionStage<?> createTopic(Exchange exchange) {
+    if (exchange.query().find("partition_num").isPresent() && broker.isPresent()) {
+      // The body has been drained, and a stream cannot be read twice.
+      return broker.get().handle(exchange.request().withEntity(HttpEntities.EMPTY));
+    }
     return created(lookup.createTopic(exchange.topic()));
   }
 

@@ -1,5 +1,6 @@
 package io.herald.http;
 
+import io.herald.cluster.membership.RemovalResult;
 import io.herald.http.response.ClusterResponse;
 import java.io.InputStream;
 import java.util.Map;
@@ -57,16 +58,6 @@ public interface NodeStatus {
    * immediately. Calling {@link #drain} cuts the wait short.
    */
   void drainUntilEmpty();
-
-  /** The result of permanently removing a node with {@code POST /cluster/forget}. */
-  enum RemovalResult {
-    /** The node did not respond and has been removed from all member lists. */
-    DONE,
-    /** The node is not on any member list. */
-    UNKNOWN,
-    /** The node still responds, so it would rejoin immediately. It must be stopped first. */
-    REACHABLE
-  }
 
   /**
    * The outcome of a health check.

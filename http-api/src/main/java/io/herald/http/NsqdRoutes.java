@@ -12,6 +12,9 @@ import akka.Done;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.Broker;
+import io.herald.broker.inspect.DescribePartition;
+import io.herald.broker.inspect.DescribePartition.ChannelLag;
+import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.Change.DeleteChannel;
@@ -19,6 +22,7 @@ import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.Change.PauseTopic;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.TopicStats;
 import io.herald.config.BrokerSettings;
@@ -30,6 +34,7 @@ import io.herald.http.metrics.NodeMetrics;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
+import io.herald.http.route.ApiDescription;
 import io.herald.http.route.AuditLog;
 import io.herald.http.route.CallerBroker;
 import io.herald.http.route.Exchange;
@@ -45,6 +50,7 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -53,6 +59,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -132,10 +139,11 @@ public final class NsqdRoutes implements HttpSite {
     ConfigRoutes config = new ConfigRoutes(settings, lookupds, node);
     RouteTable routes =
         new RouteTable(runtime, gate, this::fanOutBytes)
+            .describedBy(ApiDescription.NSQD)
             .addNow("GET", "/info", READ_ANY, exchange -> info())
             .add("GET", "/stats", READ_OWN_TOPICS, this::stats)
             .addOwn("GET", "/stats/history", READ_TOPIC, this::statsHistory)
-            .add("GET", "/metrics", READ_TOPIC, metrics::metrics)
+            .addOwn("GET", "/metrics", READ_TOPIC, metrics::metrics)
             .addReading("POST", "/pub", PUBLISH, publish::pub)
             .addReading("POST", "/pub_ext", PUBLISH, publish::pub)
             .addReading("POST", "/mpub", PUBLISH, publish::mpub)
@@ -162,12 +170,24 @@ public final class NsqdRoutes implements HttpSite {
             .addNow("POST", "/debug/freememory", ADMIN_NODE, DebugRoutes::freeMemory);
     Function<Exchange, Broker> brokers = CallerBroker.of(broker);
     ChannelRoutes.addTo(routes, brokers);
-    ConsumeRoutes.addTo(routes, brokers);
-    ConfigureRoutes.addTo(routes, brokers);
-    InspectRoutes.addTo(routes, brokers, runtime);
+    DeadLetterRoutes.addTo(routes, brokers);
+    boolean isShared = settings.settings().store().store().isShared();
+    ConsumeRoutes.addTo(routes, brokers, topic -> !isShared && isOnSeveralNodes(topic));
+    BooleanSupplier hasIndependentNodes = () -> !isShared && hasPeers(status, lookupds);
+    ConfigureRoutes.addTo(routes, brokers, settings.settings().store(), hasIndependentNodes);
+    InspectRoutes.addTo(routes, brokers, runtime, hasIndependentNodes);
     ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyReason);
     DebugRoutes.addTo(routes, "/debug/pprof/", runtime);
     return routes;
+  }
+
+  /** Whether publishers may also use other nodes, even if no topic is on them yet. */
+  private static boolean hasPeers(NodeStatus status, Nsqlookupds lookupds) {
+    return status.cluster().members().size() > 1 || !lookupds.addresses().isEmpty();
+  }
+
+  private boolean isOnSeveralNodes(TopicName topic) {
+    return lookup.lookup(topic.value()).filter(found -> found.producers().size() > 1).isPresent();
   }
 
   @Override
@@ -366,13 +386,38 @@ public final class NsqdRoutes implements HttpSite {
                                 : deletion));
   }
 
-  private CompletionStage<Done> expandTopic(Exchange exchange) {
+  private CompletionStage<Expanded> expandTopic(Exchange exchange) {
     TopicName topic = exchange.topic(INVALID_TOPIC);
     int partitions = partitions(exchange);
     if (partitions == 0) {
       throw HttpError.invalid("partition_num: must be 1 to " + PARTITIONS_MAX);
     }
-    return broker.expandTopic(topic, partitions);
+    if (!exchange.query().isTrue("remap-keys")) {
+      return broker.expandTopic(topic, partitions, false);
+    }
+    return broker
+        .ask(topic, new DescribePartition())
+        .thenCompose(
+            results -> {
+              requireDrained(results.as(PartitionDescription.class).values(), partitions);
+              return broker.expandTopic(topic, partitions, true);
+            });
+  }
+
+  /** Rejects a remapping that would let new messages overtake an ordered channel's backlog. */
+  private static void requireDrained(Collection<PartitionDescription> topic, int partitions) {
+    for (PartitionDescription partition : topic) {
+      boolean movesKeys = partition.order().keyPartitions() < partitions;
+      for (ChannelLag lag : partition.contents().channels()) {
+        boolean hasBacklog = lag.lagMessages() > 0 || partition.contents().held() > 0;
+        if (movesKeys && hasBacklog && !lag.orderBy().isEmpty()) {
+          throw HttpError.invalid(
+              ("remap-keys: the ordered channel %s has unfinished messages, which new ones could"
+                      + " overtake; stop the publishers and let it drain first")
+                  .formatted(lag.channel()));
+        }
+      }
+    }
   }
 
   /** The number of partitions, from Youzan's parameter; 0 if absent. */

@@ -6,6 +6,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import akka.util.ByteString;
 import io.herald.broker.Broker;
+import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.broker.request.Published;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClientMemory;
@@ -17,7 +18,8 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpRuntime;
-import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.command.ClientCommand.PublishOptions;
+import io.herald.protocol.command.PublishParameters;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
@@ -33,12 +35,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * /pub and /mpub, with nsqd's checks in nsqd's order; and /pub_ext, which accepts headers as
- * Youzan's nsqd does.
+ * /pub and /mpub, with nsqd's checks in nsqd's order and the options of {@link PublishParameters};
+ * and /pub_ext, which is Youzan's name for a /pub with headers.
  */
 record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) {
   private static final String OK = "OK";
-  private static final String KEY_HEADER = "Idempotency-Key";
+  private static final String IDEMPOTENCY_KEY = "idempotency-key";
 
   private static final Set<String> TRACE = Set.of(FastPath.TRACEPARENT, "tracestate");
 
@@ -78,60 +80,87 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       throw new HttpError(400, "MSG_EMPTY");
     }
     TopicName topic = exchange.topic("INVALID_TOPIC");
-    return broker.publish(
-        topic,
-        key(exchange),
-        List.of(body),
-        deferMillis(exchange.query()),
-        metadata(exchange).with(Headers.ofFirst(headers(exchange))));
+    return options(exchange, true).publish(broker, topic, List.of(body));
   }
 
-  /** The message headers as JSON, from the request headers and the {@code ext} parameter. */
-  private String headers(Exchange exchange) {
+  /**
+   * What a request specifies for all its messages.
+   *
+   * @param key the partition key; empty = none
+   * @param metadata the publisher's address and the deduplication key, if there is one
+   * @param headers the message headers as JSON; empty = none
+   * @param partition the partition that a Youzan client has chosen; negative = none
+   */
+  private record Options(
+      String key, int partition, long deferMillis, PublishMetadata metadata, String headers) {
+    CompletionStage<Published> publish(Broker broker, TopicName topic, List<byte[]> bodies) {
+      PublishMetadata ofAll = metadata.with(Headers.ofAll(headers, bodies.size()));
+      return partition < 0
+          ? broker.publish(topic, key, bodies, deferMillis, ofAll)
+          : broker
+              .ask(topic, new AwaitPartition(partition)) // fails if it does not exist
+              .thenCompose(exists -> broker.publishTo(topic, partition, bodies, ofAll));
+    }
+  }
+
+  /**
+   * Reads the query and the request headers.
+   *
+   * @param isTraced whether the request's trace context becomes message headers. An /mpub would
+   *     store it once for each message, without being asked to
+   */
+  private Options options(Exchange exchange, boolean isTraced) {
+    long deferMillis = deferMillis(exchange.query());
     try {
-      Map<String, String> headers = Headers.parse(exchange.query().find("ext").orElse(""));
+      PublishParameters parameters =
+          PublishParameters.ofQuery(exchange.request().getUri().rawQueryString().orElse(""));
+      Map<String, String> headers = ext(exchange);
       Map<String, String> trace = new LinkedHashMap<>();
       for (HttpHeader header : exchange.request().getHeaders()) {
-        if (isOfMessage(header)) {
-          String name = header.lowercaseName().substring(FastPath.HEADER_PREFIX.length());
-          headers.put(name, header.value());
-        } else if (TRACE.contains(header.lowercaseName())) {
-          trace.put(header.lowercaseName(), header.value());
+        String name = header.lowercaseName();
+        if (name.equals(IDEMPOTENCY_KEY)) {
+          parameters.addIdempotencyKey(header.value());
+        } else if (name.startsWith(FastPath.HEADER_PREFIX)) {
+          headers.put(name.substring(FastPath.HEADER_PREFIX.length()), header.value());
+        } else if (isTraced && TRACE.contains(name)) {
+          trace.put(name, header.value());
         }
       }
-      trace.putAll(headers);
-      String traced = Headers.toJson(trace);
-      String json =
-          fits(traced) ? traced : Headers.toJson(headers); // tracing was not explicitly requested
-      if (!fits(json)) {
-        throw new IllegalArgumentException(
-            "headers may have at most %d bytes as JSON".formatted(limits.maxHeaderSize()));
+      String json = parameters.headersJson(headers, limits.maxHeaderSize());
+      if (!trace.isEmpty()) {
+        trace.putAll(headers);
+        String traced = parameters.headersJson(trace, Integer.MAX_VALUE);
+        json = utf8Bytes(traced) <= limits.maxHeaderSize() ? traced : json; // it was not requested
       }
-      return json;
+      PublishOptions keys = parameters.options();
+      PublishMetadata from = PublishMetadata.of(exchange.remoteAddress());
+      int partition = (int) exchange.query().number("partition", 0, MessageId.PARTITION_MAX, -1);
+      if (partition >= 0 && (deferMillis > 0 || !keys.equals(PublishOptions.NONE))) {
+        throw new HttpError(400, "BAD_OPTION - partition: not allowed with key, once or defer");
+      }
+      return new Options(
+          keys.partitionKey(),
+          partition,
+          deferMillis,
+          keys.once().map(from::once).orElse(from),
+          json);
+    } catch (PublishParameters.Invalid option) {
+      String code = option.code().name().substring("E_".length());
+      throw new HttpError(400, code + " - " + option.getMessage());
+    }
+  }
+
+  /** The message headers in Youzan's {@code ext} parameter. */
+  private static Map<String, String> ext(Exchange exchange) {
+    try {
+      return Headers.parse(exchange.query().find("ext").orElse(""));
     } catch (IllegalArgumentException refused) {
       throw new HttpError(400, "INVALID_JSON_HEADER - " + refused.getMessage());
     }
   }
 
-  private boolean fits(String json) {
-    return json.getBytes(StandardCharsets.UTF_8).length <= limits.maxHeaderSize();
-  }
-
-  private static boolean isOfMessage(HttpHeader header) {
-    return header.lowercaseName().startsWith(FastPath.HEADER_PREFIX);
-  }
-
-  /** The publisher's address and the deduplication key, if there is one. */
-  private static PublishMetadata metadata(Exchange exchange) {
-    PublishMetadata metadata = PublishMetadata.of(exchange.remoteAddress());
-    Optional<String> key = exchange.request().getHeader(KEY_HEADER).map(HttpHeader::value);
-    if (key.isEmpty()) {
-      return metadata;
-    }
-    if (!DedupKey.isValid(key.get())) {
-      throw new HttpError(400, "INVALID_IDEMPOTENCY_KEY - " + KEY_HEADER + " is " + DedupKey.RULE);
-    }
-    return metadata.once(DedupKey.of(key.get()));
+  private static int utf8Bytes(String text) {
+    return text.getBytes(StandardCharsets.UTF_8).length;
   }
 
   private static HttpResponse answer(Published published) {
@@ -150,24 +179,16 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       throw new HttpError(413, "BODY_TOO_BIG");
     }
     TopicName topic = exchange.topic("INVALID_TOPIC");
-    for (HttpHeader header : exchange.request().getHeaders()) {
-      if (isOfMessage(header)) {
-        throw new HttpError(400, "INVALID_REQUEST - only /pub accepts message headers");
-      }
-    }
-    long deferMillis = deferMillis(exchange.query());
+    Options options = options(exchange, false);
     boolean binary = exchange.query().flag("binary", false);
     long heldMax = MessageIntake.ATOMIC_BYTES + MessageIntake.PIECE_BYTES;
     long held = binary ? bytes : Math.min(bytes, heldMax);
-    String key = key(exchange);
-    PublishMetadata metadata = metadata(exchange);
     return spend(
         exchange,
         held,
         reservation -> {
           MessageIntake intake =
-              new MessageIntake(
-                  topic, key, deferMillis, metadata, splitter(binary, held), reservation);
+              new MessageIntake(topic, options, splitter(binary, held), reservation);
           return exchange
               .read(intake::accept)
               .thenCompose(done -> intake.finish())
@@ -195,13 +216,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     HttpResponse refused = Responses.error(HttpError.of(failure));
     return intake.published == 0
         ? refused
-        : refused.addHeader(
-            RawHeader.create("X-Herald-Published", Long.toString(intake.published)));
-  }
-
-  /** The request's partition key. Messages with the same key go to the same partition. */
-  private static String key(Exchange exchange) {
-    return exchange.query().find("key").orElse("");
+        : refused.addHeader(RawHeader.create("Herald-Published", Long.toString(intake.published)));
   }
 
   private long deferMillis(QueryParameters query) {
@@ -234,9 +249,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         CompletableFuture.completedFuture(Done.getInstance());
 
     private final TopicName topic;
-    private final String key;
-    private final long deferMillis;
-    private final PublishMetadata metadata;
+    private final Options options;
+    private final int headerBytes; // of each message
     private final MessageSplitter splitter;
     private final HeapBudget.Reservation reservation;
     private long bodyBytes;
@@ -246,15 +260,12 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
     MessageIntake(
         TopicName topic,
-        String key,
-        long deferMillis,
-        PublishMetadata metadata,
+        Options options,
         MessageSplitter splitter,
         HeapBudget.Reservation reservation) {
       this.topic = topic;
-      this.key = key;
-      this.deferMillis = deferMillis;
-      this.metadata = metadata;
+      this.options = options;
+      this.headerBytes = utf8Bytes(options.headers());
       this.splitter = splitter;
       this.reservation = reservation;
     }
@@ -274,7 +285,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         }
         refuseTooLarge();
         BodyBuffer messages = splitter.messages;
-        if (!reservation.covers(ClientMemory.ofPublish(messages.closedBytes(), messages.count()))) {
+        long held = messages.closedBytes() + (long) headerBytes * messages.count();
+        if (!reservation.covers(ClientMemory.ofPublish(held, weightedCount()))) {
           throw new HttpError(
               503, "NOT_AVAILABLE", "not enough memory for this many small messages");
         }
@@ -305,11 +317,22 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           done -> refusal == null ? DONE : CompletableFuture.failedStage(refusal));
     }
 
+    private long weightedCount() {
+      return ClientMemory.weighted(splitter.messages.count(), headerBytes > 0);
+    }
+
     private void refuseTooLarge() {
-      if (splitter.messages.count() > ClientMemory.PUBLISH_MESSAGES_MAX) {
-        throw new HttpError(413, "BODY_TOO_BIG - " + ClientMemory.TOO_MANY_MESSAGES);
+      long total = bodyBytes + headerBytes * (published + splitter.messages.count());
+      if (total > limits.maxBodySize()) {
+        throw new HttpError(
+            413,
+            "BODY_TOO_BIG - %d > %d, counting the headers of each message"
+                .formatted(total, limits.maxBodySize()));
       }
-      if (metadata.key().isPresent() && splitter.messages.closedBytes() > ATOMIC_BYTES) {
+      if (weightedCount() > ClientMemory.PUBLISH_MESSAGES_MAX) {
+        throw new HttpError(413, "BODY_TOO_BIG - " + ClientMemory.tooManyMessages(headerBytes > 0));
+      }
+      if (options.metadata().key().isPresent() && splitter.messages.closedBytes() > ATOMIC_BYTES) {
         throw new HttpError(
             413,
             "BODY_TOO_BIG - with a deduplication key, the limit is "
@@ -336,8 +359,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     }
 
     private CompletionStage<Done> publish(List<byte[]> messages) {
-      return broker
-          .publish(topic, key, messages, deferMillis, metadata)
+      return options
+          .publish(broker, topic, messages)
           .handleAsync(
               (stored, failure) -> {
                 if (failure == null) {

@@ -16,7 +16,6 @@ import java.util.regex.Pattern;
  * Parses seek targets: the parameter of /channel/seek, and the body of Youzan's /channel/setoffset.
  */
 final class SeekParameter {
-  private static final Instant LAST = Instant.parse("2262-01-01T00:00:00Z");
   private static final Pattern TAGGED = Pattern.compile("([a-z_]+):(.+)", Pattern.DOTALL);
 
   private SeekParameter() {}
@@ -50,27 +49,12 @@ final class SeekParameter {
             + TimeText.FORMS);
   }
 
-  /** Reads {@code timestamp:SECONDS}, {@code msgcount:N} or {@code special:-1}. */
+  /** Reads the body of /channel/setoffset; see {@link SeekTarget#ofYouzan}. */
   static SeekTarget ofYouzan(String body) {
-    Matcher tagged = TAGGED.matcher(body.strip());
-    String kind = tagged.matches() ? tagged.group(1) : "";
-    switch (kind) {
-      case "timestamp":
-        long last = LAST.getEpochSecond();
-        return SeekTarget.time(
-            Instant.ofEpochSecond(number("timestamp:SECONDS", tagged.group(2), last)));
-      case "msgcount":
-        return SeekTarget.count(number("msgcount:N", tagged.group(2), MessageId.OFFSET_MAX));
-      case "special":
-        if (tagged.group(2).equals("-1")) {
-          return SeekTarget.END;
-        }
-        throw HttpError.invalid("special: must be -1 (the end)");
-      case "virtual_queue":
-        throw HttpError.invalid(
-            "virtual_queue: not supported; positions are message offsets, not byte offsets");
-      default:
-        throw HttpError.invalid("body: must be timestamp:SECONDS, msgcount:N or special:-1");
+    try {
+      return SeekTarget.ofYouzan(body.strip());
+    } catch (IllegalArgumentException wrong) {
+      throw HttpError.invalid(wrong.getMessage());
     }
   }
 
@@ -96,7 +80,7 @@ final class SeekParameter {
   private static Optional<Instant> time(String text) {
     try {
       return Optional.of(TimeText.parse(text, NodeClock.instant().atZone(ZoneId.systemDefault())))
-          .filter(time -> !time.isBefore(Instant.EPOCH) && !time.isAfter(LAST));
+          .filter(time -> !time.isBefore(Instant.EPOCH) && !time.isAfter(SeekTarget.LAST));
     } catch (IllegalArgumentException none) {
       return Optional.empty();
     }

@@ -1,6 +1,8 @@
 package io.herald.http;
 
 import static io.herald.broker.stats.Count.*;
+import static io.herald.broker.stats.Count.GAVE_UP;
+import static io.herald.broker.stats.Count.GAVE_UP_AT;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.herald.broker.stats.BrokerStats;
@@ -186,6 +188,9 @@ record StatsView(
       if (topic.value(INHERITED) > 0) {
         write(topic, INHERITED);
       }
+      if (topic.ordered()) {
+        json.writeBooleanField("ordered", true);
+      }
     }
 
     private void writeChannel(TopicStats topic, ChannelStats channel) throws IOException {
@@ -206,14 +211,21 @@ record StatsView(
       json.writeBooleanField("paused", channel.paused());
       writeLatency("e2e_processing_latency", channel.latency());
       // nsqd has none of these.
-      write(channel, DROPPED, DEAD_LETTERED, EXPIRED, FINISHED, OLDEST);
+      write(channel, DROPPED, DEAD_LETTERED, EXPIRED, GAVE_UP, FINISHED, OLDEST);
       json.writeNumberField("backlog_bytes", topic.backlogBytes(channel));
+      if (channel.value(GAVE_UP_AT) > 0) {
+        write(channel, GAVE_UP_AT);
+      }
       if (channel.value(EXPIRES) > 0) {
         write(channel, EXPIRES);
       }
       LatencyWindow.Summary delays = channel.finishDelays.read(System.nanoTime());
       if (delays.count() > 0) {
         writeLatency("finish_delay", delays);
+      }
+      if (channel.orderBy().isSet()) {
+        json.writeStringField("order_by", channel.orderBy().toString());
+        write(channel, OF_ORDERING.toArray(Count[]::new));
       }
     }
 
@@ -361,13 +373,14 @@ record StatsView(
       out.print("\nTopics:");
       for (TopicStats topic : topics) {
         line(
-            "\n%s[%-15s] depth: %-5d be-depth: %-5d msgs: %-8d e2e%%: %s",
+            "\n%s[%-15s] depth: %-5d be-depth: %-5d msgs: %-8d e2e%%: %s%s",
             topic.paused() ? "*P " : "   ",
             topic.name(),
             topic.value(DEPTH),
             topic.backendDepth(),
             topic.total(MESSAGES),
-            describe(topic.latency()));
+            describe(topic.latency()),
+            topic.ordered() ? " ordered" : "");
         view.channels(topic).forEach(this::writeChannel);
       }
     }
@@ -375,7 +388,7 @@ record StatsView(
     private void writeChannel(ChannelStats channel) {
       line(
           "%s[%-25s] depth: %-5d be-depth: %-5d inflt: %-4d def: %-4d re-q: %-5d timeout: %-5d"
-              + " msgs: %-8d e2e%%: %s",
+              + " msgs: %-8d e2e%%: %s%s",
           channel.paused() ? "   *P " : "      ",
           channel.name(),
           channel.value(DEPTH),
@@ -385,10 +398,25 @@ record StatsView(
           channel.total(REQUEUED),
           channel.total(TIMED_OUT),
           channel.total(MESSAGES),
-          describe(channel.latency()));
+          describe(channel.latency()),
+          describeOrder(channel));
       if (view.includeClients()) {
         channel.clients().forEach(client -> line("        %s", describe(client)));
       }
+    }
+
+    /** Follows nsqd's last column, so that scripts still find the others in their places. */
+    private static String describeOrder(ChannelStats channel) {
+      return !channel.orderBy().isSet()
+          ? ""
+          : String.format(
+              Locale.ROOT,
+              " order-by: %s keys: %d key-wait: %d blocked: %d%s",
+              channel.orderBy(),
+              channel.value(ACTIVE_KEYS),
+              channel.value(WAITING_FOR_KEY),
+              channel.value(BLOCKED_KEYS),
+              channel.value(ORDER_LIMIT) > 0 ? " limit-reached" : "");
     }
 
     private static String describe(LatencyWindow.Summary latency) {

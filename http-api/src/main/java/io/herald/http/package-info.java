@@ -20,6 +20,9 @@
  * caller's roles and topics. With {@code --http-auth=none} every caller has access. Every use of an
  * administrative route is written to the {@link io.herald.http.route.AuditLog}.
  *
+ * <p>Query parameters are checked next, against the {@link io.herald.http.route.ApiDescription},
+ * which is also served as OpenAPI.
+ *
  * <p>Sockets have dedicated event loops ({@link io.herald.http.server.HttpServer}). Everything else
  * runs on {@code herald.http-dispatcher}. Nothing may run on the default dispatcher, which is the
  * broker's event loop, so stages returned by the broker are continued with {@code ...Async(...,

@@ -105,6 +105,16 @@ class AuditLogTest {
   }
 
   @Test
+  void spacesAreEscapedOnlyWhereTheyCouldForgeAField() {
+    put("/config/log_level", "a b c=d result=200");
+
+    assertThat(lines())
+        .singleElement()
+        .asString()
+        .endsWith(" value=\"a b c=d\\u0020result=200\" from=127.0.0.1 result=400");
+  }
+
+  @Test
   void logsFailedChanges() {
     nsqd.probe().post("/topic/delete?topic=none", "");
     nsqd.probe().post("/channel/empty?topic=!!&channel=c", "");

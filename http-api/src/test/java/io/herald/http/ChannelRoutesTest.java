@@ -38,7 +38,7 @@ class ChannelRoutesTest {
             + " partition: not allowed with id:",
         "/channel/create?topic=t&channel=c&from=next | 400 |  | from: must be beginning, end",
         "/channel/create?topic=t&channel=c&from=offset:x | 400 |  | from=offset:N: must be 0 to",
-        "/channel/setoffset?topic=t&channel=c | 400 |  | body: must be timestamp:SECONDS",
+        "/channel/setoffset?topic=t&channel=c | 400 |  | position: must be timestamp:SECONDS",
         "/channel/seek?topic=t&channel=c&to=end | 503 | NOT_AVAILABLE | there are no partitions"
             + " here",
       })
@@ -54,9 +54,9 @@ class ChannelRoutesTest {
         null,
         "BODY_TOO_BIG");
     expectRefusal(
-        http.post("/channel/setoffset?topic=t&channel=c", "virtual_queue:77"),
+        http.post("/channel/setoffset?topic=t&channel=c", "virtual_queue:x"),
         400,
         null,
-        "virtual_queue: not supported");
+        "virtual_queue:OFFSET: must be 0 to");
   }
 }

@@ -2,10 +2,10 @@ package io.herald.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.MemberResponse;
-import io.herald.http.response.ReplicaResponse;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -23,7 +23,8 @@ class ClusterEndpointsTest {
       assertThat(reply.code()).isEqualTo(503);
       assertThat(reply.text())
           .isEqualTo(
-              "{\"ready\":false,\"problems\":"
+              "{\"code\":\"NOT_READY\",\"message\":\"joining; disk \\\"a\\\" is full\","
+                  + "\"ready\":false,\"problems\":"
                   + "{\"joined\":\"joining\",\"store\":\"disk \\\"a\\\" is full\"}}");
     }
   }
@@ -97,7 +98,7 @@ class ClusterEndpointsTest {
         "",
         0,
         0,
-        List.of(new ReplicaResponse(0, "follower", 1, "a:1", 9, 0, 1, true, 0)));
+        List.of(new ReplicaSummary(0, "follower", 1, "a:1", 9, 0, 1, true, 0)));
   }
 
   @Test

@@ -119,6 +119,8 @@ class FastPathTest {
             publish("POST /pub?topic= HTTP/1.1\r\n" + HOST, "", "x"),
             publish("POST /pub?topic=" + "t".repeat(65) + " HTTP/1.1\r\n" + HOST, "", "x"),
             publish("POST /pub?topic=t&defer=7 HTTP/1.1\r\n" + HOST, "", "x"),
+            publish("POST /pub?topic=t&key=k&header.a=b HTTP/1.1\r\n" + HOST, "", "x"),
+            publish("POST /mpub?topic=t&binary=true&onec=k HTTP/1.1\r\n" + HOST, "", "x"),
             publish("POST /pub?topic=t&topic=u HTTP/1.1\r\n" + HOST, "", "x"),
             publish("POST /pub?topic=t&binary=true HTTP/1.1\r\n" + HOST, "", "x"),
             publish("POST /mpub?topic=t&binary=false HTTP/1.1\r\n" + HOST, "", "x"),

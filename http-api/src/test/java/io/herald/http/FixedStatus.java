@@ -2,9 +2,10 @@ package io.herald.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.cluster.membership.RemovalResult;
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.MemberResponse;
-import io.herald.http.response.ReplicaResponse;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.util.List;
@@ -50,7 +51,7 @@ final class FixedStatus implements NodeStatus {
                 "b1:5",
                 7,
                 1200,
-                List.of(new ReplicaResponse(0, "follower", 4, "h2:1", 90, 3, 2, true, 0))),
+                List.of(new ReplicaSummary(0, "follower", 4, "h2:1", 90, 3, 2, true, 0))),
             new MemberResponse(
                 "", "h2:1", "down", List.of(), false, "", "", "", "", "", -1, -1, List.of())));
   }

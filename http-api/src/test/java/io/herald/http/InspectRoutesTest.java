@@ -3,6 +3,7 @@ package io.herald.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.http.HttpProbe.Reply;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -31,6 +32,8 @@ class InspectRoutesTest {
         "/channel/peek?topic=t&channel=c&limit=1001|INVALID_ARG|limit: must be a number from 1 to",
         "/channel/peek?topic=t&channel=c&limit=-1|INVALID_ARG|limit: must be a number from 1 to",
         "/channel/peek?topic=t&channel=c&limit=x|INVALID_ARG|limit: must be a number from 1 to",
+        "/channel/peek?topic=t&channel=c&reason=x|INVALID_ARG|id, reason, contains: allowed only",
+        "/channel/peek?topic=t&channel=c&state=dead&skip=7|INVALID_ARG|skip: must be the 'next'",
         "/channel/peek?topic=t&channel=c&skip=x|INVALID_ARG|skip: must be the 'next' field of",
         "/message/search|MISSING_ARG_TOPIC|topic: missing",
         "/message/search?topic=t&partition=1024|INVALID_ARG|partition: must be a number",
@@ -57,5 +60,12 @@ class InspectRoutesTest {
     Reply reply = node.probe().get(target);
     assertThat(reply.code()).isEqualTo(400);
     assertThat(reply.text()).startsWith("{\"code\":\"" + code + "\",\"message\":\"" + message);
+  }
+
+  @Test
+  void skipHasOneNumberForEachOfUpTo1024Partitions() {
+    String peek = "/channel/peek?topic=missing&channel=c&skip=" + "0,".repeat(1023);
+    assertThat(node.probe().get(peek + "0").code()).isNotIn(400, 500);
+    assertThat(node.probe().get(peek + "0,0").code()).isEqualTo(400);
   }
 }

@@ -6,7 +6,6 @@ import static io.herald.broker.stats.Count.MESSAGE_BYTES;
 
 import akka.Done;
 import io.herald.broker.Broker;
-import io.herald.broker.ReplicaReport;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
@@ -18,6 +17,7 @@ import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.Change.PauseTopic;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
@@ -25,6 +25,7 @@ import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.Publisher;
+import io.herald.cluster.membership.ReplicaReport;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -144,8 +145,10 @@ final class MemoryBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Done> expandTopic(TopicName topic, int partitions) {
-    return onTopic(topic, found -> {});
+  public CompletionStage<Expanded> expandTopic(
+      TopicName topic, int partitions, boolean remapsKeys) {
+    return onTopic(topic, found -> {})
+        .thenApply(done -> new Expanded(partitions, partitions, List.of()));
   }
 
   @Override

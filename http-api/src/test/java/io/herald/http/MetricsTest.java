@@ -107,7 +107,8 @@ class MetricsTest {
         .contains("\"orders\"", "\"orders.late\"")
         .doesNotContain("#ephemeral");
     assertThat(get("?topics=order")).doesNotContain("{topic=").contains("\nherald_healthy ");
-    assertThat(get("?topics=(")).startsWith("{\"message\":\"topics: invalid regular expression: ");
+    assertThat(get("?topics=("))
+        .startsWith("{\"code\":\"INVALID_ARG\",\"message\":\"topics: invalid regular expression: ");
     assertThat(get("?topics=((a{1000}){1000}){1000}")).contains("expression: too large; it may");
   }
 
@@ -135,7 +136,8 @@ class MetricsTest {
         .containsPattern("nsq_channel_e2e_latency_99p\\{topic=\"orders\",[^}]*} (199|200)\\d{4}\n")
         .doesNotContain("herald_", "jvm_");
     assertThat(get("?format=xml"))
-        .isEqualTo("{\"message\":\"format: the only valid value is 'nsq_exporter'\"}");
+        .isEqualTo(
+            "{\"code\":\"INVALID_ARG\",\"message\":\"format: the only valid value is 'nsq_exporter'\"}");
   }
 
   private static ChannelStats channel() {

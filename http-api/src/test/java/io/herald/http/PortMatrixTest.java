@@ -203,16 +203,14 @@ class PortMatrixTest {
     ServerTls certificates = settings.tls().isEnabled() ? ServerTls.start(settings.tls()) : null;
     HttpGate gate =
         HttpGate.start(nsqlookupd.system, settings, CallerFile.read(settings.http()), () -> 4152);
-    HttpSite routes =
+    LookupRoutes routes =
         new LookupRoutes(
             runtime,
             demands.scheme() == Scheme.HTTPS_TO_CHANGE ? gate.needingTlsToChange(() -> 4161) : gate,
             nsqlookupd.lookup,
             nsqlookupd.status);
     HttpSite site =
-        demands.scheme() == Scheme.HTTPS_ELSEWHERE
-            ? HttpGate.requiringTls(runtime, () -> 4152)
-            : routes;
+        demands.scheme() == Scheme.HTTPS_ELSEWHERE ? routes.requiringTls(() -> 4152) : routes;
     HttpListener listener =
         new HttpServer(runtime, settings, new ConnectionCounters())
             .bind(

@@ -101,14 +101,14 @@ class PublishTest {
 
   @Test
   void rejectsAnInvalidDedupKey() {
-    for (String key : List.of("a b", "x".repeat(256), "")) {
+    for (String key : List.of("x".repeat(256), "", "\"\"")) {
       for (String target : List.of("/pub?topic=t", "/mpub?topic=t")) {
         Reply reply = http.send("POST", target, "x".getBytes(UTF_8), "Idempotency-Key: " + key);
         assertThat(reply.code()).isEqualTo(400);
         assertThat(reply.text())
             .isEqualTo(
-                "{\"message\":\"INVALID_IDEMPOTENCY_KEY - Idempotency-Key is"
-                    + " 1 to 255 printable ASCII characters, no space\"}");
+                "{\"message\":\"BAD_KEY - Idempotency-Key: must be"
+                    + " 1 to 255 bytes of UTF-8, without control characters\"}");
       }
     }
     assertThat(node.broker.publishes).isEmpty();
@@ -223,7 +223,7 @@ class PublishTest {
     assertThat(reply.code()).isEqualTo(503);
     assertThat(reply.text()).isEqualTo("{\"message\":\"topic t is full\"}");
     int published = node.broker.publishes.stream().mapToInt(p -> p.bodies().size()).sum();
-    assertThat(reply.headers()).containsEntry("x-herald-published", Integer.toString(published));
+    assertThat(reply.headers()).containsEntry("herald-published", Integer.toString(published));
   }
 
   @Test

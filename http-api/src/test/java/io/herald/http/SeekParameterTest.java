@@ -69,6 +69,7 @@ class SeekParameterTest {
     assertThat(SeekParameter.ofYouzan("timestamp:1795685400"))
         .isEqualTo(SeekTarget.time(Instant.ofEpochSecond(1_795_685_400)));
     assertThat(SeekParameter.ofYouzan("msgcount:17\n")).isEqualTo(SeekTarget.count(17));
+    assertThat(SeekParameter.ofYouzan("virtual_queue:9")).isEqualTo(SeekTarget.offset(9));
     assertThat(SeekParameter.ofYouzan("special:-1")).isEqualTo(SeekTarget.END);
   }
 
@@ -76,12 +77,13 @@ class SeekParameterTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "''             | body: must be timestamp:SECONDS, msgcount:N or special:-1",
-        "end            | body: must be timestamp:SECONDS, msgcount:N or special:-1",
-        "offset:4       | body: must be timestamp:SECONDS, msgcount:N or special:-1",
+        "''             | position: must be timestamp:SECONDS, msgcount:N, virtual_queue:OFFSET"
+            + " or special:-1",
+        "end            | position: must be timestamp:SECONDS, msgcount:N, virtual_queue:OFFSET"
+            + " or special:-1",
+        "offset:4       | position: must be timestamp:SECONDS, msgcount:N, virtual_queue:OFFSET"
+            + " or special:-1",
         "special:0      | special: must be -1 (the end)",
-        "virtual_queue:9 | virtual_queue: not supported; positions are message offsets, not byte"
-            + " offsets",
         "msgcount:-1    | msgcount:N: must be 0 to 281474976710655",
         "timestamp:1795685400250 | timestamp:SECONDS: must be 0 to 9214646400",
       })

@@ -61,6 +61,7 @@ class StatsTest {
                 + "],\"paused\":false,"
                 + NO_LATENCY
                 + ",\"dropped_count\":0,\"dead_lettered_count\":0,\"expired_count\":0,"
+                + "\"gave_up_count\":0,"
                 + "\"finish_count\":6,\"oldest_timestamp\":1795298019000000000,"
                 + "\"backlog_bytes\":160}],"
                 + "\"depth\":0,\"backend_depth\":0,\"message_count\":1,\"message_bytes\":3,"

@@ -80,7 +80,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
     }
     HttpSite plain =
         settings.tls().tlsRequired() == TlsSettings.Required.TRUE
-            ? HttpGate.requiringTls(runtime, this::securePort)
+            ? routes.routes().requiringTls(this::securePort)
             : routes;
     listener = bound(server.bind(new Endpoint("127.0.0.1", port), plain));
     info.set(new NodeInfo("vm", 4150, port(), broker.startedAt));

@@ -28,6 +28,10 @@ abstract class ClientSuite {
   class HttpConsume extends HttpConsumeScenario {}
 
   @Nested
+  @HeraldOnly("has no partition keys")
+  class JavaKeys extends JavaKeyScenario {}
+
+  @Nested
   class Stats extends HttpStatsScenario {}
 
   @Nested
@@ -45,6 +49,18 @@ abstract class ClientSuite {
   class TopicLimits extends TopicLimitsScenario {}
 
   @Nested
+  @HeraldOnly("has no partitions")
+  class Youzan extends YouzanScenario {}
+
+  @Nested
   @HeraldOnly("has no dead letters")
   class DeadLetters extends DeadLetterScenario {}
+
+  @Nested
+  @HeraldOnly("has no ordering")
+  class OrderingKeys extends OrderingKeysScenario {}
+
+  @Nested
+  @HeraldOnly("has no ordered channels")
+  class KeyOperations extends KeyOperationsScenario {}
 }

@@ -122,7 +122,7 @@ class ClusterBackupTest {
       CompletableFuture<?> publisher = CompletableFuture.runAsync(() -> publish(http, isEnding));
       for (int node = 0; node < NODES; node++) {
         String address = "127.0.0.1:" + nodes.get(node).http().getPort();
-        herald("backup", files.resolve("saved" + node).toString(), "--http=" + address);
+        herald("backup", files.resolve("saved" + node).toString(), "--server=" + address);
       }
       isEnding.set(true);
       publisher.join();

@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -178,6 +179,7 @@ class ConsoleTest {
         client.pub(topic, body);
         client.req(client.delivery().id(), Duration.ZERO);
       }
+      awaitDeadLetters(topic, 3);
       Page page = open("topics/" + topic + "/ch?tab=dead");
       assertThat(page.getByText("requeued, 1 attempt")).hasCount(3);
       page.getByText("letter 2").click();
@@ -194,6 +196,194 @@ class ConsoleTest {
       assertThat(page.getByText("requeued, 1 attempt")).hasCount(1);
       Locator life = open("messages/" + topic + "/" + sentBack.id()).locator("ol.timeline li");
       assertThat(life.first()).containsText("Redriven to ch");
+    }
+  }
+
+  /** Publishes one message per reason and dead-letters it; returns the IDs. */
+  private static List<String> deadLetter(NsqConnection client, String topic, String... reasons)
+      throws Exception {
+    client.sub(topic, "ch");
+    client.rdy(1);
+    List<String> ids = new ArrayList<>();
+    for (String reason : reasons) {
+      client.pub(topic, "letter " + ids.size());
+      String id = client.delivery().id();
+      client.send("REQ " + id + " 0 dead=" + URLEncoder.encode(reason, UTF_8) + "\n");
+      ids.add(id);
+    }
+    awaitDeadLetters(topic, reasons.length);
+    return ids;
+  }
+
+  private static void awaitDeadLetters(String topic, int count) throws Exception {
+    Await.until(
+        "the dead letters are stored",
+        () -> BROKER.http().channelStats(topic, "ch").path("dead_lettered_count").asInt(),
+        stored -> stored == count);
+  }
+
+  @Test
+  void deadLettersAreGroupedByReasonAndSelectedForRedrive() throws Exception {
+    String topic = topic();
+    String odd = "<b>100% & more</b>";
+    try (NsqConnection client = BROKER.connect()) {
+      List<String> ids = deadLetter(client, topic, "late", odd, "late", odd, odd);
+      Page page = open("topics/" + topic + "/ch?tab=dead");
+      Locator reasons = page.locator("table.reasons tbody td:not(:last-child)");
+      assertThat(reasons).hasText(new String[] {odd, "3", "late", "2"});
+      link(page, "late").click();
+      assertThat(page.locator("a.short")).hasText(new String[] {"letter 0", "letter 2"});
+
+      page.getByLabel("Select message " + ids.get(2)).check();
+      page.getByLabel("Select reason " + odd).check();
+      button(page, "Redrive 4 selected").click();
+      page.getByRole(AriaRole.DIALOG).locator("button.go").click();
+
+      assertThat(page.getByText("4 messages redriven to ch.")).isVisible();
+      assertThat(reasons).hasText(new String[] {"late", "1"});
+      assertThat(page.locator("a.short")).hasText(new String[] {"letter 0"});
+      assertThat(button(page, "Redrive selected")).isDisabled();
+    }
+    assertThat(browser.complaints()).isEmpty();
+  }
+
+  @Test
+  void bothPagesOfADeadLetterShowTheReasonAndRedriveIt() throws Exception {
+    String topic = topic();
+    try (NsqConnection client = BROKER.connect()) {
+      List<String> ids = deadLetter(client, topic, "no such card", "too late");
+      Page page = open("messages/" + topic + "/" + ids.get(0));
+      Locator facts = page.locator("section.failure dd");
+      assertThat(facts).containsText(new String[] {"no such card", "1"});
+      button(page, "Redrive to ch").click();
+      assertThat(page.getByText("has been redriven or discarded")).isVisible();
+      ReceivedMessage first = client.delivery();
+      assertThat(first.text()).isEqualTo("letter 0");
+      client.fin(first.id());
+
+      link(page, topic + "/ch").click();
+      link(page, ids.get(1)).click();
+      assertThat(link(page, topic + ".ch.dead")).isVisible();
+      assertThat(facts).containsText(new String[] {"too late", "1", ids.get(1)});
+      button(page, "Redrive to ch").click();
+      assertThat(page.getByText("has been redriven or discarded")).isVisible();
+      assertThat(client.delivery().text()).isEqualTo("letter 1");
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void anOrderedChannelIsCreatedAndItsBlockedKeyIsRetriedAndSkipped() throws Exception {
+    String topic = topic();
+    Page page = open("topics");
+    Locator go = page.getByRole(AriaRole.DIALOG).locator("button.go");
+    button(page, "Create topic").click();
+    page.getByLabel("Name").fill(topic);
+    page.getByLabel("Partitions").fill("4");
+    page.getByLabel("Ordered").check();
+    go.click();
+    assertThat(page.locator("h1 .mark")).hasText("ordered");
+    button(page, "Create channel").click();
+    page.getByLabel("Name").fill("ch");
+    page.getByLabel("Order by").fill("key");
+    page.getByLabel("keeps failing").selectOption("block");
+    go.click();
+    assertThat(page.getByText("ordered by key")).isVisible();
+    link(page, "ch").click();
+
+    try (NsqConnection client = BROKER.connect()) {
+      client.sub(topic, "ch");
+      client.rdy(8);
+      BROKER.http().post("/mpub?topic=" + topic + "&key=%3Cann%3E", "first\nsecond");
+      String id = client.delivery().id();
+      client.send("REQ " + id + " 0 dead=declined\n");
+      assertThat(page.locator("section.failure"))
+          .containsText("Message " + id + " has failed (declined) and blocks key <ann>.");
+      link(page, "Retry or skip").click();
+      button(page, "Retry").click();
+      assertThat(client.delivery().id()).isEqualTo(id);
+      assertThat(page.locator("table.keys")).containsText("in flight");
+      client.send("REQ " + id + " 0 dead=declined\n");
+      button(page, "Skip").click();
+      go.click();
+      assertThat(client.delivery().text()).isEqualTo("second");
+      assertThat(page.locator("section.failure")).hasCount(0);
+
+      page = open("messages/" + topic + "/" + id);
+      button(page, "Publish again").click();
+      page.getByRole(AriaRole.DIALOG).locator("button.go").click();
+      assertThat(page.getByText("The message was published again.")).isVisible();
+      button(page, "Redrive to ch").click();
+      Await.until(
+          "both copies wait for the key, in its partition",
+          () -> BROKER.http().get("/channel/keys?topic=" + topic + "&channel=ch").json(),
+          keys -> keys.at("/keys/0/waiting").asInt() == 2);
+    }
+    BROKER.http().post("/topic/delete?topic=" + topic);
+  }
+
+  @Test
+  @Tag("long")
+  void settingsShowTheEffectiveValueAndItsSource() throws Exception {
+    String topic = finished(1);
+
+    Page page = open("topics/" + topic + "?tab=settings");
+    assertThat(effective(page, "retention-age")).hasText("72h (node’s default)");
+    page.getByLabel("trace-one-in").fill("7");
+    page.keyboard().press("Enter");
+    assertThat(effective(page, "trace-one-in")).hasText("7 (set here)");
+
+    page = open("topics/" + topic + "/ch?tab=settings");
+    assertThat(effective(page, "trace-one-in")).hasText("7 (from the topic)");
+    assertThat(effective(page, "dead-letter-topic")).hasText(topic + ".ch.dead (default)");
+  }
+
+  private static Locator effective(Page page, String setting) {
+    return page.locator("tr:has(input[aria-label='" + setting + "']) td.effective");
+  }
+
+  @Test
+  @Tag("long")
+  void aMessageIsPublishedWithAKeyAndHeadersAndPublishedAgainWithBoth() throws Exception {
+    String topic = topic();
+    BROKER.http().post("/topic/create?topic=" + topic);
+    BROKER.http().post("/channel/create?topic=" + topic + "&channel=ch");
+
+    Page page = open("topics/" + topic);
+    button(page, "Publish").click();
+    page.getByLabel("Body").fill("an order");
+    page.getByLabel("Key").fill("José & co");
+    page.getByLabel("Headers").fill("no colon");
+    Locator publish = page.getByRole(AriaRole.DIALOG).locator("button.go");
+    publish.click(); // the dialog stays open
+    page.getByLabel("Headers").fill("Tenant: a shop\n\nsee: http://x/?a=b;c\n");
+    publish.click();
+    page.locator("table.messages td.wide a").click();
+    assertThat(page.locator("dl.facts dd"))
+        .containsText(new String[] {"José & co", "a shop", "http://x/?a=b;c"});
+    button(page, "Publish again").click();
+    publish.click();
+
+    assertThat(page.getByText("The message was published again.")).isVisible();
+    JsonNode both = BROKER.http().get("/channel/peek?topic=" + topic + "&channel=ch").json();
+    assertThat(both.findValuesAsText("key")).containsExactly("José & co", "José & co");
+    assertThat(both.findValuesAsText("Tenant")).containsExactly("a shop", "a shop");
+  }
+
+  @Test
+  @Tag("long")
+  void aTopicThatIsDeletedOverHttpDisappears() throws Exception {
+    String topic = finished(1);
+    Page page = open("topics?filter=" + topic);
+    assertThat(link(page, topic)).isVisible();
+
+    BROKER.http().post("/topic/delete?topic=" + topic);
+
+    assertThat(page.getByText("No topics match")).isVisible();
+    HttpProbe console = new HttpProbe(BROKER.process().console());
+    for (String list : List.of("/api/topics", "/api/topics?inactive=true", "/view/find?q=a-")) {
+      Await.until(
+          list + " omits it", () -> console.get(list).text(), text -> !text.contains(topic));
     }
   }
 

@@ -36,6 +36,7 @@ final class FailedStart {
   private static boolean isLast(String line) {
     return !line.contains(": waiting for Cassandra at ")
         && !line.contains(": Cannot use the node at ")
+        && !line.contains(": Stopping within ") // it may have served clients while it waited
         && !line.contains(": Running without some of the seeds")
         && !line.contains(": Still trying to join the cluster after ");
   }

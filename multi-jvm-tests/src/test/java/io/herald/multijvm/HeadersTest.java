@@ -100,7 +100,7 @@ class HeadersTest {
         assertThat("%016x".formatted(reply.getLong())).isEqualTo(message.id());
         assertThat(reply.getLong()).isEqualTo(command == commands.get(2) ? 0 : 7);
         assertThat(reply.getLong()).isEqualTo(Long.parseLong(message.id(), 16));
-        assertThat(reply.getInt()).isEqualTo(3);
+        assertThat(reply.getInt()).isEqualTo(1);
         consumer.fin(message.id());
       }
     }
@@ -152,8 +152,8 @@ class HeadersTest {
             "2 two",
             "2 three",
             "3 \u0004\0\u0015" + ORDER + "four");
-    long end = Long.parseLong(all.header("X-Herald-End").orElseThrow());
-    assertThat(all.header("X-Herald-Next")).contains("" + end);
+    long end = Long.parseLong(all.header("Herald-End").orElseThrow());
+    assertThat(all.header("Herald-Next")).contains("" + end);
     assertThat(stored(BROKER.http().get(query + "offset:" + (end - 2)))) // inside a batch
         .containsExactly("2 three", "3 \u0004\0\u0015" + ORDER + "four");
     assertThat(stored(BROKER.http().get(query + "end"))).isEmpty();

@@ -21,6 +21,7 @@ abstract class HttpStatsScenario extends ClientScenario {
           "dropped_count",
           "dead_lettered_count",
           "expired_count",
+          "gave_up_count",
           "finish_count",
           "oldest_timestamp",
           "backlog_bytes",

@@ -63,14 +63,16 @@ class HungLoopTest {
         () -> nsqd.get("/ping").status(),
         status -> status == 500);
     String problem = name + " is not responding; see the log";
+    String failed =
+        "{\"code\":\"%1$s\",\"message\":\"%2$s\",\"%3$s\":false,\"problems\":{\"actors\":\"%2$s\"}}";
     Map<Callable<HttpProbe.Response>, String> requests =
         Map.of(
             () -> nsqd.get("/alive"),
-            "{\"alive\":false,\"problems\":{\"actors\":\"" + problem + "\"}}",
+            failed.formatted("NOT_ALIVE", problem, "alive"),
             () -> lookup.get("/alive"),
-            "{\"alive\":false,\"problems\":{\"actors\":\"" + problem + "\"}}",
+            failed.formatted("NOT_ALIVE", problem, "alive"),
             () -> nsqd.get("/ready"),
-            "{\"ready\":false,\"problems\":{\"actors\":\"" + problem + "\"}}",
+            failed.formatted("NOT_READY", problem, "ready"),
             () -> nsqd.get("/ping"),
             "NOK - " + problem);
     ExecutorService threads = Executors.newCachedThreadPool();

@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
+import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.cassandra.CassandraConfig;
 import io.herald.persistence.cassandra.CassandraContact;
 import io.herald.persistence.cursor.CursorEvent;
@@ -17,7 +18,6 @@ import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.persistence.leadership.Ownership;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -132,11 +132,6 @@ class LateWriterOnCassandraTest {
     @Override
     public boolean isValid() {
       return true;
-    }
-
-    @Override
-    public void whenLost(Runnable task) {
-      // never
     }
   }
 }

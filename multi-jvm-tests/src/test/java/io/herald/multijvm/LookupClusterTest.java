@@ -78,7 +78,10 @@ class LookupClusterTest {
       nsqd(0).post("/channel/create?topic=grown&channel=" + channel);
     }
     nsqd(0).post("/channel/pause?topic=grown&channel=two");
-    nsqd(0).post("/channel/config?topic=grown&channel=one&max-attempts=7");
+    String settings = "/channel/config?topic=grown&channel=one&max-attempts=7&order-by=json:id";
+    Await.until(
+        "the node warns that it is one of several",
+        () -> nsqd(0).post(settings).text().contains("Order holds only within each node"));
     nsqd(0).post("/topic/config?topic=grown&ttl=9h");
     lookup(1).post("/channel/create?topic=grown&channel=by-hand");
     seen("/channels?topic=grown", answer -> answer.get("channels").size() == 3);
@@ -94,6 +97,7 @@ class LookupClusterTest {
         "so are the settings",
         () ->
             nsqd(2).get("/channel/config?topic=grown&channel=one").text().contains("\"7\"")
+                && nsqd(2).get("/channel/config?topic=grown&channel=one").text().contains("json:id")
                 && nsqd(2).get("/topic/config?topic=grown").text().contains("\"9h\""));
     assertThat(nsqd(2).channelStats("grown", "one").get("paused").asBoolean()).isFalse();
   }
@@ -111,6 +115,20 @@ class LookupClusterTest {
     }
     seen("/lookup?topic=other", answer -> answer.path("producers").isEmpty());
     seen("/nodes", answer -> answer.path("producers").size() == NODES);
+  }
+
+  @Test
+  void aTopicDisappearsOnceTheLastNodeHasDeletedIt() throws Exception {
+    for (int i = 0; i < NODES; i++) {
+      nsqd(i).post("/topic/create?topic=brief");
+    }
+    seen("/lookup?topic=brief", answer -> answer.path("producers").size() == NODES);
+    nsqd(0).post("/topic/delete?topic=brief");
+    seen("/lookup?topic=brief", answer -> answer.path("producers").size() == NODES - 1);
+    for (int i = 1; i < NODES; i++) {
+      nsqd(i).post("/topic/delete?topic=brief");
+    }
+    seen("/topics", answer -> !answer.toString().contains("brief"));
   }
 
   /** Deletes on the lookup first and then on each producer, as nsqadmin does. */

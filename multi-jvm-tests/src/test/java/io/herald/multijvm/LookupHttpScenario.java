@@ -147,6 +147,22 @@ abstract class LookupHttpScenario extends ClientScenario {
   }
 
   @Test
+  @HeraldOnly("lists them until they are deleted at nsqlookupd, too")
+  void aDeletedChannelAndADeletedTopicAreNoLongerListed() throws Exception {
+    HttpProbe lookup = broker.lookup();
+    broker.http().change("/topic/create?topic=" + topic);
+    broker.http().change("/channel/create?topic=" + topic + "&channel=channel");
+    awaitListed(topic, "channel");
+    broker.http().change("/channel/delete?topic=" + topic + "&channel=channel");
+    Await.until(
+        "the channel is gone",
+        () -> lookup.get("/channels?topic=" + topic).json().path("channels").isEmpty());
+    broker.http().change("/topic/delete?topic=" + topic);
+    Await.until("the topic is gone", () -> lookup.get("/lookup?topic=" + topic).status() == 404);
+    assertThat(lookup.get("/topics").text()).doesNotContain('"' + topic + '"');
+  }
+
+  @Test
   void aTombstoneHidesAProducerFromLookupOnly() throws Exception {
     String other = broker.topic();
     HttpProbe lookup = broker.lookup();

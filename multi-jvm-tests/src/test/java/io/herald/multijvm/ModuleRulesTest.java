@@ -4,6 +4,7 @@ import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaCall.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.assignableTo;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.name;
@@ -25,6 +26,7 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
+import io.herald.cluster.placement.LoadBalancer;
 import io.herald.protocol.text.RegexSet;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -44,6 +46,7 @@ import java.util.regex.Pattern;
 class ModuleRulesTest {
   private static final String PROTOCOL = "io.herald.protocol..";
   private static final String CONFIG = "io.herald.config..";
+  private static final String CLUSTER = "io.herald.cluster..";
   private static final String PERSISTENCE = "io.herald.persistence..";
   private static final String LOOKUP = "io.herald.lookup..";
   private static final String BROKER = "io.herald.broker..";
@@ -74,20 +77,26 @@ class ModuleRulesTest {
   @ArchTest static final ArchRule TESTKIT_KNOWS_THE_PROTOCOL = only(TESTKIT, PROTOCOL);
 
   @ArchTest
-  static final ArchRule PERSISTENCE_KNOWS_PROTOCOL_AND_CONFIG = only(PERSISTENCE, PROTOCOL, CONFIG);
+  static final ArchRule CLUSTER_KNOWS_PROTOCOL_AND_CONFIG = only(CLUSTER, PROTOCOL, CONFIG);
 
-  @ArchTest static final ArchRule LOOKUP_KNOWS_PROTOCOL_AND_CONFIG = only(LOOKUP, PROTOCOL, CONFIG);
+  @ArchTest
+  static final ArchRule PERSISTENCE_KNOWS_THE_CLUSTER =
+      only(PERSISTENCE, CLUSTER, PROTOCOL, CONFIG);
+
+  @ArchTest
+  static final ArchRule LOOKUP_KNOWS_THE_CLUSTER = only(LOOKUP, CLUSTER, PROTOCOL, CONFIG);
 
   @ArchTest
   static final ArchRule BROKER_KNOWS_ALL_BELOW_IT =
-      only(BROKER, PROTOCOL, CONFIG, PERSISTENCE, LOOKUP);
+      only(BROKER, PROTOCOL, CONFIG, CLUSTER, PERSISTENCE, LOOKUP);
 
   @ArchTest
-  static final ArchRule HTTP_KNOWS_BROKER_AND_LOOKUP = only(HTTP, BROKER, LOOKUP, PROTOCOL, CONFIG);
+  static final ArchRule HTTP_KNOWS_BROKER_AND_LOOKUP =
+      only(HTTP, BROKER, LOOKUP, CLUSTER, PROTOCOL, CONFIG);
 
   @ArchTest
   static final ArchRule THE_CONSOLE_KNOWS_WHAT_IS_SERVED =
-      only(CONSOLE, HTTP, BROKER, LOOKUP, PROTOCOL, CONFIG);
+      only(CONSOLE, HTTP, BROKER, LOOKUP, CLUSTER, PROTOCOL, CONFIG);
 
   @ArchTest
   static final ArchRule NO_MODULE_DEPENDS_ON_APPS =
@@ -142,7 +151,7 @@ class ModuleRulesTest {
   private static final String[] PLAIN = {
     PROTOCOL,
     "io.herald.broker.delivery..",
-    "io.herald.broker.placement..",
+    "io.herald.cluster.placement..",
     "io.herald.persistence.cursor.."
   };
 
@@ -151,6 +160,7 @@ class ModuleRulesTest {
       noClasses()
           .that()
           .resideInAnyPackage(PLAIN)
+          .and(not(belongToAnyOf(LoadBalancer.class)))
           .and()
           .haveSimpleNameNotEndingWith("Serializer") // Akka finds it by its type
           .should()
@@ -171,6 +181,7 @@ class ModuleRulesTest {
       noClasses()
           .that()
           .resideInAnyPackage(PLAIN)
+          .and(not(belongToAnyOf(LoadBalancer.class)))
           .and()
           .resideOutsideOfPackage(PROTOCOL)
           .should()

@@ -79,6 +79,9 @@ class MonitoringTest {
       missing.addAll(used);
     }
     metrics.lines().map(line -> line.split("[{ ]", 2)[0]).forEach(missing::remove);
+    // These have samples only if a channel is ordered; see KeyOperationsScenario.
+    missing.removeIf(
+        name -> name.matches(".*_(keys?|order)(_.*)?") && metrics.contains("# TYPE " + name + " "));
     return missing;
   }
 
@@ -144,7 +147,8 @@ class MonitoringTest {
 
   /**
    * Runs a real Prometheus that scrapes the nodes plus a missing one, and evaluates all alerts and
-   * panels. One of the nodes needs a channel. Skips the rest of the test if there is no Prometheus.
+   * panels. Adds an ordered topic with a channel. Skips the rest of the test if there is no
+   * Prometheus.
    *
    * @param absent the metrics that this kind of cluster does not have
    */
@@ -152,6 +156,9 @@ class MonitoringTest {
       throws Exception {
     Optional<Path> program = ChildProcess.find("prometheus");
     assumeTrue(program.isPresent(), "no Prometheus: apt-get install prometheus");
+    HttpProbe first = new HttpProbe(nodes.iterator().next().http());
+    first.change("/topic/create?topic=monitored&ordered=true");
+    first.change("/channel/create?topic=monitored&channel=ordered");
     Path data = WorkDirectory.create();
     Path config =
         Files.writeString(

@@ -69,7 +69,7 @@ class ProtocolV2HeartbeatTest {
       for (int beat = 0; beat < 3; beat++) {
         assertThat(connection.read().isHeartbeat()).isTrue();
         connection.send(CommandBytes.pub(topic, new byte[] {1}));
-        assertThat(connection.read().text()).isEqualTo("OK");
+        assertThat(connection.reply().text()).isEqualTo("OK");
       }
     }
   }

@@ -14,6 +14,7 @@ import io.herald.protocol.name.TopicName;
 import io.herald.spring.NsqAutoConfiguration;
 import io.herald.spring.NsqListener;
 import io.herald.spring.NsqTemplate;
+import io.herald.spring.PartitionKey;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.JavaCommand;
@@ -96,13 +97,14 @@ class SpringTest {
         Order order,
         @Header("tenant") String tenant,
         @Headers Map<String, String> headers,
+        @PartitionKey String key,
         Message message) {
-      handled.add(order.number() + tenant + headers.size() + message.text().length());
+      handled.add(key + order.number() + tenant + headers.size() + message.text().length());
     }
 
     @NsqListener(topic = "${shop.topic}-more", channel = "batch", batch = true)
-    void readBatch(List<Order> orders, List<Message> messages) {
-      handled.add(orders.get(0).customer() + orders.size() + messages.size());
+    void readBatch(List<Order> orders, List<Message> messages, @PartitionKey List<String> keys) {
+      handled.add(keys + orders.get(0).customer() + orders.size() + messages.size());
     }
 
     @Bean
@@ -222,12 +224,16 @@ class SpringTest {
     }
     try (AnnotationConfigApplicationContext context = start(topic)) {
       Shop shop = context.getBean(Shop.class);
+      String key = BrokerProcess.isNsqd() ? "" : "k";
       context
           .getBean(NsqTemplate.class)
-          .send(topic + "-more", new Order(17, "Ada"), order -> order.withHeader("tenant", "shop"))
+          .send(
+              topic + "-more",
+              new Order(17, "Ada"),
+              order -> order.withHeader("tenant", "shop").withPartitionKey("k"))
           .get();
       assertThat(new Object[] {shop.handled.take(), shop.handled.take(), shop.handled.take()})
-          .containsExactlyInAnyOrder("17shop1" + ORDER_LENGTH, "Ada11", "lazy");
+          .containsExactlyInAnyOrder(key + "17shop1" + ORDER_LENGTH, "[" + key + "]Ada11", "lazy");
       context.getBean(NsqTemplate.class).publish(topic + "-other", "for the same method");
       assertThat(shop.handled.take()).isEqualTo("lazy");
     }
@@ -287,6 +293,10 @@ class SpringTest {
             "2",
             start + "channels.json.max-attempts",
             "3",
+            start + "channels.json.order-by",
+            "key",
+            start + "channels.json.order-on-failure",
+            "block",
             start + "channels.other",
             "",
             "nsq.topics." + topic + "-list.channels",
@@ -297,7 +307,9 @@ class SpringTest {
       assertThat(BROKER.http().get("/topic/describe?topic=" + topic).json().path("partitions"))
           .hasSize(2);
       assertThat(BROKER.http().get("/channel/config?topic=" + topic + "&channel=json").text())
-          .contains("{\"name\":\"max-attempts\",\"value\":\"3\"");
+          .contains("{\"name\":\"max-attempts\",\"value\":\"3\"")
+          .contains("{\"name\":\"order-by\",\"value\":\"key\"")
+          .contains("{\"name\":\"order-on-failure\",\"value\":\"block\"");
       assertThat(BROKER.http().topicStats(topic).path("channels"))
           .extracting(channel -> channel.path("channel_name").asText())
           .containsExactlyInAnyOrder("json", "message", "other");

@@ -2,8 +2,8 @@ package io.herald.persistence;
 
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.fencing.OwnedEvents;
 import io.herald.persistence.journal.StoreCheck;
-import io.herald.persistence.lease.OwnedEvents;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;

@@ -5,7 +5,7 @@ import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.persistence.lease.OwnedEvents;
+import io.herald.persistence.fencing.OwnedEvents;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -179,8 +179,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
               (value, out) -> out.signed(value), in -> Math.toIntExact(in.signed()), 0));
       byType.put(
           boolean.class,
-          new Codec<Boolean>(
-              (value, out) -> out.unsigned(value ? 1 : 0), RecordCodecs::flag, false));
+          new Codec<Boolean>((value, out) -> out.flag(value), VarintReader::flag, false));
       byType.put(
           String.class, new Codec<String>((value, out) -> out.text(value), VarintReader::text, ""));
       byType.putAll(given);
@@ -345,14 +344,6 @@ public final class RecordSerializer extends SerializerWithStringManifest {
         }
         return (RuntimeException) failure;
       }
-    }
-
-    private static boolean flag(VarintReader in) {
-      long flag = in.unsigned();
-      if (flag > 1) {
-        throw new IllegalArgumentException("a boolean is 0 or 1, not " + flag);
-      }
-      return flag == 1;
     }
 
     private static Codec<Object> constants(Class<?> type) {

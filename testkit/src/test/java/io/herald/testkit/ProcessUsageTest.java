@@ -3,7 +3,6 @@ package io.herald.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
@@ -39,11 +38,11 @@ class ProcessUsageTest {
   void threadsAreCounted() throws Exception {
     CountDownLatch end = new CountDownLatch(1);
     long before = usage.threads();
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < 200; i++) { // far more than other tests stop in the meantime
       Thread thread = new Thread(() -> awaitQuietly(end));
       thread.start();
     }
-    assertThat(usage.threads()).isGreaterThanOrEqualTo(before + 15);
+    assertThat(usage.threads()).isGreaterThanOrEqualTo(before + 100);
     end.countDown();
   }
 
@@ -56,17 +55,19 @@ class ProcessUsageTest {
   }
 
   @Test
-  void openSocketsAreCountedAndClosedOnesAreNot() throws IOException {
-    long before = usage.openFiles();
-    ServerSocket[] sockets = new ServerSocket[20];
-    for (int i = 0; i < sockets.length; i++) {
-      sockets[i] = new ServerSocket(0);
+  void openFilesAreCountedAndClosedOnesAreNot() throws IOException {
+    // A separate process, because other tests open and close files in this one.
+    String script = "exec 7</dev/null 8</dev/null; read line; exec 7<&-; read line";
+    Process shell = new ProcessBuilder("sh", "-c", script).start();
+    try {
+      ProcessUsage child = new ProcessUsage(shell.pid());
+      Await.until("two files besides the standard three", child::openFiles, files -> files == 5);
+      shell.getOutputStream().write('\n');
+      shell.getOutputStream().flush();
+      Await.until("one of them is closed", child::openFiles, files -> files == 4);
+    } finally {
+      shell.destroy();
     }
-    assertThat(usage.openFiles()).isGreaterThanOrEqualTo(before + sockets.length - 5);
-    for (ServerSocket socket : sockets) {
-      socket.close();
-    }
-    assertThat(usage.openFiles()).isLessThan(before + sockets.length - 5);
   }
 
   @Test

@@ -1,6 +1,7 @@
 package io.herald.tools;
 
 import io.herald.tools.pipe.HostPort;
+import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
@@ -8,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -17,21 +19,20 @@ import picocli.CommandLine.Spec;
 /** {@code herald pipe}: moves messages between topics, files and other systems. */
 @Command(
     name = "pipe",
-    headerHeading =
-        "Example:%n  herald pipe from topic greetings --nsqd-tcp-address=127.0.0.1:4150"
-            + " to stdout%n%n",
+    headerHeading = "Example:%n  herald pipe from topic greetings to stdout%n%n",
     description = "Move messages between topics, files and other systems.",
     customSynopsis = {
-      "herald pipe [options] from INPUT [options] [then STEP [options]]... to OUTPUT [options]",
+      "herald pipe [options] from INPUT [then STEP]... to OUTPUT",
       "       herald pipe [options] --file=FILE"
     },
     footer = {
       "",
       "INPUT   topic, files, stdin, syslog",
       "STEP    filter, keep, drop, sample, limit, topic, add, decode, encode",
-      "OUTPUT  stdout, file, http, topic, tar, kafka, elasticsearch, syslog, metrics, null",
+      "OUTPUT  stdout, file, http, topic, tar, kafka, elasticsearch, syslog,",
+      "        metrics, null",
       "",
-      "For the options of one of these, run for example \"herald pipe to kafka" + " --help\"."
+      "Each has its own options; run for example \"herald pipe to kafka --help\"."
     })
 public final class PipeCommand implements Callable<Integer> {
   private static final Duration RETRY = Duration.ofSeconds(10);
@@ -63,6 +64,10 @@ public final class PipeCommand implements Callable<Integer> {
           "Serve Prometheus metrics at this address: the pipe's own and those of \"to"
               + " metrics\".")
   private HostPort metricsAddress;
+
+  @Mixin(name = ServerOptions.MIXIN)
+  @SuppressWarnings("UnusedVariable") // PipeText passes it on to the topic inputs and outputs
+  private ServerOptions server;
 
   @Parameters(paramLabel = "WORD", hidden = true)
   private List<String> words = List.of();

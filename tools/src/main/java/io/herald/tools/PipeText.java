@@ -4,6 +4,7 @@ import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.MergedInput;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.pipe.Step;
 import io.herald.tools.sink.ElasticsearchOutput;
 import io.herald.tools.sink.FileOutput;
@@ -52,7 +53,7 @@ import picocli.CommandLine.ParameterException;
  * @param output follows {@code to}
  */
 record PipeText(Input input, List<Step> steps, Output output) {
-  private static final int HELP_WIDTH = 100;
+  private static final int HELP_WIDTH = 80;
   private static final Set<String> SEPARATORS = Set.of("from", "then", "to");
 
   /** The most that nsqd allows per connection; outputs that write large batches need this many. */
@@ -60,7 +61,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
 
   static final List<Supplier<Input>> INPUTS =
       List.of(
-          () -> new TopicInput("pipe").maxInFlight(PIPE_IN_FLIGHT),
+          () -> new TopicInput().maxInFlight(PIPE_IN_FLIGHT),
           FilesInput::new,
           StdinInput::new,
           SyslogInput::new);
@@ -156,6 +157,10 @@ record PipeText(Input input, List<Step> steps, Output output) {
       CommandLine line = PartOptions.commandLine(each.get());
       if (line.getCommandName().equals(name)) {
         line.setCommandName("herald pipe … " + words.get(separator) + " " + name);
+        line.getCommandSpec()
+            .usageMessage()
+            .abbreviateSynopsis(true)
+            .optionListHeading("%nOptions:%n");
         return line.setUsageHelpWidth(HELP_WIDTH).getUsageMessage();
       }
       String[] description = line.getCommandSpec().usageMessage().description();
@@ -171,6 +176,10 @@ record PipeText(Input input, List<Step> steps, Output output) {
       CommandLine line = PartOptions.commandLine(part);
       if (!words.isEmpty() && words.get(0).equals(line.getCommandName())) {
         read(command, line, words.subList(1, words.size()));
+        if (line.getMixins().get(ServerOptions.MIXIN) instanceof ServerOptions own
+            && command.getMixins().get(ServerOptions.MIXIN) instanceof ServerOptions ofPipe) {
+          own.inherit(ofPipe);
+        }
         return part;
       }
     }

@@ -22,11 +22,12 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald publish} and {@code to_nsq}: publishes one message per line of standard input. */
+/** {@code to_nsq}: publishes one message per line of standard input. */
 @Command(
     abbreviateSynopsis = true,
-    name = "publish",
-    headerHeading = "Example:%n  echo hello | herald publish greetings%n%n",
+    name = "to_nsq",
+    headerHeading =
+        "Example:%n  echo hello | herald to_nsq --topic=greetings --nsqd-tcp-address=127.0.0.1:4150%n%n",
     description = {
       "Publish each line of standard input, and exit when all are stored.",
       "If --nsqd-tcp-address is repeated, every broker receives every message."
@@ -84,10 +85,6 @@ final class PublishCommand extends Tool {
     require(!topic.isEmpty(), "--topic required");
     byte[] separator = delimiter.getBytes(UTF_8);
     require(separator.length == 1, "--delimiter must be a single byte");
-    if (!isOriginal()) {
-      to.orLocal();
-      to.requireRunning();
-    }
     to.check();
     ClientSettings settings =
         BrokerOptions.with(ClientSettings.DEFAULTS.with(USER_AGENT, name()), options);

@@ -24,6 +24,7 @@ import io.herald.client.Consumer;
 import io.herald.client.akka.NsqStreams;
 import io.herald.protocol.text.GoDuration;
 import io.herald.tools.pipe.HostPort;
+import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.source.BrokerOptions;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -61,11 +62,11 @@ import picocli.CommandLine.Option;
       "Serve topics as HTTP streams (one line per message) and over WebSocket"
           + " (one frame per message)."
     })
-final class PubsubCommand extends Tool {
+final class PubsubCommand extends Tool implements ServerOptions.User {
   private static final Duration HEARTBEAT = Duration.ofSeconds(30);
   private static final Duration GOODBYE = Duration.ofSeconds(2);
 
-  @Mixin private final BrokerOptions from = new BrokerOptions();
+  @Mixin private final BrokerOptions from;
 
   @Option(
       names = "--http-address",
@@ -93,18 +94,21 @@ final class PubsubCommand extends Tool {
 
   private record Subscriber(String remote, String topic, String channel, Instant since) {}
 
-  PubsubCommand(Console console) {
+  PubsubCommand(Console console, BrokerOptions from) {
     super(console);
+    this.from = from;
+  }
+
+  @Override
+  public Optional<ServerOptions> server() {
+    return from.server();
   }
 
   @Override
   int run() throws InterruptedException {
-    if (!isOriginal()) {
-      from.orLocalNodes();
-    }
     from.check();
     settings =
-        BrokerOptions.with(
+        from.connect(
             ClientSettings.DEFAULTS
                 .with(ClientSettings.USER_AGENT, "nsq_pubsub")
                 .with(ClientSettings.MAX_IN_FLIGHT, maxInFlight),

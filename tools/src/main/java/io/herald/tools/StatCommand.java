@@ -22,11 +22,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald stat} and {@code nsq_stat}: prints a channel's statistics periodically. */
+/** {@code nsq_stat}: prints a channel's statistics periodically. */
 @Command(
     abbreviateSynopsis = true,
-    name = "stat",
-    headerHeading = "Example:%n  herald stat greetings readers%n%n",
+    name = "nsq_stat",
+    headerHeading =
+        "Example:%n  herald nsq_stat --topic=t --channel=c --nsqd-http-address=127.0.0.1:4151%n%n",
     description = "Print a channel's rates and depth, summed over all brokers, every few seconds.")
 final class StatCommand extends Tool {
   private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -92,8 +93,6 @@ final class StatCommand extends Tool {
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration requestTimeout;
 
-  private String hint = ""; // shown if the user specified no node
-
   StatCommand(Console console) {
     super(console);
   }
@@ -109,7 +108,7 @@ final class StatCommand extends Tool {
       try {
         now = ask();
       } catch (IOException e) {
-        return failed("ERROR: " + e.getMessage() + hint);
+        return failed("ERROR: " + e.getMessage());
       }
       if (round % LINES_PER_TITLE == 0) {
         console().out().print(TITLE);
@@ -128,10 +127,6 @@ final class StatCommand extends Tool {
   private void check() {
     topic = namedTopic == null ? topic : namedTopic;
     channel = namedChannel == null ? channel : namedChannel;
-    if (!isOriginal() && brokers.isEmpty() && lookups.isEmpty()) {
-      lookups.add("127.0.0.1:4161");
-      hint = "; choose another node with --lookupd-http-address=HOST:PORT";
-    }
     require(!topic.isEmpty() && !channel.isEmpty(), "--topic and --channel are required");
     require(!interval.isZero(), "--interval should be positive");
     require(!connectTimeout.isZero(), "--http-client-connect-timeout should be positive");

@@ -22,6 +22,7 @@ public final class StopSignals {
 
   private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.STARTING);
   private final CountDownLatch asked = new CountDownLatch(1);
+  private volatile Runnable whenAsked = () -> {};
 
   private StopSignals() {}
 
@@ -60,15 +61,22 @@ public final class StopSignals {
    * exiting immediately.
    */
   public void started() {
-    phase.set(Phase.RUNNING);
+    started(() -> {});
+  }
+
+  /** Like {@link #started()}, for a caller that cannot {@link #await} yet and needs a callback. */
+  public void started(Runnable whenAsked) {
+    this.whenAsked = whenAsked;
+    phase.compareAndSet(Phase.STARTING, Phase.RUNNING);
   }
 
   /** Requests a stop, as a signal does. */
   public void requestStop() {
     asked.countDown();
+    whenAsked.run();
   }
 
-  boolean isStopRequested() {
+  public boolean isStopRequested() {
     return asked.getCount() == 0;
   }
 

@@ -13,14 +13,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/**
- * {@code herald tail} and {@code nsq_tail}. Uses no pipe, and therefore no Akka, in order to start
- * quickly.
- */
+/** {@code nsq_tail}. Uses no pipe, and therefore no Akka, in order to start quickly. */
 @Command(
     abbreviateSynopsis = true,
-    name = "tail",
-    headerHeading = "Example:%n  herald tail greetings%n%n",
+    name = "nsq_tail",
+    headerHeading =
+        "Example:%n  herald nsq_tail --topic=greetings --nsqd-tcp-address=127.0.0.1:4150%n%n",
     description = "Print messages from one or more topics as they arrive.")
 final class TailCommand extends Tool {
   @Mixin private final StdoutOutput output = new StdoutOutput();
@@ -47,16 +45,9 @@ final class TailCommand extends Tool {
     if (count > 0) {
       input.atMost(count);
     }
-    if (!isOriginal()) {
-      input.from().orLocalNodes();
-      input.check(); // report usage errors before connection errors
-      input.from().requireRunning();
-    }
     signals = StopSignals.install();
     input.start(this::print);
-    if (isOriginal()) {
-      input.topics().forEach(topic -> log("Adding consumer for topic: " + topic));
-    }
+    input.topics().forEach(topic -> log("Adding consumer for topic: " + topic));
     signals.started();
     signals.await();
     input.close(Duration.ofSeconds(5));

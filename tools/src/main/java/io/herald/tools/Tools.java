@@ -6,6 +6,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.herald.tools.Tool.Console;
 import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.pipe.Step;
 import io.herald.tools.sink.FileOutput;
 import io.herald.tools.sink.HttpOutput;
@@ -29,19 +30,17 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 
-/** The NSQ utilities as {@code herald} subcommands, under both short and original names. */
+/** The NSQ utilities as {@code herald} subcommands, under their original names, and pubsub. */
 public final class Tools {
   private static final Map<String, Function<Console, Tool>> BY_NAME = new LinkedHashMap<>();
 
   static {
-    BY_NAME.put("tail", TailCommand::new);
-    BY_NAME.put("stat", StatCommand::new);
-    BY_NAME.put("publish", PublishCommand::new);
-    BY_NAME.put("pubsub", PubsubCommand::new);
+    BY_NAME.put(
+        "pubsub", console -> new PubsubCommand(console, BrokerOptions.of(new ServerOptions())));
     BY_NAME.put("nsq_tail", TailCommand::new);
     BY_NAME.put("nsq_stat", StatCommand::new);
     BY_NAME.put("to_nsq", PublishCommand::new);
-    BY_NAME.put("nsq_pubsub", PubsubCommand::new);
+    BY_NAME.put("nsq_pubsub", console -> new PubsubCommand(console, new BrokerOptions()));
     BY_NAME.put("nsq_to_file", ToFileCommand::new);
     BY_NAME.put("nsq_to_http", ToHttpCommand::new);
     BY_NAME.put("nsq_to_nsq", ToNsqCommand::new);

@@ -105,7 +105,7 @@ class PipeFileTest {
     for (String wrong :
         List.of(
             filtered("(", "b"),
-            "from topic orders to null",
+            "from topic orders --server=ftp://node to null",
             "from syslog to null",
             "from files x to http --post=search:8080",
             "from files x then decode jwe --keys=" + file("missing") + " to null",

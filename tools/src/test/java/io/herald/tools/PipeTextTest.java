@@ -58,7 +58,7 @@ class PipeTextTest {
           parts.stream()
               .map(each -> PartOptions.commandLine(each.get()).getCommandName())
               .collect(Collectors.joining(", "));
-      assertThat(help).contains("  " + names + "\n");
+      assertThat(help.replaceAll(",\n +", ", ")).contains("  " + names + "\n");
     }
   }
 

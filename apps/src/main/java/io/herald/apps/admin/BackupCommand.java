@@ -59,10 +59,7 @@ public final class BackupCommand implements Callable<Integer> {
       throw new NodeException(
           file + " is not a regular file; to write to it, use - and redirect the output");
     }
-    RequestTarget request = RequestTarget.of("/backup");
-    for (String topic : topics) {
-      request = request.with("topic", topic);
-    }
+    RequestTarget request = RequestTarget.of("/backup").withEach("topic", topics);
     try (InputStream backup = node.client().open(request)) {
       if (file.equals(STANDARD_OUTPUT)) {
         Restore.copy(backup, out, progress("saved", err, System::nanoTime));

@@ -2,11 +2,15 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.inspect.ListKeys;
 import io.herald.broker.stats.Count;
 import io.herald.http.response.ResponseBodies.ChannelCreated;
+import io.herald.http.response.ResponseBodies.ChannelKeys;
 import io.herald.http.response.ResponseBodies.Moved;
+import io.herald.http.response.ResponseBodies.Unblocked;
 import io.herald.protocol.text.TimeText;
 import java.io.PrintStream;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -18,7 +22,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code herald channel}: shows and changes channels through a node's HTTP API. */
-@Command(name = "channel", description = "Manage channels: list, create, describe, seek, ...")
+@Command(name = "channel", description = "Manage channels: list, create, peek, seek, ...")
 public final class ChannelCommand extends CommandGroup {
   private static final String PLACES =
       "beginning, end, offset:N, id:ID or a time: " + TimeText.FORMS + ".";
@@ -31,11 +35,67 @@ public final class ChannelCommand extends CommandGroup {
     this.confirmation = confirmation;
   }
 
-  @Command(name = "list", description = "List the channels of a topic.")
-  void list(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
-    NodeStats stats = NodeStats.of(node, topic.subject());
-    node.printNames(out, "channels", stats.channels());
-    stats.requireAll();
+  @Command(name = "list", description = "List channels with their depths, consumers and rates.")
+  void list(
+      @Mixin NodeOptions node,
+      @Parameters(paramLabel = "TOPIC", arity = "0..1", description = "The topic. [all topics]")
+          String topic,
+      @Mixin Traffic.Interval interval)
+      throws NodeException {
+    Subject subject = topic == null ? null : Subject.topic(spec, topic);
+    Traffic traffic = interval.measure(node, subject);
+    if (subject != null) {
+      traffic.requireKnown(node, subject);
+    }
+    List<Listed> rows =
+        traffic.channels().stream()
+            .map(
+                each ->
+                    new Listed((topic == null ? each.topic() + "/" : "") + each.channel(), each))
+            .toList();
+    TextTable table =
+        TextTable.of(rows)
+            .only(
+                "CHANNEL=NAME",
+                "DEPTH",
+                "IN FLIGHT",
+                "DEFERRED",
+                "CONSUMERS",
+                "IN/S=IN RATE",
+                "OUT/S=OUT RATE",
+                "PAUSED",
+                "ORDER BY")
+            .optional("ORDER BY");
+    node.print(
+        out,
+        Map.of("channels", traffic.channels()),
+        rows.isEmpty() ? List.of("no channels") : table.lines());
+    traffic.responses().requireAll();
+  }
+
+  private record Listed(String name, @JsonUnwrapped Traffic.Channel channel) {}
+
+  @Command(name = "peek", description = "Show a channel's messages without consuming them.")
+  void peek(
+      @Mixin NodeOptions node,
+      @Mixin Subject.OfChannel channel,
+      @Option(
+              names = "--state",
+              paramLabel = "STATE",
+              defaultValue = "ready",
+              description =
+                  "ready, inflight, deferred, waiting_for_key, blocked, dead or gave_up."
+                      + " [${DEFAULT-VALUE}]")
+          String state,
+      @Option(
+              names = {"-n", "--limit"},
+              paramLabel = "N",
+              defaultValue = "10",
+              description = ChannelMessages.LIMIT)
+          int limit)
+      throws NodeException {
+    Subject subject = channel.subject();
+    ChannelMessages.print(out, node, subject, subject.to("peek"), state, limit);
   }
 
   @Command(
@@ -51,18 +111,45 @@ public final class ChannelCommand extends CommandGroup {
               description = "Where to start: " + PLACES + " [the next message]")
           String from)
       throws NodeException {
+    Subject subject = channel.subject();
     if (from == null) {
-      node.act(out, channel.subject(), "/channel/create", "created");
+      int before = node.holders(subject);
+      NodeResponses created = node.change(subject.to("create"));
+      boolean existed = before == created.byNode().size();
+      node.report(out, subject, created, "created", existed ? "already exists" : "");
       return;
     }
-    Subject subject = channel.subject();
-    NodeResponses created = node.change(subject.at("/channel/create").withPlace("from", from));
     node.print(
         out,
-        created,
+        position(node, subject.to("create"), "from", from),
         ChannelCreated.class,
         ChannelCreated::plus,
-        begun -> TextTable.of(begun.partitions()).lines());
+        begun -> lines(subject, begun));
+  }
+
+  private static List<String> lines(Subject channel, ChannelCreated created) {
+    List<String> lines = new ArrayList<>(List.of("created " + channel));
+    lines.addAll(
+        TextTable.of(created.partitions())
+            .only("NODE", "PARTITION", "OFFSET", "FIRST MESSAGE=TIME")
+            .lines());
+    return lines;
+  }
+
+  /** Sends a request with a position. A time before the oldest message means that message. */
+  private NodeResponses position(NodeOptions node, RequestTarget target, String name, String place)
+      throws NodeException {
+    try {
+      return node.change(target.withPlace(name, place));
+    } catch (NodeException failure) {
+      if (!failure.isBeforeOldest()) {
+        throw failure;
+      }
+      spec.commandLine()
+          .getErr()
+          .println("herald: the topic has no messages that old; starting at the oldest one");
+      return node.change(target.with(name, "beginning"));
+    }
   }
 
   @Command(
@@ -86,13 +173,9 @@ public final class ChannelCommand extends CommandGroup {
           boolean dryRun)
       throws NodeException {
     RequestTarget target =
-        channel
-            .subject()
-            .at("/channel/seek")
-            .withPlace("to", to)
-            .with("dry_run", dryRun)
-            .with("partition", partition);
-    node.print(out, node.change(target), Moved.class, Moved::plus, ChannelCommand::lines);
+        channel.subject().at("/channel/seek").with("dry_run", dryRun).with("partition", partition);
+    node.print(
+        out, position(node, target, "to", to), Moved.class, Moved::plus, ChannelCommand::lines);
   }
 
   private static List<String> lines(Moved moved) {
@@ -104,7 +187,10 @@ public final class ChannelCommand extends CommandGroup {
                 moved.replayed(),
                 moved.skipped(),
                 moved.dropped()));
-    lines.addAll(TextTable.of(moved.partitions()).lines());
+    lines.addAll(
+        TextTable.of(moved.partitions())
+            .only("NODE", "PARTITION", "WAS", "OFFSET", "REPLAYED", "SKIPPED", "DROPPED")
+            .lines());
     return lines;
   }
 
@@ -112,8 +198,60 @@ public final class ChannelCommand extends CommandGroup {
   void describe(@Mixin NodeOptions node, @Mixin Subject.OfChannel channel) throws NodeException {
     NodeStats stats = NodeStats.of(node, channel.subject());
     JsonNode sum = stats.sum();
-    node.print(out, sum, lines(sum, stats.parts()));
+    List<String> lines = new ArrayList<>(lines(sum, stats.parts()));
+    if (sum.has("order_by")) {
+      lines.add("");
+      lines.addAll(KeyText.summary(KeyText.totals(channel.subject(), sum)));
+    }
+    long gaveUp = sum.path(Count.GAVE_UP.field()).asLong();
+    if (gaveUp > 0) {
+      lines.add("");
+      lines.addAll(TextTable.wrapped(ChannelMessages.gaveUpWarning(channel.subject(), gaveUp)));
+    }
+    node.print(out, sum, lines);
     stats.requireAll();
+  }
+
+  @Command(name = "keys", description = "Show an ordered channel's blocked and busiest keys.")
+  void keys(
+      @Mixin NodeOptions node,
+      @Mixin Subject.OfChannel channel,
+      @Option(
+              names = {"-n", "--limit"},
+              paramLabel = "N",
+              defaultValue = "20",
+              description = "Maximum number of keys, 1 to 100. [${DEFAULT-VALUE}]")
+          int limit)
+      throws NodeException {
+    node.require(
+        limit >= 1 && limit <= ListKeys.LIMIT_MAX, "--limit=" + limit + ": must be 1 to 100");
+    node.print(
+        out,
+        node.ask(channel.subject().to("keys").with("limit", limit)),
+        ChannelKeys.class,
+        (sum, more) -> sum.plus(more, limit),
+        KeyText::lines);
+  }
+
+  @Command(name = "unblock", description = "Retry or skip messages that block their keys.")
+  void unblock(
+      @Mixin NodeOptions node,
+      @Mixin Subject.OfChannel channel,
+      @Parameters(
+              index = "2",
+              arity = "0..1",
+              paramLabel = "ID",
+              description = "The blocked message. [all blocked messages]")
+          String id,
+      @Option(names = "--retry", description = "Redeliver, with the attempt count reset.")
+          boolean retry,
+      @Option(names = "--skip", description = "Dead-letter, and continue with the next message.")
+          boolean skip)
+      throws NodeException {
+    node.require(retry != skip, "specify either --retry or --skip");
+    RequestTarget target =
+        channel.subject().to("unblock").with("action", retry ? "retry" : "skip").with("id", id);
+    node.print(out, node.change(target), Unblocked.class, Unblocked::plus, KeyText::lines);
   }
 
   @Command(name = "config", description = "Show or change a channel's settings.")
@@ -133,12 +271,12 @@ public final class ChannelCommand extends CommandGroup {
 
   @Command(name = "pause", description = "Stop delivery from a channel.")
   void pause(@Mixin NodeOptions node, @Mixin Subject.OfChannel channel) throws NodeException {
-    node.act(out, channel.subject(), "/channel/pause", "paused");
+    node.pause(out, channel.subject(), true);
   }
 
   @Command(name = "unpause", description = "Resume delivery from a channel.")
   void unpause(@Mixin NodeOptions node, @Mixin Subject.OfChannel channel) throws NodeException {
-    node.act(out, channel.subject(), "/channel/unpause", "unpaused");
+    node.pause(out, channel.subject(), false);
   }
 
   @Command(
@@ -150,7 +288,7 @@ public final class ChannelCommand extends CommandGroup {
       @Mixin Confirmation.Consent consent)
       throws NodeException {
     confirmation.demand(spec, consent.isGiven(), "empty", channel.subject());
-    node.act(out, channel.subject(), "/channel/empty", "emptied");
+    node.empty(out, channel.subject());
   }
 
   @Command(name = "delete", description = "Delete a channel and disconnect its consumers.")
@@ -160,72 +298,80 @@ public final class ChannelCommand extends CommandGroup {
       @Mixin Confirmation.Consent consent)
       throws NodeException {
     confirmation.demand(spec, consent.isGiven(), "delete", channel.subject());
-    node.act(out, channel.subject(), "/channel/delete", "deleted");
+    node.delete(out, channel.subject());
   }
 
   private record ChannelRow(
       String channel,
-      String node,
       long depth,
       long inFlight,
       long deferred,
       @JsonUnwrapped Map<String, Long> counters,
-      long clients,
       boolean isPaused) {
-    static ChannelRow of(String node, JsonNode channel) {
+    static ChannelRow of(String name, JsonNode channel) {
       Map<String, Long> counters = new LinkedHashMap<>();
       for (Count count : Count.CHANNEL_COUNTERS) {
         counters.put(count.label(), channel.path(count.field()).asLong());
       }
       return new ChannelRow(
-          channel.path("channel_name").asText(),
-          node,
+          name,
           channel.path("depth").asLong(),
           channel.path("in_flight_count").asLong(),
           channel.path("deferred_count").asLong(),
           counters,
-          channel.path("client_count").asLong(),
           channel.path("paused").asBoolean());
     }
   }
 
   private record ClientRow(
       String client,
-      String host,
       String address,
-      String node,
       long ready,
       long inFlight,
       long finished,
       long requeued,
-      Instant since) {
+      Duration age) {
     static ClientRow of(JsonNode client) {
       return new ClientRow(
           client.path("client_id").asText(),
-          client.path("hostname").asText(),
           client.path("remote_address").asText(),
-          client.path("node").asText(),
           client.path("ready_count").asLong(),
           client.path("in_flight_count").asLong(),
           client.path("finish_count").asLong(),
           client.path("requeue_count").asLong(),
-          Instant.ofEpochSecond(client.path("connect_ts").asLong()));
+          Duration.between(
+              Instant.ofEpochSecond(client.path("connect_ts").asLong()), Instant.now()));
+    }
+
+    /** With a shared store, each node that has a partition reports its share of a connection. */
+    ClientRow plus(ClientRow other) {
+      return new ClientRow(
+          client,
+          address,
+          ready + other.ready,
+          inFlight + other.inFlight,
+          finished + other.finished,
+          requeued + other.requeued,
+          age);
     }
   }
 
   /** A channel and its clients; {@code parts} holds the channel's statistics for each node. */
   private static List<String> lines(JsonNode sum, Map<String, JsonNode> parts) {
     List<ChannelRow> rows = new ArrayList<>();
-    rows.add(ChannelRow.of("all", sum));
+    rows.add(ChannelRow.of(sum.path("channel_name").asText(), sum));
     if (parts.size() > 1) {
-      parts.forEach((node, part) -> rows.add(ChannelRow.of(node, part)));
+      parts.forEach((node, part) -> rows.add(ChannelRow.of("  " + node, part)));
     }
     List<String> lines = new ArrayList<>(TextTable.of(rows).lines());
-    List<ClientRow> clients = new ArrayList<>();
-    sum.path("clients").forEach(client -> clients.add(ClientRow.of(client)));
+    Map<String, ClientRow> clients = new LinkedHashMap<>();
+    for (JsonNode client : sum.path("clients")) {
+      ClientRow row = ClientRow.of(client);
+      clients.merge(row.address() + " " + row.client(), row, ClientRow::plus);
+    }
     if (!clients.isEmpty()) {
       lines.add("");
-      lines.addAll(TextTable.of(clients).lines());
+      lines.addAll(TextTable.of(List.copyOf(clients.values())).lines());
     }
     return lines;
   }

@@ -2,10 +2,10 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.Endpoint;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.MemberResponse;
-import io.herald.http.response.ReplicaResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.PrintStream;
 import java.util.Comparator;
@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
 /** {@code herald cluster}: the commands for a running cluster. */
 @Command(
     name = "cluster",
-    description = "Manage a cluster: status, forget, replace, remove, detach.")
+    description = "Manage a cluster: local, status, forget, replace, remove, detach.")
 public final class ClusterCommand extends CommandGroup {
   private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -34,8 +34,7 @@ public final class ClusterCommand extends CommandGroup {
 
   @Command(name = "status", description = "Show the nodes of a cluster, as seen by one of them.")
   void status(
-      @Mixin LookupNodeOptions node,
-      @Option(names = "--json", description = "Print JSON.") boolean json)
+      @Mixin HttpOptions node, @Option(names = "--json", description = "Print JSON.") boolean json)
       throws NodeException {
     NodeClient client = node.client();
     JsonNode answer = client.get(RequestTarget.of("/cluster"));
@@ -45,13 +44,16 @@ public final class ClusterCommand extends CommandGroup {
     }
     ClusterResponse cluster = client.read(answer, ClusterResponse.class);
     out.println("cluster " + cluster.cluster());
-    TextTable.of(cluster.members().stream().map(NodeRow::of).toList())
-        .only(columns(cluster.inSyncReplicas().isPresent()))
+    TextTable nodes = TextTable.of(cluster.members().stream().map(NodeRow::of).toList());
+    nodes.only(columns(cluster.inSyncReplicas().isPresent())).lines().forEach(out::println);
+    out.println();
+    nodes
+        .only("NAME", "TCP=TCP ADDRESS", "HTTP=HTTP ADDRESS", "LOOKUP=LOOKUP HTTP ADDRESS", "ROLES")
         .lines()
         .forEach(out::println);
     printReplicas(cluster);
-    cluster.stallWarnings().forEach(out::println);
-    cluster.underReplicationWarning().ifPresent(out::println);
+    Stream.concat(cluster.stallWarnings().stream(), cluster.underReplicationWarning().stream())
+        .forEach(warning -> TextTable.wrapped(warning).forEach(out::println));
   }
 
   record NodeRow(@JsonUnwrapped MemberResponse member, boolean inSync) {
@@ -60,21 +62,10 @@ public final class ClusterCommand extends CommandGroup {
     }
   }
 
-  record ReplicaRow(String name, @JsonUnwrapped ReplicaResponse replica) {}
+  record ReplicaRow(String name, @JsonUnwrapped ReplicaSummary replica) {}
 
   private static String[] columns(boolean isReplicated) {
-    return Stream.of(
-            "NAME",
-            "ADDRESS",
-            "STATUS",
-            "REACHABLE",
-            "ROLES",
-            "PARTITIONS",
-            "LOAD",
-            "IN SYNC",
-            "TCP=TCP ADDRESS",
-            "HTTP=HTTP ADDRESS",
-            "LOOKUP=LOOKUP HTTP ADDRESS")
+    return Stream.of("NAME", "ADDRESS", "STATUS", "REACHABLE", "PARTITIONS", "LOAD", "IN SYNC")
         .filter(column -> isReplicated || !column.equals("IN SYNC"))
         .toArray(String[]::new);
   }
@@ -98,7 +89,7 @@ public final class ClusterCommand extends CommandGroup {
               "ROLE",
               "LEADER",
               "TERM",
-              "COMMIT INDEX",
+              "COMMIT=COMMIT INDEX",
               "LAG",
               "ELECTIONS",
               "IN SYNC")
@@ -114,13 +105,13 @@ public final class ClusterCommand extends CommandGroup {
         "The node must be unreachable. If it ever returns, it is listed again."
       })
   void forget(
-      @Mixin LookupNodeOptions lookup,
+      @Mixin HttpOptions server,
       @Parameters(
               paramLabel = "NODE",
               description = "The node to forget: its name, or its cluster address.")
           String node)
       throws NodeException {
-    lookup.client().post(RequestTarget.of("/cluster/forget").with("node", node), new byte[0]);
+    server.client().post(RequestTarget.of("/cluster/forget").with("node", node), new byte[0]);
     out.println("forgot " + node);
   }
 
@@ -133,13 +124,13 @@ public final class ClusterCommand extends CommandGroup {
             + " must remain."
       })
   void remove(
-      @Mixin LookupNodeOptions lookup,
+      @Mixin HttpOptions server,
       @Parameters(
               paramLabel = "NODE",
               description = "The node to remove: its name, or its cluster address.")
           String node)
       throws NodeException {
-    NodeClient client = lookup.client();
+    NodeClient client = server.client();
     RequestTarget target = RequestTarget.of("/cluster/remove").with("node", node);
     int left = client.read(client.change(target), RemovalProgress.class).remainingReplicas();
     if (left > 0) {
@@ -164,7 +155,7 @@ public final class ClusterCommand extends CommandGroup {
             + " old node's address, just start it: no command is needed."
       })
   void replace(
-      @Mixin LookupNodeOptions lookup,
+      @Mixin HttpOptions server,
       @Parameters(
               paramLabel = "OLD",
               description = "The lost node: its name, or its cluster address.")
@@ -173,7 +164,7 @@ public final class ClusterCommand extends CommandGroup {
           String next)
       throws NodeException {
     Endpoint address = Endpoint.parseNode(next);
-    NodeClient client = lookup.client();
+    NodeClient client = server.client();
     client.post(RequestTarget.of("/cluster/replace").with("node", old), new byte[0]);
     ClusterResponse cluster =
         client.read(client.get(RequestTarget.of("/cluster")), ClusterResponse.class);
@@ -191,23 +182,5 @@ public final class ClusterCommand extends CommandGroup {
     out.println(
         "plus the other nodes' --cluster-secret or --cluster-tls-path, if they have" + " one,");
     out.println("and use the same seeds when you restart the other nodes.");
-  }
-
-  /** Options of the cluster commands: the node to call, on its lookup port. */
-  private static final class LookupNodeOptions {
-    private static final String ADDRESS = "--lookup-http-address";
-
-    @Option(
-        names = ADDRESS,
-        paramLabel = "HOST:PORT",
-        defaultValue = "127.0.0.1:4161",
-        description = "Lookup HTTP address of the node to contact. [${DEFAULT-VALUE}]")
-    private String address;
-
-    @Mixin private CallerOptions caller;
-
-    NodeClient client() {
-      return caller.client(ADDRESS, address);
-    }
   }
 }

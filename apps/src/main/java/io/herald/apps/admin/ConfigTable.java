@@ -16,7 +16,8 @@ final class ConfigTable {
   private ConfigTable() {}
 
   /**
-   * Applies any changes and prints the settings. Reports independent nodes whose settings differ.
+   * Applies any changes and prints the changed settings, or else all of them. Reports independent
+   * nodes whose settings differ.
    */
   static void print(
       PrintStream out,
@@ -25,27 +26,38 @@ final class ConfigTable {
       List<String> changes,
       CommandSpec spec)
       throws NodeException {
+    boolean isListing = changes == null || changes.isEmpty();
     NodeResponses responses =
-        changes == null || changes.isEmpty()
-            ? node.ask(target)
-            : node.change(changing(target, changes, spec));
+        isListing ? node.ask(target) : node.change(changing(target, changes, spec));
     node.print(
         out,
         responses,
         Config.class,
-        (first, same) -> first,
+        Config::plus,
         config ->
-            TextTable.of(config.settings())
-                .only("SETTING=NAME", "VALUE", "MEANING=DESCRIPTION")
-                .lines());
+            TextTable.withWarnings(
+                (isListing ? all(config) : changed(config, changes)).lines(), config.warnings()));
     JsonNode first = responses.byNode().values().iterator().next();
     for (Map.Entry<String, JsonNode> each : responses.byNode().entrySet()) {
-      if (!each.getValue().equals(first)) {
+      if (!each.getValue().findValues("value").equals(first.findValues("value"))) {
         throw NodeException.incomplete(
-            "%s has different settings; --this-node --http=%s shows them"
+            "%s has different settings; --this-node --server=%s shows them"
                 .formatted(each.getKey(), each.getKey()));
       }
     }
+  }
+
+  private static TextTable all(Config config) {
+    return TextTable.of(config.settings())
+        .only("SETTING=NAME", "VALUE", "EFFECTIVE", "SOURCE", "MEANING=DESCRIPTION");
+  }
+
+  private static TextTable changed(Config config, List<String> changes) {
+    List<String> names =
+        changes.stream().map(change -> change.split("=", 2)[0].replace('_', '-')).toList();
+    return TextTable.of(
+            config.settings().stream().filter(each -> names.contains(each.name())).toList())
+        .only("SETTING=NAME", "VALUE", "EFFECTIVE", "SOURCE");
   }
 
   private static RequestTarget changing(

@@ -1,23 +1,62 @@
 package io.herald.apps.admin;
 
+import io.herald.broker.tls.KeyMaterial;
+import io.herald.broker.tls.TlsFileException;
+import io.herald.tools.pipe.ServerOptions;
+import io.herald.tools.pipe.ServerOptions.Server;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
 
-/** The options of all commands that call a node at its nsqd HTTP port. */
+/** The options of all commands that call a node over HTTP. */
 class HttpOptions {
-  private static final String HTTP = "--http";
+  @Spec(Spec.Target.MIXEE)
+  private CommandSpec spec;
 
-  @Option(
-      names = HTTP,
-      paramLabel = "HOST:PORT",
-      defaultValue = "127.0.0.1:4151",
-      description = "HTTP address (nsqd API) of the node to contact. [${DEFAULT-VALUE}]")
-  private String http;
+  @Mixin private ServerOptions server;
 
-  @Mixin private CallerOptions caller;
+  private NodeClient client; // null until first used
+
+  final ServerOptions server() {
+    return server;
+  }
 
   /** A client for requests that involve only this node. */
   final NodeClient client() {
-    return caller.client(HTTP, http);
+    if (client == null) {
+      try {
+        List<Server> nodes = server.servers();
+        boolean isTls = nodes.stream().anyMatch(Server::isTls);
+        client =
+            new NodeClient(
+                nodes, isTls ? Optional.of(context()) : Optional.empty(), server.token());
+      } catch (IllegalArgumentException | TlsFileException wrong) {
+        throw new ParameterException(spec.commandLine(), wrong.getMessage(), wrong);
+      }
+    }
+    return client;
+  }
+
+  private SSLContext context() throws TlsFileException {
+    Optional<Path> roots = server.rootCaFile();
+    // null selects the JVM trust store
+    TrustManager[] trust = roots.isEmpty() ? null : KeyMaterial.trustedCas(roots.get());
+    Optional<Path> certificate = server.certificate();
+    return certificate.isEmpty()
+        ? KeyMaterial.context(trust)
+        : KeyMaterial.context(certificate.get(), server.key().orElseThrow(), trust);
+  }
+
+  /** Rejects the command line with this message unless the condition holds. */
+  final void require(boolean condition, String problem) {
+    if (!condition) {
+      throw new ParameterException(spec.commandLine(), problem);
+    }
   }
 }

@@ -3,26 +3,33 @@ package io.herald.apps.admin;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.client.TlsFiles;
-import io.herald.config.Endpoint;
 import io.herald.http.response.HeraldJson;
+import io.herald.protocol.message.MessageId;
+import io.herald.tools.pipe.HostPort;
+import io.herald.tools.pipe.ServerOptions.Server;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.NoRouteToHostException;
+import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.net.URL;
 import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 
 /**
- * An HTTP client for one node. Uses HttpURLConnection, which starts and stops half a second faster
- * than HttpClient; that is most of a command's run time.
+ * An HTTP client for one node, or for the first of several that is reachable. Uses
+ * HttpURLConnection, which starts and stops half a second faster than HttpClient; that is most of a
+ * command's run time.
  */
 final class NodeClient {
   /** The timeout for connecting and for queries. */
@@ -43,29 +50,38 @@ final class NodeClient {
   /** The request went to all nodes, and some did not respond. */
   private static final int MULTI_STATUS = 207;
 
+  private static final String MAY_BE_STORED =
+      "messages without a printed ID may also be stored; --idempotency-key makes retries safe";
+
+  /** How long a publish is retried; a failover takes less. */
+  private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(30);
+
+  private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
+
   static {
     // By default the JDK retries a POST on a broken connection, which could publish a duplicate.
     System.setProperty("sun.net.http.retryPost", "false");
   }
 
-  private final String option;
-  private final Endpoint node;
+  private final List<Server> nodes;
   private final Optional<SSLContext> tls;
   private final Optional<String> token;
+  private int current; // the index of the node that was reached last
+  private boolean hasConnected;
 
-  /**
-   * Creates a client that uses plain HTTP if {@code tls} is empty. {@code option} is the flag for
-   * choosing a different node.
-   */
-  NodeClient(String option, Endpoint node, Optional<SSLContext> tls, Optional<String> token) {
-    this.option = option;
-    this.node = node;
+  /** Creates a client; {@code tls} must be present if any node uses HTTPS. */
+  NodeClient(List<Server> nodes, Optional<SSLContext> tls, Optional<String> token) {
+    this.nodes = nodes;
     this.tls = tls;
     this.token = token;
   }
 
-  Endpoint node() {
-    return node;
+  HostPort node() {
+    return nodes.get(current).address();
+  }
+
+  String url() {
+    return nodes.get(current).url();
   }
 
   JsonNode get(RequestTarget target) throws NodeException {
@@ -76,7 +92,7 @@ final class NodeClient {
     try {
       return HeraldJson.MAPPER.readTree(body);
     } catch (IOException notJson) {
-      throw new NodeException(node + " is not a Herald node: its response is not JSON", notJson);
+      throw new NodeException(node() + " is not a Herald node: its response is not JSON", notJson);
     }
   }
 
@@ -86,7 +102,7 @@ final class NodeClient {
       return HeraldJson.MAPPER.treeToValue(answer, type);
     } catch (JsonProcessingException notTheSame) {
       throw new NodeException(
-          node
+          node()
               + " sent a response that this version does not understand; use the herald"
               + " command that matches the node's version",
           notTheSame);
@@ -111,24 +127,113 @@ final class NodeClient {
     send(target, "POST", body, CHANGE_TIMEOUT);
   }
 
-  /** Opens a streamed response; reading throws an IOException if it is truncated. */
-  InputStream open(RequestTarget target) throws NodeException {
-    return request(target, "GET", new byte[0], STREAM_TIMEOUT);
+  /**
+   * The result of a publish.
+   *
+   * @param id the ID of the first message; {@link MessageId#NONE} from an nsqd
+   */
+  record Published(long id, boolean isDuplicate) {}
+
+  /**
+   * Publishes, and retries for {@link #RETRY_TIMEOUT} as long as that cannot store the messages
+   * twice. Fails immediately if no node has ever been reachable.
+   *
+   * @param hasKey whether the target has an idempotency key
+   */
+  Published publish(RequestTarget target, byte[] body, boolean hasKey) throws NodeException {
+    long started = System.nanoTime();
+    NodeException inDoubt = null; // a later rejection must not hide it
+    while (true) {
+      try {
+        return attemptPublish(target, body);
+      } catch (NodeException failure) {
+        Throwable cause = failure.getCause();
+        boolean isNotStored = failure.isUnavailable() || isUnreachable(cause);
+        boolean isUnknown =
+            !isNotStored
+                && (failure.isOutcomeUnknown()
+                    || cause instanceof SocketException
+                    || cause instanceof SocketTimeoutException);
+        inDoubt = isUnknown ? failure : inDoubt;
+        boolean isSafe = isNotStored || (isUnknown && hasKey);
+        if (!isSafe || !hasConnected || System.nanoTime() - started >= RETRY_TIMEOUT.toNanos()) {
+          throw inDoubt == null
+              ? failure
+              : NodeException.of(List.of(inDoubt, failure, new NodeException(MAY_BE_STORED)));
+        }
+        if (inDoubt == null) { // otherwise stay, because independent nodes do not share keys
+          current = (current + 1) % nodes.size();
+        }
+        LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
+      }
+    }
   }
 
-  private byte[] send(RequestTarget target, String method, byte[] body, Duration timeout)
-      throws NodeException {
+  private Published attemptPublish(RequestTarget target, byte[] body) throws NodeException {
     try {
-      return answer(request(target, method, body, timeout));
+      HttpURLConnection response = request(target, "POST", body, CHANGE_TIMEOUT);
+      if (!new String(answer(response.getInputStream()), StandardCharsets.UTF_8).equals("OK")) {
+        throw new NodeException(node() + " is not a Herald node");
+      }
+      String id = response.getHeaderField("Herald-Message-Id");
+      return new Published(
+          id == null ? MessageId.NONE : Long.parseUnsignedLong(id, 16),
+          response.getHeaderField("Herald-Duplicate") != null);
     } catch (IOException failure) {
       throw new NodeException(problem(failure), failure);
     }
   }
 
-  private InputStream request(RequestTarget target, String method, byte[] body, Duration timeout)
+  /** Opens a streamed response; reading throws an IOException if it is truncated. */
+  InputStream open(RequestTarget target) throws NodeException {
+    try {
+      return request(target, "GET", new byte[0], STREAM_TIMEOUT).getInputStream();
+    } catch (IOException failure) {
+      throw new NodeException(problem(failure), failure);
+    }
+  }
+
+  private byte[] send(RequestTarget target, String method, byte[] body, Duration timeout)
       throws NodeException {
     try {
-      HttpURLConnection request = connection(target);
+      return answer(request(target, method, body, timeout).getInputStream());
+    } catch (IOException failure) {
+      throw new NodeException(problem(failure), failure);
+    }
+  }
+
+  private HttpURLConnection request(
+      RequestTarget target, String method, byte[] body, Duration timeout)
+      throws IOException, NodeException {
+    HttpURLConnection request = connect(target, method, timeout);
+    if (method.equals("POST")) {
+      try (OutputStream out = request.getOutputStream()) {
+        out.write(body);
+      }
+    }
+    int status = request.getResponseCode(); // -1 if it is not HTTP
+    if (status < 0) {
+      throw new NodeException(node() + " is not a Herald node");
+    }
+    if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
+      NodeException refusal =
+          Rejection.of(node(), target, status, answer(request.getErrorStream()));
+      String stored = request.getHeaderField("Herald-Published"); // of a very large batch
+      throw stored == null
+          ? refusal
+          : new NodeException(refusal.getMessage() + " (it stored " + stored + " of this batch)");
+    }
+    return request;
+  }
+
+  /** Tries the nodes in turn. A change has not been sent yet, so this cannot repeat it. */
+  private HttpURLConnection connect(RequestTarget target, String method, Duration timeout)
+      throws IOException {
+    for (int tried = 1; ; tried++) {
+      HttpURLConnection request = (HttpURLConnection) new URL(url() + target).openConnection();
+      if (request instanceof HttpsURLConnection secure) {
+        secure.setSSLSocketFactory(tls.orElseThrow().getSocketFactory());
+      }
       request.setRequestMethod(method);
       request.setConnectTimeout((int) TIMEOUT.toMillis());
       request.setReadTimeout((int) timeout.toMillis());
@@ -137,31 +242,21 @@ final class NodeClient {
       if (method.equals("POST")) {
         request.setRequestProperty("Content-Type", "application/octet-stream");
         request.setDoOutput(true);
-        try (OutputStream out = request.getOutputStream()) {
-          out.write(body);
+      }
+      try {
+        request.connect();
+        hasConnected = true;
+        if (method.equals("GET")) { // the connection may be a reused one to a node that has died
+          var unused = request.getResponseCode();
         }
+        return request;
+      } catch (IOException unreachable) {
+        if (tried == nodes.size()) {
+          throw unreachable;
+        }
+        current = (current + 1) % nodes.size();
       }
-      int status = request.getResponseCode(); // -1 if it is not HTTP
-      if (status < 0) {
-        throw new NodeException(node + " is not a Herald node");
-      }
-      if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
-        throw new NodeException(refusal(target, status, answer(request.getErrorStream())));
-      }
-      return request.getInputStream();
-    } catch (IOException failure) {
-      throw new NodeException(problem(failure), failure);
     }
-  }
-
-  private HttpURLConnection connection(RequestTarget target) throws IOException {
-    if (tls.isEmpty()) {
-      return (HttpURLConnection) new URL("http://" + node + target).openConnection();
-    }
-    HttpsURLConnection secure =
-        (HttpsURLConnection) new URL("https://" + node + target).openConnection();
-    secure.setSSLSocketFactory(tls.get().getSocketFactory());
-    return secure;
   }
 
   private static byte[] answer(InputStream body) throws IOException {
@@ -173,33 +268,28 @@ final class NodeClient {
     }
   }
 
-  private String problem(Throwable failure) {
-    if (failure instanceof SocketTimeoutException) {
-      return node + " did not respond in time";
-    }
-    if (failure instanceof ConnectException
+  private static boolean isUnreachable(Throwable failure) {
+    return failure instanceof ConnectException
         || failure instanceof NoRouteToHostException
         || failure instanceof UnknownHostException
-        || NO_NETWORK.equals(failure.getMessage())) {
-      return node + " is unreachable; choose another node with " + option + "=HOST:PORT";
-    }
-    return failure instanceof SSLException secure
-        ? node + ": TLS failed: " + TlsFiles.explained(secure).getMessage()
-        : node + " is not a Herald node (" + failure + ")";
+        || (failure != null && NO_NETWORK.equals(failure.getMessage()));
   }
 
-  private String refusal(RequestTarget target, int status, byte[] answer) {
-    String path = target.toString().replaceAll("\\?.*", "");
-    String refusal = "%s returned %d for %s".formatted(node, status, path);
-    try {
-      JsonNode json = HeraldJson.MAPPER.readTree(answer);
-      String message = json.path("message").asText();
-      int httpsPort = json.path("https_port").asInt();
-      return refusal
-          + (message.isEmpty() ? "" : ": " + message)
-          + (httpsPort == 0 ? "" : " (HTTPS is on port " + httpsPort + ")");
-    } catch (IOException notJson) {
-      return refusal;
+  private String problem(Throwable failure) {
+    if (failure instanceof SocketTimeoutException) {
+      return node() + " did not respond in time";
     }
+    if (isUnreachable(failure)) {
+      List<String> all = nodes.stream().map(each -> each.address().toString()).toList();
+      return String.join(", ", all)
+          + (all.size() == 1 ? " is" : " are")
+          + " unreachable; choose another node with --server=URL or HERALD_SERVER";
+    }
+    if (failure instanceof SocketException) {
+      return node() + " closed the connection without a response (" + failure.getMessage() + ")";
+    }
+    return failure instanceof SSLException secure
+        ? node() + ": TLS failed: " + TlsFiles.explained(secure).getMessage()
+        : node() + " is not a Herald node (" + failure + ")";
   }
 }

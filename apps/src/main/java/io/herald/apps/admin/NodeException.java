@@ -12,6 +12,8 @@ public final class NodeException extends Exception {
   private static final long serialVersionUID = 1L;
 
   private final int exitCode;
+  private int status; // of the response; 0 if there was none
+  private String code = "";
 
   NodeException(String problem) {
     this(problem, null);
@@ -32,6 +34,39 @@ public final class NodeException extends Exception {
    */
   static NodeException incomplete(String problems) {
     return new NodeException("incomplete: " + problems, null, INCOMPLETE);
+  }
+
+  /** A node rejected a request with this HTTP status and error code. */
+  static NodeException rejected(int status, String code, String problem) {
+    NodeException rejection = new NodeException(problem);
+    rejection.status = status;
+    rejection.code = code;
+    return rejection;
+  }
+
+  /** Whether the topic or channel does not exist. */
+  boolean isNotFound() {
+    return code.matches("(TOPIC|CHANNEL)_NOT_FOUND");
+  }
+
+  /** Whether the node rejected the request for a reason that waiting will not fix. */
+  boolean isPermanent() {
+    return status / 100 == 4 && !code.endsWith("_NOT_FOUND");
+  }
+
+  /** Whether the node changed nothing, and may accept the request later. */
+  boolean isUnavailable() {
+    return status == 503;
+  }
+
+  /** Whether the node does not know if it has applied the request. */
+  boolean isOutcomeUnknown() {
+    return status == 504;
+  }
+
+  /** Whether a requested time is older than the topic's oldest message. */
+  boolean isBeforeOldest() {
+    return status == 400 && getMessage().matches(".*timestamp \\S+ is before the retained range.*");
   }
 
   /** Combines failures into one line; the result is incomplete only if all of them are. */

@@ -1,18 +1,17 @@
 package io.herald.apps.admin;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
-import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import picocli.CommandLine.Option;
 
 /** The options of commands on topics, channels and messages: the node, and the output format. */
 final class NodeOptions extends HttpOptions {
+  private static final int UNKNOWN = -1;
+
   @Option(
       names = "--this-node",
       description = "Contact only this node, not the other nodes that have the topic.")
@@ -25,6 +24,11 @@ final class NodeOptions extends HttpOptions {
   NodeResponses ask(RequestTarget target) throws NodeException {
     NodeClient client = client();
     return new NodeResponses(client, client.search(forAll(target)));
+  }
+
+  /** Queries one of the nodes that responded earlier. */
+  NodeResponses ask(RequestTarget target, String name) throws NodeException {
+    return ask(thisNode ? target : target.with("node", name));
   }
 
   /** Applies a change on all affected nodes, or only on this one with {@code --this-node}. */
@@ -47,9 +51,9 @@ final class NodeOptions extends HttpOptions {
   }
 
   /** Prints either JSON or text lines. */
-  void print(PrintStream out, JsonNode answer, List<String> lines) {
+  void print(PrintStream out, Object answer, List<String> lines) {
     if (json) {
-      out.println(answer);
+      out.println(HeraldJson.text(answer));
     } else {
       lines.stream().map(Printable::of).forEach(out::println);
     }
@@ -72,16 +76,60 @@ final class NodeOptions extends HttpOptions {
     responses.requireAll();
   }
 
-  /** Prints names either as a JSON array in this field or one per line. */
-  void printNames(PrintStream out, String field, Collection<String> names) {
-    print(out, HeraldJson.MAPPER.valueToTree(Map.of(field, names)), List.copyOf(names));
+  /** Prints the result of a change; see {@link Subject#done}. */
+  void report(
+      PrintStream out, Subject subject, NodeResponses responses, String action, String unchanged)
+      throws NodeException {
+    out.println(subject.done(action, unchanged, List.copyOf(responses.byNode().keySet()), json));
+    responses.requireAll();
   }
 
-  /** Applies a change on all affected nodes and prints the result. */
-  void act(PrintStream out, Subject subject, String path, String action) throws NodeException {
-    NodeResponses responses = change(subject.at(path));
-    out.println(subject.done(action, List.copyOf(responses.byNode().keySet()), json));
-    responses.requireAll();
+  /** Pauses or unpauses a topic or channel. */
+  void pause(PrintStream out, Subject subject, boolean paused) throws NodeException {
+    String verb = paused ? "pause" : "unpause";
+    boolean wasSo = Traffic.read(this, subject, null).isPausedEverywhere(subject, paused);
+    String state = paused ? "is already paused" : "is not paused";
+    report(out, subject, change(subject.to(verb)), verb + "d", wasSo ? state : "");
+  }
+
+  /** Drops the messages of a topic or channel. */
+  void empty(PrintStream out, Subject subject) throws NodeException {
+    Traffic before = Traffic.read(this, subject, null);
+    boolean wasEmpty = !before.topics().isEmpty() && before.unfinished(subject) == 0;
+    String state = wasEmpty ? "has no unfinished messages" : "";
+    report(out, subject, change(subject.to("empty")), "emptied", state);
+  }
+
+  /** Deletes a topic or channel. Nodes accept a repeated deletion, so this checks beforehand. */
+  void delete(PrintStream out, Subject subject) throws NodeException {
+    boolean existed;
+    try {
+      existed = holders(subject) != 0;
+    } catch (NodeException unreadable) {
+      existed = true; // a damaged topic can still be deleted
+    }
+    NodeResponses responses = change(subject.to("delete")); // also clears the lookup registry
+    if (!existed) {
+      throw missing(subject);
+    }
+    report(out, subject, responses, "deleted", "");
+  }
+
+  /** The number of nodes that report the topic or channel, or {@link #UNKNOWN}. */
+  int holders(Subject subject) throws NodeException {
+    try {
+      return ask(subject.to("config")).byNode().size();
+    } catch (NodeException failure) {
+      if (failure.isNotFound() || failure.isPermanent()) { // an nsqd has no such endpoint
+        return failure.isNotFound() ? 0 : UNKNOWN;
+      }
+      throw failure;
+    }
+  }
+
+  /** The failure for a topic or channel that none of the contacted nodes has. */
+  NodeException missing(Subject subject) {
+    return new NodeException(subject.missing() + (thisNode ? " on " + client().node() : ""));
   }
 
   boolean isJson() {

@@ -24,7 +24,7 @@ final class NodeResponses {
       byNode.put(client.node().toString(), answer);
     }
     for (JsonNode each : answer.path("problems")) {
-      problems.add(each.path("node").asText() + ": " + each.path("problem").asText());
+      problems.add(each.path("node").asText() + ": " + each.path("message").asText());
     }
   }
 
@@ -50,6 +50,10 @@ final class NodeResponses {
       records.add(client.read(answer, type));
     }
     return records;
+  }
+
+  boolean isComplete() {
+    return problems.isEmpty();
   }
 
   /** Fails the command with a one-line message if any node did not respond. */

@@ -6,11 +6,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.stats.Count;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.SortedSet;
-import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/** Topics, or a topic's channels, from the {@code /stats} of the nodes. */
+/** A channel's counters and clients, from the {@code /stats} of the nodes. */
 final class NodeStats {
   private final NodeResponses responses;
   private final Map<String, JsonNode> parts = new LinkedHashMap<>();
@@ -19,51 +17,22 @@ final class NodeStats {
     this.responses = responses;
   }
 
-  static NodeStats ofAll(NodeOptions node) throws NodeException {
-    NodeStats stats = new NodeStats(ask(node, RequestTarget.of("/stats")));
-    stats.parts.putAll(stats.responses.byNode());
-    return stats;
-  }
-
   static NodeStats of(NodeOptions node, Subject subject) throws NodeException {
-    NodeStats stats = new NodeStats(ask(node, subject.at("/stats")));
-    String place = subject.channel().isEmpty() ? "/topics/0" : "/topics/0/channels/0";
+    NodeStats stats =
+        new NodeStats(
+            node.ask(subject.at("/stats").with("format", "json").with("include_mem", false)));
+    String place = "/topics/0/channels/0";
     stats.responses.byNode().forEach((name, answer) -> stats.parts.put(name, answer.at(place)));
     stats.parts.values().removeIf(JsonNode::isMissingNode);
     if (stats.parts.isEmpty()) {
       stats.requireAll();
-      throw new NodeException(node.client().node() + " has no " + subject);
+      throw node.missing(subject);
     }
     return stats;
   }
 
-  private static NodeResponses ask(NodeOptions node, RequestTarget target) throws NodeException {
-    boolean isOfChannel = target.toString().contains("channel=");
-    return node.ask(
-        target
-            .with("format", "json")
-            .with("include_mem", "false")
-            .with("include_clients", Boolean.toString(isOfChannel)));
-  }
-
   Map<String, JsonNode> parts() {
     return parts;
-  }
-
-  SortedSet<String> topics() {
-    return names("topics", "topic_name");
-  }
-
-  SortedSet<String> channels() {
-    return names("channels", "channel_name");
-  }
-
-  private SortedSet<String> names(String list, String field) {
-    SortedSet<String> names = new TreeSet<>();
-    parts
-        .values()
-        .forEach(part -> part.path(list).forEach(each -> names.add(each.path(field).asText())));
-    return names;
   }
 
   /**

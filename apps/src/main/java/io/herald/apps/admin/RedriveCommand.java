@@ -2,10 +2,12 @@ package io.herald.apps.admin;
 
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
 import io.herald.http.response.HeraldJson;
+import io.herald.http.response.ResponseBodies.Peek;
 import io.herald.http.response.ResponseBodies.Redriven;
 import io.herald.protocol.name.TopicName;
 import java.io.PrintStream;
 import java.util.concurrent.Callable;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -17,8 +19,8 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "redrive",
     description = {
-      "Redrive a channel's dead letters: republish each one to the topic, for"
-          + " this channel only, with its attempt count reset."
+      "Return a channel's dead letters to it.",
+      "Each is republished to the topic, for this channel only, with its attempt count reset."
     })
 public final class RedriveCommand implements Callable<Integer> {
   /** The maximum number of messages that a node redrives per request. */
@@ -38,17 +40,8 @@ public final class RedriveCommand implements Callable<Integer> {
       description = "Maximum number of messages to redrive. [all]")
   private Long limit;
 
-  @Option(
-      names = "--contains",
-      paramLabel = "TEXT",
-      description = "Only messages whose body contains this text.")
-  private String contains;
-
-  @Option(
-      names = "--id",
-      paramLabel = "ID",
-      description = "Only the message with this ID (the original ID or the dead letter's).")
-  private String id;
+  @ArgGroup(exclusive = false, validate = false, heading = DeadLetterFilter.HEADING, order = 10)
+  private DeadLetterFilter filter = new DeadLetterFilter();
 
   @Option(names = "--dry-run", description = "Count the messages without redriving them.")
   private boolean dryRun;
@@ -57,7 +50,10 @@ public final class RedriveCommand implements Callable<Integer> {
     this.out = out;
   }
 
-  /** Repeats the request until no dead letters are left, one node at a time. */
+  /**
+   * Repeats the request until no dead letters are left, one node at a time. It redrives no more
+   * than were there at the start, or it would never end if the messages keep failing.
+   */
   @Override
   public Integer call() throws NodeException {
     if (limit != null && limit < 1) {
@@ -71,31 +67,41 @@ public final class RedriveCommand implements Callable<Integer> {
     Redriven last = null;
     for (String holder : holders.byNode().keySet()) {
       if (redriven < wanted) {
+        long end = dryRun ? wanted : Math.min(wanted, redriven + Math.max(1, total(holder)));
         do {
-          last = node.change(round(wanted - redriven), holder).read(Redriven.class).get(0);
+          last = node.change(round(end - redriven), holder).read(Redriven.class).get(0);
           redriven += last.outcome().redriven();
-        } while (last.outcome().more() && redriven < wanted && !dryRun);
+        } while (last.outcome().more() && redriven < end && !dryRun);
         left += last.outcome().left();
         more |= last.outcome().more();
+      } else {
+        more = true;
       }
     }
     TopicName letters = last.outcome().deadLetterTopic();
     RedriveOutcome sum = new RedriveOutcome(letters, dryRun, redriven, left, more);
     print(new Redriven(last.topic(), last.channel(), sum));
+    if (!dryRun && !node.isJson()) {
+      printRemaining(holders, letters, more && redriven == wanted);
+    }
     holders.requireAll();
     return 0;
+  }
+
+  /** The number of unfinished messages in a node's dead-letter topic. */
+  private long total(String holder) throws NodeException {
+    RequestTarget peek =
+        channel.subject().at("/channel/peek").with("state", "dead").with("limit", 1);
+    return node.ask(peek, holder).read(Peek.class).get(0).total();
   }
 
   /** Builds one request. A dry run sends only one, because another would find the same messages. */
   private RequestTarget round(long wanted) {
     long most = Math.min(wanted, dryRun ? 10 * ROUND_MAX : ROUND_MAX);
-    return channel
-        .subject()
-        .at("/channel/redrive")
+    return filter
+        .addTo(channel.subject().at("/channel/redrive"))
         .with("limit", most)
-        .with("dry_run", dryRun)
-        .with("contains", contains)
-        .with("id", id);
+        .with("dry_run", dryRun);
   }
 
   private void print(Redriven whole) {
@@ -113,8 +119,23 @@ public final class RedriveCommand implements Callable<Integer> {
         outcome.deadLetterTopic(),
         whole.topic(),
         whole.channel());
-    if (outcome.left() > 0) {
-      out.printf("left %s%n", TextTable.count(outcome.left(), "other dead letter"));
+  }
+
+  /**
+   * Counts again, because a redrive that reaches its limit does not read the other dead letters.
+   */
+  private void printRemaining(NodeResponses holders, TopicName letters, boolean isAtLimit)
+      throws NodeException {
+    long remaining = 0;
+    for (String holder : holders.byNode().keySet()) {
+      remaining += total(holder);
+    }
+    if (remaining > 0) {
+      out.printf(
+          "%s%s left in %s%n",
+          isAtLimit ? "stopped at --limit=" + limit + "; " : "",
+          TextTable.count(remaining, "dead letter"),
+          letters);
     }
   }
 }

@@ -3,9 +3,12 @@ package io.herald.apps.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.protocol.text.TimeText;
+import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
+import java.util.List;
+import java.util.stream.Stream;
 
 /** The path and query of a request. */
 record RequestTarget(String text) {
@@ -27,6 +30,15 @@ record RequestTarget(String text) {
             + URLEncoder.encode(value.toString(), UTF_8));
   }
 
+  /** Adds a parameter once for each value. */
+  RequestTarget withEach(String name, List<String> values) {
+    RequestTarget all = this;
+    for (String value : values) {
+      all = all.with(name, value);
+    }
+    return all;
+  }
+
   /**
    * Adds a position in the topic's log, if given. Times are resolved in this machine's time zone,
    * which may differ from the node's.
@@ -41,6 +53,18 @@ record RequestTarget(String text) {
     } catch (IllegalArgumentException otherPlace) {
       return with(name, place); // the node validates it
     }
+  }
+
+  String path() {
+    return text.split("\\?", 2)[0];
+  }
+
+  /** The decoded values of a parameter. */
+  List<String> values(String name) {
+    return Stream.of(text.split("[?&]", -1))
+        .filter(parameter -> parameter.startsWith(name + "="))
+        .map(parameter -> URLDecoder.decode(parameter.substring(name.length() + 1), UTF_8))
+        .toList();
   }
 
   @Override

@@ -1,15 +1,17 @@
 package io.herald.apps.admin;
 
-import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.request.PartitionResults.Row;
+import io.herald.http.response.MessageResponse;
 import io.herald.http.response.ResponseBodies.Found;
 import io.herald.protocol.text.TimeText;
 import java.io.PrintStream;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -30,35 +32,40 @@ public final class SearchCommand implements Callable<Integer> {
   @Parameters(index = "1", arity = "0..1", paramLabel = "TEXT", description = "Same as --contains.")
   private String text;
 
-  @Option(
-      names = "--from",
-      paramLabel = "POSITION",
-      description = "Where to start: " + TimeText.FORMS + "; or offset:N or id:ID. [the oldest]")
-  private String from;
+  private static final class Filters {
+    @Option(
+        names = "--from",
+        paramLabel = "POSITION",
+        description = "Where to start: " + TimeText.FORMS + "; or offset:N or id:ID. [the oldest]")
+    private String from;
 
-  @Option(
-      names = "--to",
-      paramLabel = "TIME",
-      description = "Where to stop, in the same forms. [now]")
-  private String to;
+    @Option(
+        names = "--to",
+        paramLabel = "TIME",
+        description = "Where to stop, in the same forms. [now]")
+    private String to;
 
-  @Option(
-      names = "--contains",
-      paramLabel = "TEXT",
-      description = "Only messages whose body contains this text.")
-  private String contains;
+    @Option(
+        names = "--contains",
+        paramLabel = "TEXT",
+        description = "Only messages whose body contains this text.")
+    private String contains;
 
-  @Option(
-      names = "--field",
-      paramLabel = "A.B=VALUE",
-      description = "Only JSON messages with this value in this field.")
-  private String field;
+    @Option(
+        names = "--field",
+        paramLabel = "A.B=VALUE",
+        description = "Only JSON messages with this value in this field.")
+    private String field;
 
-  @Option(
-      names = "--header",
-      paramLabel = "NAME=VALUE",
-      description = "Only messages with this header.")
-  private String header;
+    @Option(
+        names = "--header",
+        paramLabel = "NAME=VALUE",
+        description = "Only messages with this header.")
+    private String header;
+  }
+
+  @ArgGroup(exclusive = false, validate = false, heading = "%nFilters:%n", order = 10)
+  private Filters only = new Filters();
 
   @Option(names = "--partition", paramLabel = "N", description = "Only this partition. [all]")
   private String partition;
@@ -88,13 +95,14 @@ public final class SearchCommand implements Callable<Integer> {
   }
 
   private RequestTarget target() {
-    String[] condition = field == null ? new String[2] : Arrays.copyOf(field.split("=", 2), 2);
+    String[] condition =
+        only.field == null ? new String[2] : Arrays.copyOf(only.field.split("=", 2), 2);
     return Subject.topic(spec, topic)
         .at("/message/search")
-        .withPlace("from", from)
-        .withPlace("to", to)
-        .with("contains", contains == null ? text : contains)
-        .with("header", header)
+        .withPlace("from", only.from)
+        .withPlace("to", only.to)
+        .with("contains", only.contains == null ? text : only.contains)
+        .with("header", only.header)
         .with("partition", partition)
         .with("limit", limit)
         .with("scan", scan)
@@ -102,46 +110,37 @@ public final class SearchCommand implements Callable<Integer> {
         .with("value", condition[1]);
   }
 
-  /** A searched range, and how to continue after it. */
-  private record RangeRow(@JsonUnwrapped Row<SearchedRange> row, String then) {
-    static RangeRow of(Row<SearchedRange> row, boolean isOneOfSeveral) {
-      SearchedRange range = row.answer();
-      return new RangeRow(
-          row,
-          range.isComplete()
-              ? "to the end"
-              : "continue with --partition=%d --from=offset:%d%s"
-                  .formatted(
-                      row.partition(),
-                      range.nextOffset(),
-                      isOneOfSeveral ? " --this-node --http=" + row.node() : ""));
+  private record Hit(String id, String node, Instant published, long size, String body) {
+    static Hit of(MessageResponse message) {
+      String body = TextTable.preview(message.body(), message.bodyEncoding());
+      return new Hit(message.id(), message.node(), message.publishedAt(), message.size(), body);
     }
   }
 
   private static List<String> lines(Found found) {
     List<String> lines = new ArrayList<>();
-    boolean areSeveral = found.lookedAt().stream().map(Row::node).distinct().count() > 1;
     if (found.messages().isEmpty()) {
       lines.add("no messages found");
     }
-    lines.addAll(
-        TextTable.of(found.messages())
-            .only(
-                "ID", "NODE", "PARTITION", "OFFSET", "PUBLISHED=PUBLISHED AT", "BYTES=SIZE", "BODY")
-            .lines());
+    lines.addAll(TextTable.of(found.messages().stream().map(Hit::of).toList()).lines());
     lines.add("");
     lines.addAll(
-        TextTable.of(found.lookedAt().stream().map(row -> RangeRow.of(row, areSeveral)).toList())
+        TextTable.of(found.lookedAt())
             .only(
-                "NODE",
-                "PARTITION",
-                "FROM OFFSET",
-                "NEXT OFFSET",
-                "LAST LOOKED AT=TO TIME",
-                "MESSAGES",
-                "BYTES",
-                "THEN")
+                "NODE", "PARTITION", "SEARCHED=MESSAGES", "SIZE=BYTES", "UP TO=TO TIME", "COMPLETE")
             .lines());
+    boolean areSeveral = found.lookedAt().stream().map(Row::node).distinct().count() > 1;
+    for (Row<SearchedRange> row : found.lookedAt()) {
+      if (!row.answer().isComplete()) {
+        String next =
+            "continue with --partition=%d --from=offset:%d%s"
+                .formatted(
+                    row.partition(),
+                    row.answer().nextOffset(),
+                    areSeveral ? " --this-node --server=" + row.node() : "");
+        lines.addAll(TextTable.wrapped(next));
+      }
+    }
     return lines;
   }
 }

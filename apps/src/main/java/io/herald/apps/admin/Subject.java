@@ -16,14 +16,14 @@ import picocli.CommandLine.Spec;
 
 /** The target of a command: a topic, or one of its channels if {@code channel} is not empty. */
 record Subject(String topic, String channel) {
-  private static final String RULE =
+  static final String RULE =
       " is 1 to 64 letters, digits, '.', '_' or '-', and may end in #ephemeral";
 
   static final class OfTopic {
     @Spec(Spec.Target.MIXEE)
     private CommandSpec spec;
 
-    @Parameters(index = "0", paramLabel = "TOPIC")
+    @Parameters(index = "0", paramLabel = "TOPIC", description = "The topic.")
     private String topic;
 
     Subject subject() {
@@ -34,7 +34,7 @@ record Subject(String topic, String channel) {
   static final class OfChannel {
     @Mixin private OfTopic topic;
 
-    @Parameters(index = "1", paramLabel = "CHANNEL")
+    @Parameters(index = "1", paramLabel = "CHANNEL", description = "The channel.")
     private String channel;
 
     Subject subject() {
@@ -67,19 +67,40 @@ record Subject(String topic, String channel) {
     return channel.isEmpty() ? ofTopic : ofTopic.with("channel", channel);
   }
 
+  /** A request to the topic's or the channel's endpoint for an action such as {@code pause}. */
+  RequestTarget to(String action) {
+    return at((channel.isEmpty() ? "/topic/" : "/channel/") + action);
+  }
+
   /** The channel name if there is one, otherwise the topic name. */
   String name() {
     return channel.isEmpty() ? topic : channel;
   }
 
-  /** Reports an action such as {@code paused}, and on how many nodes if there are several. */
-  String done(String action, List<String> nodes, boolean asJson) {
+  /**
+   * Reports an action such as {@code paused}, and on how many nodes if there are several.
+   *
+   * @param unchanged why the action had no effect, such as "is already paused"; otherwise empty
+   */
+  String done(String action, String unchanged, List<String> nodes, boolean asJson) {
     boolean isOne = nodes.size() < 2;
     if (!asJson) {
-      return action + " " + this + (isOne ? "" : " on " + nodes.size() + " nodes");
+      return (unchanged.isEmpty() ? action + " " + this : this + " " + unchanged)
+          + (isOne ? "" : " on " + nodes.size() + " nodes");
     }
     return HeraldJson.text(
-        new Done(topic, channel.isEmpty() ? null : channel, action, isOne ? List.of() : nodes));
+        new Done(
+            topic,
+            channel.isEmpty() ? null : channel,
+            unchanged.isEmpty() ? action : "nothing",
+            isOne ? List.of() : nodes));
+  }
+
+  /** Says that the topic or channel does not exist. */
+  String missing() {
+    return "topic "
+        + topic
+        + (channel.isEmpty() ? " does not exist" : " has no channel " + channel);
   }
 
   @Override

@@ -2,12 +2,12 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.herald.broker.inspect.DescribePartition.Age;
-import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.Printable;
 import java.lang.reflect.RecordComponent;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,15 +20,26 @@ import java.util.stream.Stream;
 /**
  * Prints records as a table. Each component becomes a column; for example, {@code lagBytes} becomes
  * LAG BYTES. Empty and unknown values are shown as dashes. The NODE column is shown only if its
- * values differ.
+ * values differ. Lines are at most {@value #WIDTH} characters long, and nothing is cut off.
  */
 public final class TextTable {
+  static final int WIDTH = 80;
+
+  /**
+   * A longer cell may push the rest of its row to the next line, instead of widening its column.
+   */
+  private static final int LONG_CELL = 24;
+
+  /** The narrowest column in which a text is wrapped; otherwise it moves below its row. */
+  private static final int WRAPPED_MIN = 40;
+
+  private static final int PREVIEW_MAX = 150;
   private static final String GAP = "  ";
   private static final String NOTHING = "-";
   private static final String NODE = "NODE";
 
-  /** The NODE value of a totals row. */
-  static final String ALL_NODES = "all";
+  /** A body that does not fit moves below its row, never to a second table. */
+  private static final String BODY = "BODY";
 
   private final List<Map<String, String>> rows;
 
@@ -39,6 +50,14 @@ public final class TextTable {
   /** Formats a count: "1 partition", "2 partitions". */
   static String count(long number, String thing) {
     return number + " " + thing + (number == 1 ? "" : "s");
+  }
+
+  /** The start of a message body. */
+  static String preview(String body, String encoding) {
+    String text = encoding.equals("base64") ? "base64:" + body : body;
+    return text.codePointCount(0, text.length()) <= PREVIEW_MAX
+        ? text
+        : text.substring(0, text.offsetByCodePoints(0, PREVIEW_MAX)) + "...";
   }
 
   static TextTable of(List<? extends Record> records) {
@@ -58,7 +77,12 @@ public final class TextTable {
         value = words.stream().map(Object::toString).collect(Collectors.joining(","));
       }
       if (!component.getAccessor().isAnnotationPresent(JsonUnwrapped.class)) {
-        cells.put(title(component.getName()), text(value));
+        boolean isSize = component.getName().matches("size|bytes|.*Bytes");
+        cells.put(
+            title(component.getName()),
+            isSize && value instanceof Number bytes && bytes.longValue() >= 0
+                ? Human.size(bytes.longValue())
+                : text(value));
       } else if (value instanceof Map<?, ?> columns) {
         columns.forEach((name, cell) -> cells.put(title(name.toString()), text(cell)));
       } else if (value != null) {
@@ -95,8 +119,13 @@ public final class TextTable {
     } else if (value instanceof Enum<?> word) {
       return word.name().toLowerCase(Locale.ROOT);
     } else if (value instanceof Age age) {
-      long millis = Duration.between(age.since(), Instant.now()).toMillis();
-      return GoDuration.format(Duration.ofMillis(millis));
+      return Human.duration(Duration.between(age.since(), Instant.now()));
+    } else if (value instanceof Duration time) {
+      return Human.duration(time);
+    } else if (value instanceof Instant time) {
+      return Human.time(time);
+    } else if (value instanceof Double rate) {
+      return Human.rate(rate);
     } else if (value instanceof Collection<?> all) {
       return Integer.toString(all.size());
     }
@@ -123,12 +152,22 @@ public final class TextTable {
   TextTable filled() {
     String[] columns =
         rows.stream()
-            .flatMap(row -> row.entrySet().stream())
-            .filter(cell -> !cell.getValue().equals(NOTHING))
-            .map(Map.Entry::getKey)
+            .flatMap(row -> row.keySet().stream())
             .distinct()
+            .filter(
+                column ->
+                    rows.stream()
+                        .anyMatch(row -> !row.getOrDefault(column, NOTHING).equals(NOTHING)))
             .toArray(String[]::new);
     return only(columns);
+  }
+
+  /** Removes a column if it is empty or "no" in every row. */
+  TextTable optional(String column) {
+    if (rows.stream().allMatch(row -> List.of(NOTHING, "no").contains(row.get(column)))) {
+      rows.forEach(row -> row.remove(column));
+    }
+    return this;
   }
 
   /** The titles and one line per row; nothing if there are no rows. */
@@ -137,7 +176,7 @@ public final class TextTable {
       return List.of();
     }
     Stream<String> nodes = rows.stream().map(row -> row.get(NODE));
-    if (nodes.filter(node -> !ALL_NODES.equals(node)).distinct().count() < 2) {
+    if (nodes.distinct().count() < 2) {
       rows.forEach(row -> row.remove(NODE));
     }
     List<List<String>> all = new ArrayList<>();
@@ -146,21 +185,105 @@ public final class TextTable {
     return lines(all);
   }
 
-  /** Aligns rows that have the same number of cells. */
+  /**
+   * Aligns rows that have the same number of cells. Columns that do not fit continue in a second
+   * table, which repeats the first column.
+   */
   public static List<String> lines(List<List<String>> rows) {
-    return rows.stream().map(row -> line(rows, row)).toList();
+    int[] widths = widths(rows);
+    int fitting = widths.length;
+    while (fitting > 2 && total(widths, fitting) > WIDTH) {
+      fitting--;
+    }
+    List<String> lines = new ArrayList<>();
+    List<List<String>> rest = new ArrayList<>();
+    for (List<String> row : rows) {
+      lines.addAll(lines(row.subList(0, fitting), widths));
+      rest.add(Stream.concat(Stream.of(row.get(0)), row.stream().skip(fitting)).toList());
+    }
+    if (fitting < widths.length) {
+      lines.add("");
+      lines.addAll(lines(rest));
+    }
+    return lines;
   }
 
-  private static String line(List<List<String>> rows, List<String> row) {
-    StringBuilder line = new StringBuilder();
+  /** The widths of the columns, disregarding as few of the long cells as possible. */
+  private static int[] widths(List<List<String>> rows) {
+    int last = rows.get(0).size() - 1;
+    int[] widths = new int[last + 1];
+    Arrays.setAll(widths, column -> width(rows, column, Integer.MAX_VALUE));
+    String title = rows.get(0).get(last);
+    widths[last] = widths[last] > LONG_CELL || title.equals(BODY) ? title.length() : widths[last];
+    while (total(widths, widths.length) > WIDTH) {
+      int widest = 0;
+      for (int column = 1; column < last; column++) {
+        widest = widths[column] > widths[widest] ? column : widest;
+      }
+      if (widths[widest] <= LONG_CELL) {
+        break;
+      }
+      widths[widest] = width(rows, widest, widths[widest] - 1);
+    }
+    return widths;
+  }
+
+  private static int total(int[] widths, int columns) {
+    return Arrays.stream(widths, 0, columns).sum() + GAP.length() * (columns - 1);
+  }
+
+  private static int width(List<List<String>> rows, int column, int max) {
+    return rows.stream()
+        .mapToInt(row -> row.get(column).length())
+        .filter(length -> length <= max)
+        .max()
+        .orElse(0);
+  }
+
+  private static List<String> lines(List<String> row, int[] widths) {
+    List<String> lines = new ArrayList<>();
+    String line = "";
+    int start = 0;
     for (int column = 0; column < row.size(); column++) {
       String cell = row.get(column);
-      line.append(cell).append(" ".repeat(width(rows, column) - cell.length())).append(GAP);
+      boolean isProse = WIDTH - start >= WRAPPED_MIN && cell.contains(" ");
+      int indent =
+          start + cell.length() <= WIDTH || isProse ? start : Math.min(start, GAP.length());
+      for (String piece : wrapped(cell, WIDTH - indent)) {
+        if (!line.isEmpty() && line.length() + GAP.length() > indent) {
+          lines.add(line);
+          line = "";
+        }
+        line += " ".repeat(indent - line.length()) + piece;
+      }
+      start += widths[column] + GAP.length();
     }
-    return line.toString().stripTrailing();
+    lines.add(line.stripTrailing());
+    return lines;
   }
 
-  private static int width(List<List<String>> rows, int column) {
-    return rows.stream().mapToInt(row -> row.get(column).length()).max().orElse(0);
+  /** The lines, followed by a node's warnings. */
+  static List<String> withWarnings(List<String> lines, List<String> warnings) {
+    List<String> all = new ArrayList<>(lines);
+    warnings.forEach(warning -> all.addAll(wrapped("warning: " + Printable.of(warning))));
+    return all;
+  }
+
+  /** Breaks a sentence into lines that fit. */
+  static List<String> wrapped(String text) {
+    return wrapped(text, WIDTH);
+  }
+
+  private static List<String> wrapped(String text, int width) {
+    List<String> lines = new ArrayList<>();
+    String rest = text;
+    while (rest.length() > width) {
+      int space = rest.lastIndexOf(' ', width);
+      int end = Character.isLowSurrogate(rest.charAt(width)) ? width - 1 : width;
+      lines.add(rest.substring(0, space > 0 ? space : end));
+      rest = rest.substring(space > 0 ? space + 1 : end);
+    }
+    lines.add(rest);
+    return lines;
   }
 }

@@ -5,12 +5,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.inspect.DescribePartition.AppliedSettings;
 import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionContents;
+import io.herald.broker.inspect.DescribePartition.TopicOrder;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.config.TopicSettings.WhenFull;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.Declared;
 import io.herald.http.response.ResponseBodies.TopicDescription;
-import io.herald.protocol.text.GoDuration;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -20,8 +20,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.constructor.SafeConstructor;
@@ -46,11 +48,27 @@ public final class TopicCommand extends CommandGroup {
     this.confirmation = confirmation;
   }
 
-  @Command(name = "list", description = "List all topics.")
-  void list(@Mixin NodeOptions node) throws NodeException {
-    NodeStats stats = NodeStats.ofAll(node);
-    node.printNames(out, "topics", stats.topics());
-    stats.requireAll();
+  @Command(name = "list", description = "List the topics with their depths, consumers and rates.")
+  void list(@Mixin NodeOptions node, @Mixin Traffic.Interval interval) throws NodeException {
+    Traffic traffic = interval.measure(node, null);
+    TextTable table =
+        TextTable.of(traffic.topics())
+            .only(
+                "TOPIC",
+                "CHANNELS",
+                "DEPTH",
+                "CONSUMERS",
+                "IN/S=IN RATE",
+                "OUT/S=OUT RATE",
+                "SIZE=BYTES",
+                "PAUSED",
+                "ORDERED")
+            .optional("ORDERED");
+    node.print(
+        out,
+        Map.of("topics", traffic.topics()),
+        traffic.topics().isEmpty() ? List.of("no topics") : table.lines());
+    traffic.responses().requireAll();
   }
 
   @Command(name = "create", description = "Create a topic if it does not exist.")
@@ -80,8 +98,29 @@ public final class TopicCommand extends CommandGroup {
             .at("/topic/create")
             .with("partition_num", partitions == 0 ? null : partitions)
             .with("ordered", ordered ? "true" : null);
+    int before = partitions(node.client(), subject);
     node.client().change(target);
-    out.println(subject.done("created", List.of(), node.isJson()));
+    // Also checks a new topic, which someone else may have created in the meantime.
+    int actual = before > 0 || partitions == 0 ? before : partitions(node.client(), subject);
+    String exists = "already exists with " + TextTable.count(actual, "partition");
+    if (partitions > 0 && actual > 0 && actual != partitions) {
+      String advice =
+          actual < partitions ? "use herald topic expand to add more" : "it cannot shrink";
+      throw new NodeException("%s %s, not %d; %s".formatted(subject, exists, partitions, advice));
+    }
+    out.println(subject.done("created", before > 0 ? exists : "", List.of(), node.isJson()));
+  }
+
+  /** The number of partitions; 0 if the node does not have the topic or cannot describe it. */
+  private static int partitions(NodeClient client, Subject topic) throws NodeException {
+    try {
+      return client.search(topic.to("describe")).path("partitions").size();
+    } catch (NodeException failure) {
+      if (failure.isNotFound() || failure.isPermanent()) {
+        return 0;
+      }
+      throw failure;
+    }
   }
 
   @Command(
@@ -91,7 +130,7 @@ public final class TopicCommand extends CommandGroup {
         "Topics, channels and settings that are not in the file are left unchanged." + " Example:",
         "",
         "  orders:",
-        "    partitions: 4          # minimum [the node's --default-partitions]",
+        "    partitions: 4          # at least this many",
         "    ordered: true          # only when the topic is created",
         "    retention-age: 168h    # any setting of herald topic config",
         "    channels:",
@@ -136,7 +175,9 @@ public final class TopicCommand extends CommandGroup {
         Declared::plus,
         done -> {
           String changes = String.join(", ", done.changes());
-          return List.of(subject + ": " + (changes.isEmpty() ? "unchanged" : changes));
+          return TextTable.withWarnings(
+              List.of(subject + ": " + (changes.isEmpty() ? "unchanged" : changes)),
+              done.warnings());
         });
   }
 
@@ -165,7 +206,7 @@ public final class TopicCommand extends CommandGroup {
 
   @Command(
       name = "expand",
-      description = "Add partitions to a topic; keys may move to other partitions.")
+      description = "Add partitions to a topic. Ordered keys stay on their partitions.")
   void expand(
       @Mixin NodeOptions node,
       @Mixin Subject.OfTopic topic,
@@ -174,11 +215,38 @@ public final class TopicCommand extends CommandGroup {
               paramLabel = "N",
               required = true,
               description = "The new number of partitions, at most 1024; it cannot shrink.")
-          int partitions)
+          int partitions,
+      @Option(
+              names = "--remap-keys",
+              description =
+                  "Spread ordered keys over all partitions. Stop the publishers and let the"
+                      + " channels drain first, or messages may be reordered.")
+          boolean remapsKeys)
       throws NodeException {
     Subject subject = topic.subject();
-    String path = "/topic/partition/expand?partition_num=" + partitions;
-    node.act(out, subject, path, "expanded");
+    boolean hasThem =
+        node.ask(subject.to("describe")).byNode().values().stream()
+            .allMatch(described -> described.path("partitions").size() == partitions);
+    NodeResponses responses =
+        node.change(
+            subject
+                .to("partition/expand")
+                .with("partition_num", partitions)
+                .with("remap-keys", remapsKeys ? "true" : null));
+    String state = "already has " + TextTable.count(partitions, "partition");
+    Set<String> warnings = new LinkedHashSet<>();
+    for (JsonNode answer : responses.byNode().values()) {
+      answer.path("warnings").forEach(warning -> warnings.add(warning.asText()));
+    }
+    String done =
+        subject.done(
+            hasThem ? "remapped" : "expanded",
+            hasThem && !remapsKeys ? state : "",
+            List.copyOf(responses.byNode().keySet()),
+            node.isJson());
+    TextTable.withWarnings(List.of(done), node.isJson() ? List.of() : List.copyOf(warnings))
+        .forEach(out::println);
+    responses.requireAll();
   }
 
   @Command(
@@ -206,12 +274,12 @@ public final class TopicCommand extends CommandGroup {
 
   @Command(name = "pause", description = "Stop passing a topic's messages to its channels.")
   void pause(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
-    node.act(out, topic.subject(), "/topic/pause", "paused");
+    node.pause(out, topic.subject(), true);
   }
 
   @Command(name = "unpause", description = "Resume a paused topic.")
   void unpause(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
-    node.act(out, topic.subject(), "/topic/unpause", "unpaused");
+    node.pause(out, topic.subject(), false);
   }
 
   @Command(name = "empty", description = "Drop the messages of a topic and of its channels.")
@@ -219,7 +287,7 @@ public final class TopicCommand extends CommandGroup {
       @Mixin NodeOptions node, @Mixin Subject.OfTopic topic, @Mixin Confirmation.Consent consent)
       throws NodeException {
     confirmation.demand(spec, consent.isGiven(), "empty", topic.subject());
-    node.act(out, topic.subject(), "/topic/empty", "emptied");
+    node.empty(out, topic.subject());
   }
 
   @Command(name = "delete", description = "Delete a topic with its channels and messages.")
@@ -227,7 +295,7 @@ public final class TopicCommand extends CommandGroup {
       @Mixin NodeOptions node, @Mixin Subject.OfTopic topic, @Mixin Confirmation.Consent consent)
       throws NodeException {
     confirmation.demand(spec, consent.isGiven(), "delete", topic.subject());
-    node.act(out, topic.subject(), "/topic/delete", "deleted");
+    node.delete(out, topic.subject());
   }
 
   /**
@@ -237,58 +305,81 @@ public final class TopicCommand extends CommandGroup {
     AppliedSettings settings = topic.settings();
     long nodes = topic.partitions().stream().map(Row::node).distinct().count();
     List<String> lines = new ArrayList<>();
-    lines.add(
-        "topic %s: %s, %s in %s%s%s"
-            .formatted(
-                topic.topic(),
-                TextTable.count(topic.messages(), "message"),
-                TextTable.count(topic.bytes(), "byte"),
-                TextTable.count(topic.partitions().size(), "partition"),
-                nodes < 2 ? "" : " on " + nodes + " nodes",
-                topic.isPaused() ? ", paused" : ""));
-    lines.add(
-        "finished messages are kept for %s%s; %s%s"
-            .formatted(
-                duration(settings.retentionAgeMs()),
-                settings.retentionBytes() == 0
-                    ? ""
-                    : " and up to " + settings.retentionBytes() + " bytes per partition",
-                limit(settings),
-                settings.ttlMs() == 0
-                    ? ""
-                    : "; no message is delivered after " + duration(settings.ttlMs())));
+    lines.addAll(
+        TextTable.wrapped(
+            "topic %s: %s, %s in %s%s%s%s"
+                .formatted(
+                    topic.topic(),
+                    TextTable.count(topic.messages(), "message"),
+                    Human.size(topic.bytes()),
+                    TextTable.count(topic.partitions().size(), "partition"),
+                    nodes < 2 ? "" : " on " + nodes + " nodes",
+                    topic.order().isOrdered() ? ", ordered" : "",
+                    topic.isPaused() ? ", paused" : "")));
+    lines.addAll(
+        TextTable.wrapped(
+            "finished messages are kept for %s%s; %s%s"
+                .formatted(
+                    duration(settings.retentionAgeMs()),
+                    settings.retentionBytes() == 0
+                        ? ""
+                        : " and up to " + Human.size(settings.retentionBytes()) + " per partition",
+                    limit(settings),
+                    settings.ttlMs() == 0
+                        ? ""
+                        : "; no message is delivered after " + duration(settings.ttlMs()))));
+    order(topic).forEach(sentence -> lines.addAll(TextTable.wrapped(sentence)));
     lines.add("");
     lines.addAll(
         TextTable.of(topic.partitions())
-            .only(
-                "NODE",
-                "PARTITION",
-                "FIRST OFFSET",
-                "NEXT OFFSET",
-                "BYTES",
-                "SEGMENTS",
-                "HELD",
-                "OLDEST=OLDEST MESSAGE AT")
+            .only("NODE", "PARTITION", "MESSAGES", "SIZE=BYTES", "HELD", "OLDEST=OLDEST MESSAGE AT")
             .lines());
     if (!topic.channels().isEmpty()) {
       lines.add("");
       lines.addAll(
           TextTable.of(channels(topic))
               .only(
-                  "CHANNEL",
-                  "NODE",
-                  "PARTITION",
+                  "CHANNEL=NAME",
                   "DEPTH",
                   "IN FLIGHT",
                   "DEFERRED",
                   "DROPPED",
-                  "LAG=LAG MESSAGES",
-                  "LAG BYTES",
-                  "OLDEST UNFINISHED=OLDEST UNFINISHED AGE MS",
+                  "LAG=LAG BYTES",
+                  "OLDEST=OLDEST UNFINISHED AGE MS",
                   "PAUSED")
               .lines());
     }
     return lines;
+  }
+
+  /** What each channel is ordered by, and the limits of that order. */
+  private static List<String> order(TopicDescription topic) {
+    List<String> sentences = new ArrayList<>();
+    for (ChannelLag sum : topic.channels()) {
+      boolean differs =
+          topic.partitions().stream()
+              .flatMap(partition -> partition.answer().channels().stream())
+              .anyMatch(
+                  part ->
+                      part.channel().equals(sum.channel())
+                          && !part.orderBy().equals(sum.orderBy()));
+      if (!sum.orderBy().isEmpty()) {
+        sentences.add(
+            "channel %s is ordered by %s%s"
+                .formatted(sum.channel(), sum.orderBy(), differs ? ", but not on all nodes" : ""));
+      }
+    }
+    TopicOrder order = topic.order();
+    if (topic.isOrderPerNode() && (order.isOrdered() || !sentences.isEmpty())) {
+      sentences.add("order holds per node: publish all messages of a key to the same node");
+    }
+    if (topic.partitions().stream().anyMatch(row -> row.partition() >= order.keyPartitions())) {
+      sentences.add(
+          order.keyPartitions() == 1
+              ? "messages with a key go only to partition 0"
+              : "messages with a key go only to partitions 0 to " + (order.keyPartitions() - 1));
+    }
+    return sentences;
   }
 
   private static String limit(AppliedSettings settings) {
@@ -298,24 +389,24 @@ public final class TopicCommand extends CommandGroup {
             : "the oldest messages are dropped";
     return settings.limitBytes() == 0
         ? "a partition may grow without limit"
-        : "at " + settings.limitBytes() + " bytes per partition " + action;
+        : "at " + Human.size(settings.limitBytes()) + " per partition " + action;
   }
 
-  private record ChannelRow(String node, String partition, @JsonUnwrapped ChannelLag lag) {}
+  private record ChannelRow(String name, @JsonUnwrapped ChannelLag lag) {}
 
   /** One row for each channel, and one for each partition if there are several. */
   private static List<ChannelRow> channels(TopicDescription topic) {
     List<ChannelRow> rows = new ArrayList<>();
+    boolean areSeveral = topic.partitions().stream().map(Row::node).distinct().count() > 1;
     for (ChannelLag sum : topic.channels()) {
-      rows.add(new ChannelRow(TextTable.ALL_NODES, "all", sum));
+      rows.add(new ChannelRow(sum.channel().value(), sum));
       if (topic.partitions().size() > 1) {
         for (Row<PartitionContents> partition : topic.partitions()) {
+          String name =
+              (areSeveral ? "  " + partition.node() + "/" : "  partition ") + partition.partition();
           partition.answer().channels().stream()
               .filter(part -> part.channel().equals(sum.channel()))
-              .map(
-                  part ->
-                      new ChannelRow(
-                          partition.node(), Integer.toString(partition.partition()), part))
+              .map(part -> new ChannelRow(name, part))
               .forEach(rows::add);
         }
       }
@@ -324,6 +415,6 @@ public final class TopicCommand extends CommandGroup {
   }
 
   private static String duration(long millis) {
-    return GoDuration.format(Duration.ofMillis(millis));
+    return Human.duration(Duration.ofMillis(millis));
   }
 }

@@ -53,21 +53,36 @@ public final class TraceCommand implements Callable<Integer> {
     }
   }
 
-  private record Happened(ChannelName channel, @JsonUnwrapped TimelineEvent event) {}
+  private record Happened(
+      ChannelName channel, String at, String event, int attempts, String client, String address) {
+    /** Keeps the milliseconds, because events follow each other quickly. */
+    static Happened of(ChannelName channel, TimelineEvent event) {
+      return new Happened(
+          channel,
+          event.at().toString(),
+          event.event(),
+          event.attempts(),
+          event.clientId(),
+          event.remoteAddress());
+    }
+  }
 
   private static List<String> lines(Trace trace) {
     MessageResponse message = trace.message();
     List<String> lines = new ArrayList<>();
+    lines.addAll(
+        TextTable.wrapped(
+            "message %s of %s: partition %d, offset %d"
+                .formatted(message.id(), trace.topic(), message.partition(), message.offset())));
     lines.add(
-        "message %s of %s: partition %d, offset %d, published %s by %s, %d bytes"
+        "published %s by %s, %s"
             .formatted(
-                message.id(),
-                trace.topic(),
-                message.partition(),
-                message.offset(),
-                message.publishedAt(),
+                Human.time(message.publishedAt()),
                 message.publishedBy(),
-                message.size()));
+                Human.size(message.size())));
+    if (message.key() != null) {
+      lines.add("key: " + TextNode.valueOf(message.key()));
+    }
     if (!message.headers().isEmpty()) {
       lines.add("headers: " + Headers.toJson(message.headers()));
     }
@@ -84,11 +99,14 @@ public final class TraceCommand implements Callable<Integer> {
     lines.addAll(TextTable.of(trace.channels().stream().map(Placed::of).toList()).filled().lines());
     List<Happened> timeline =
         trace.channels().stream()
-            .flatMap(each -> each.timeline().stream().map(at -> new Happened(each.channel(), at)))
+            .flatMap(each -> each.timeline().stream().map(at -> Happened.of(each.channel(), at)))
             .toList();
     if (!timeline.isEmpty()) {
       lines.add("");
-      lines.addAll(TextTable.of(timeline).lines());
+      lines.addAll(
+          TextTable.of(timeline)
+              .only("CHANNEL", "AT", "EVENT", "ATTEMPT=ATTEMPTS", "CLIENT", "ADDRESS")
+              .lines());
     }
     return lines;
   }

@@ -2,11 +2,11 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.broker.ReplicaReport;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.Discrepancy;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.request.PartitionResults.Row;
+import io.herald.cluster.membership.ReplicaReport;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.ConsistencyReport;
 import io.herald.http.response.ResponseBodies.OfTopic;
@@ -19,7 +19,9 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -38,7 +40,8 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "verify",
     description = {
-      "Check that each channel accounts for all of its messages: published ="
+      "Check message counts, replicas or a data directory.",
+      "Each channel must account for all of its messages: published ="
           + " finished + dropped + ready + in flight + deferred + dead-lettered +"
           + " expired.",
       "With --replicas, compare the data on all replicas of a replicated store.",
@@ -56,6 +59,9 @@ public final class VerifyCommand implements Callable<Integer> {
   private static final int DIFFERENT = 1;
   private static final int NOT_ASKED = 2;
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  private static final List<String> RARE_COUNTS =
+      List.of("deferred", "dropped", "deadLettering", "deadLettered", "expired", "skipped", "held");
 
   private final PrintStream out;
   private final PrintStream err;
@@ -136,7 +142,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
       }
     }
-    List<String> lines = new ArrayList<>(TextTable.of(rows).lines());
+    List<String> lines = new ArrayList<>(table(rows).lines());
     int differences = 0;
     for (CountsRow row : rows) {
       for (Discrepancy difference : row.counts().differences()) {
@@ -151,6 +157,36 @@ public final class VerifyCommand implements Callable<Integer> {
             + " in "
             + TextTable.count(rows.size(), "channel"));
     return lines;
+  }
+
+  private record Shown(
+      String channel, String node, int partition, @JsonUnwrapped Map<String, Long> counts) {}
+
+  /** The counts, without the rare ones that are zero in every row. */
+  private static TextTable table(List<CountsRow> rows) {
+    List<Shown> shown = new ArrayList<>();
+    for (CountsRow row : rows) {
+      ChannelMessageCounts of = row.counts();
+      Map<String, Long> counts = new LinkedHashMap<>();
+      counts.put("published", of.published());
+      counts.put("finished", of.finished());
+      counts.put("ready", of.ready());
+      counts.put("inFlight", of.inFlight());
+      counts.put("deferred", of.deferred());
+      counts.put("dropped", of.dropped());
+      counts.put("deadLettering", of.deadLettering());
+      counts.put("deadLettered", of.deadLettered());
+      counts.put("expired", of.expired());
+      counts.put("skipped", of.skipped());
+      counts.put("held", of.held());
+      shown.add(new Shown(row.topic() + "/" + of.channel(), row.node(), row.partition(), counts));
+    }
+    for (String rare : RARE_COUNTS) {
+      if (shown.stream().allMatch(row -> row.counts().get(rare) == 0)) {
+        shown.forEach(row -> row.counts().remove(rare));
+      }
+    }
+    return TextTable.of(shown);
   }
 
   private static String text(Discrepancy difference) {
@@ -258,9 +294,13 @@ public final class VerifyCommand implements Callable<Integer> {
         return;
       }
       out.println(
-          "read %d records in %d files of %d logs (%d bytes), and %d snapshots"
+          "read %d records in %d files of %d logs (%s), and %d snapshots"
               .formatted(
-                  seen.records(), seen.files(), seen.logs(), seen.bytes(), seen.snapshots()));
+                  seen.records(),
+                  seen.files(),
+                  seen.logs(),
+                  Human.size(seen.bytes()),
+                  seen.snapshots()));
       if (seen.waitingBatches() > 0) {
         out.println(
             ("%d batches in the commit log will be written to their logs at the next"

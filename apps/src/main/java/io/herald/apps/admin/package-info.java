@@ -2,8 +2,8 @@
  * Commands that call a running node over HTTP.
  *
  * <pre>
- * TopicCommand │ ChannelCommand │ MessageCommand │ Status
- *      │ NodeOptions, CallerOptions: the node's address, credentials
+ * TopicCommand │ ChannelCommand │ PublishCommand │ TailCommand │ StatusCommand …
+ *      │ NodeOptions, ServerOptions: the node's address, credentials
  *      └─► NodeClient ─► RequestTarget ─► the node; a failure is a one-line NodeException
  * </pre>
  */

@@ -5,10 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.broker.stats.LogLimit;
 import io.herald.broker.tls.ClientTls;
 import io.herald.config.AuthSettings;
-import io.herald.persistence.journal.DaemonThread;
+import io.herald.config.DaemonThread;
+import io.herald.config.LogLimit;
 import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.text.Printable;

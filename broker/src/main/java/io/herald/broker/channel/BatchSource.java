@@ -15,6 +15,8 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedSet;
+import java.util.TreeSet;
 
 /**
  * Supplies a channel with its unread messages, and tracks their count. They come from the batch
@@ -75,6 +77,7 @@ final class BatchSource {
     this.foreign = foreign;
     this.deferred = deferred;
     this.readableTo = ledger.readOffset();
+    deferred.exclude(ledger.cancelledUnread());
   }
 
   /** The offset after the last readable message. */
@@ -97,13 +100,28 @@ final class BatchSource {
   /** Makes previously published messages readable to the channel. */
   long makeReadable(Channel.ReadableTo readable, long foreignCount) {
     deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
+    deferred.exclude(ledger.cancelledUnread());
     return makeReadable(readable.offset(), foreignCount);
   }
 
-  /** Number of unread messages, excluding those known to be deferred or for other channels. */
+  /** Updates the counts after the ledger was asked to cancel or drop these messages. */
+  void cancelled(List<Long> offsets) {
+    SortedSet<Long> unread = new TreeSet<>(offsets);
+    unread.retainAll(ledger.cancelledUnread());
+    deferred.exclude(unread);
+  }
+
+  /**
+   * Number of unread messages, excluding those known to be cancelled, deferred or for other
+   * channels.
+   */
   long unread() {
     long ahead = restores.count(ledger.readOffset(), readableTo);
-    return ahead <= 0 ? 0 : ahead - foreign.countFrom(ledger.readOffset()) - unreadDeferred();
+    if (ahead <= 0) {
+      return 0;
+    }
+    long notForIt = foreign.countFrom(ledger.readOffset()) + ledger.cancelledUnread().size();
+    return Math.max(0, ahead - notForIt - unreadDeferred());
   }
 
   long unreadDeferred() {
@@ -115,15 +133,18 @@ final class BatchSource {
     return deferred.spans(ledger.readOffset(), NodeClock.millis());
   }
 
-  /** Unread messages, excluding those known to be deferred or for other channels. */
+  /** Unread messages, excluding those known to be cancelled, deferred or for other channels. */
   OffsetRanges unreadReady() {
     long now = NodeClock.millis();
     List<DeferredSpan> later =
         unreadDeferrals().stream()
-            .filter(span -> span.count() == span.to() - span.from() && span.dueMillis() > now)
+            .filter(span -> span.dueMillis() > now)
+            .filter(
+                span -> span.count() + span.cancelled().offsetCount() == span.to() - span.from())
             .toList();
     return DeferredSpan.offsets(later)
         .union(foreign.known())
+        .union(OffsetRanges.copyOf(ledger.cancelledUnread()))
         .union(restores.gaps())
         .gapsWithin(ledger.readOffset(), readableTo);
   }
@@ -200,7 +221,7 @@ final class BatchSource {
     countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, heldBytes);
     if (countedBytes > 0 && HeapBudget.READ_AHEAD.isExceeded()) {
       clear();
-      if (ledger.capacity() > 0) { // no ready consumer accepts them, so rereading would not help
+      if (ledger.wantsUnread()) { // no ready consumer accepts them, so rereading would not help
         pause();
       }
     }
@@ -262,7 +283,7 @@ final class BatchSource {
     countHeld();
     boolean isNeeded =
         batches.isEmpty()
-            ? ledger.capacity() > 0 || isAgeWanted
+            ? ledger.wantsUnread() || isAgeWanted
             : reading != null && batches.size() == 1;
     if (isAsking || !hasUnread() || !isNeeded) {
       return;

@@ -19,6 +19,7 @@ import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
+import io.herald.broker.delivery.Order;
 import io.herald.broker.delivery.Proximity;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.keeper.EventKeeper;
@@ -27,6 +28,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
+import io.herald.broker.request.FailMessages;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.request.StoredCursor;
@@ -37,8 +39,9 @@ import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.UndeliveredResponder;
-import io.herald.broker.wire.NodeMessage;
-import io.herald.broker.wire.RemoteWatch;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
@@ -47,10 +50,10 @@ import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.timeline.TimelineEntry;
 import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageId;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -216,9 +219,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         new Limits(
             shared.broker().maxDeferredPerChannel(),
             shared.broker().maxMsgTimeout().toMillis(),
-            shared.broker().maxReqTimeout().toMillis(),
-            spec.isOrdered());
-    this.ledger = new ChannelLedger(limits, opened, new SplittableRandom());
+            shared.broker().maxReqTimeout().toMillis());
+    Order order = ChannelOrder.of(spec, opening.config.channel());
+    this.ledger = new ChannelLedger(limits, opened, new SplittableRandom(), order);
     this.delivery =
         new Delivery(parts, ledger, opening.foreign, opening.deferred, opened.replayedTo(), stats);
     this.deadLetters = new DeadLetterPublisher(parts, ledger);
@@ -273,6 +276,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     private final ChannelCursor cursor;
     private final ForeignMessages foreign = new ForeignMessages();
     private final DeferredAhead deferred = new DeferredAhead(DeferredAhead.EXACT_MAX);
+    private final Runnable counted; // lets /stats respond
     private Configured config;
     private ReadableTo first; // null until the partition has sent the end of the log
     private ReadableTo newest; // the latest end of the log, if it has advanced since the first
@@ -289,6 +293,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       this.spec = parts.spec();
       this.config = config;
       TopicContext shared = parts.shared();
+      this.counted = shared.stats().channelIsLoading();
       this.cursor =
           new ChannelCursor(
               parts.actor(),
@@ -305,6 +310,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     public Behavior<Command> onSignal(Signal signal) {
       if (signal == PostStop.instance()) {
         refuseWaiting(afterFailure(parts));
+        counted.run();
       }
       return Behaviors.unhandled();
     }
@@ -337,6 +343,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         return Behaviors.stopped();
       } else if (command instanceof ChannelCursor.Answered answered) {
         CursorState opened = cursor.answered(answered);
+        if (answered.reply().isFailure()) {
+          counted.run();
+        }
         if (opened == null && parts.shared().store().store() == StoreSettings.Kind.EMBEDDED) {
           onLoadFailed(answered.reply()); // with Cassandra, requests wait until it recovers
         }
@@ -399,6 +408,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         channel.end(Phase.DRAINING, getContext().getSystem().ignoreRef());
       }
       channel.proceed();
+      counted.run();
       return early.unstashAll(channel);
     }
   }
@@ -512,9 +522,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   private void onAsk(Ask ask) {
-    while (!asked.isEmpty() && asked.element().replyTo().isAnswered()) {
-      asked.remove();
-    }
+    // Not only from the head, which may wait indefinitely for a full dead-letter topic.
+    asked.removeIf(earlier -> earlier.replyTo().isAnswered());
     asked.add(ask);
     ask.task().handle(requests, ask.replyTo());
   }
@@ -530,6 +539,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       deadLetters.publishNext();
     }
     delivery.publishStats();
+    deadLetters.answerWaiters();
     scheduleTick();
     cursor.scheduleFlush(ledger);
   }
@@ -546,9 +556,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   private void configure(Configured config) {
-    ledger.limitAttempts(config.channel().maxAttempts().orElse(0));
-    deadLetters.configure(config.channel().deadLetterTopic());
+    deadLetters.configure(config.channel());
     delivery.configure(config.channel());
+    // After the order, which decides whether a message over the limit is blocked.
+    ledger.limitAttempts(config.channel().maxAttempts().orElse(0));
     delivery.ttl(config.topic().ttl());
     timeline.trace(config.channel().traceOneIn().orElse(config.topic().traceOneIn()));
   }
@@ -637,8 +648,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     phase = next;
     ledger.pause(true);
     deadLetters.stop();
-    timeline.flush();
-    cursor.drain(ledger, () -> replyTo.tell(Done.getInstance()));
+    timeline.drain(() -> cursor.drain(ledger, () -> replyTo.tell(Done.getInstance())));
   }
 
   /** Tells the consumers to resubscribe on the new node once the progress is stored. */
@@ -677,6 +687,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   private final class Requests implements ChannelAccess {
     private static final String SEEKING = "the channel is being moved to another offset; try again";
+    private static final String CANNOT_AWAIT =
+        "the channel is stopping or has too many pending dead letters; try again";
 
     @Override
     public ChannelLedger ledger() {
@@ -729,6 +741,16 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     }
 
     @Override
+    public OffsetRanges unreadForeign() {
+      return delivery.batches.foreign();
+    }
+
+    @Override
+    public long[] gaveUp() {
+      return delivery.giveUps.latest();
+    }
+
+    @Override
     public Map<Long, ClientStats> clients() {
       return delivery.consumers().stream()
           .collect(Collectors.toMap(Subscriber::id, Subscriber::stats));
@@ -765,6 +787,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       if (!isOwner() || cursor.isSeeking()) {
         refused.accept(notNow());
       } else if (offset < readableTo() && ledger.cancel(offset, dueMillis, NodeClock.millis())) {
+        delivery.batches.cancelled(List.of(offset));
         afterStoring(() -> done.accept(true), refused);
       } else {
         done.accept(false);
@@ -782,7 +805,22 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
           ledger.drop(offset);
         }
       }
+      delivery.batches.cancelled(offsets);
       afterStoring(done, refused);
+    }
+
+    @Override
+    public void unblock(
+        List<Long> offsets, boolean isRetry, Runnable done, Consumer<BrokerException> refused) {
+      if (!isOwner() || cursor.isSeeking()) {
+        refused.accept(notNow());
+      } else if (!deadLetters.mayAwait()) {
+        refused.accept(new BrokerException(Reason.NOT_AVAILABLE, CANNOT_AWAIT));
+      } else {
+        List<Long> unblocked =
+            offsets.stream().filter(offset -> ledger.unblock(offset, isRetry)).toList();
+        deadLetters.await(unblocked, unblocked.size(), () -> afterStoring(done, refused));
+      }
     }
 
     private void afterStoring(Runnable done, Consumer<BrokerException> refused) {
@@ -809,6 +847,32 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     @Override
     public boolean settle(long holder, byte kind, long offset, long argument) {
       return delivery.settlePolled(holder, kind, offset, argument);
+    }
+
+    @Override
+    public void fail(
+        FailMessages request, Consumer<List<Long>> done, Consumer<BrokerException> refused) {
+      if (request.isDead() && delivery.isDenied(request.isDeadLetterDenied())) {
+        String message = "no permission to publish to the channel's dead-letter topic";
+        refused.accept(new BrokerException(Reason.FORBIDDEN, message));
+        return;
+      } else if (request.isDead() && !deadLetters.mayAwait()) {
+        refused.accept(new BrokerException(Reason.NOT_AVAILABLE, CANNOT_AWAIT));
+        return;
+      }
+      List<Long> failed =
+          request.ids().stream()
+              .map(MessageId::offset)
+              .filter(offset -> delivery.fail(request, offset))
+              .toList();
+      if (request.isDead()) {
+        deadLetters.await(
+            failed,
+            request.ids().size(),
+            () -> done.accept(failed.stream().filter(ledger.deadLetters()::isSettled).toList()));
+      } else {
+        done.accept(failed);
+      }
     }
 
     @Override

@@ -7,7 +7,7 @@ import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.topic.TopicContext;
-import io.herald.persistence.leadership.Ownership;
+import io.herald.cluster.leadership.Ownership;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;

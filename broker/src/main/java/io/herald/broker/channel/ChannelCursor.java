@@ -8,7 +8,9 @@ import akka.pattern.StatusReply;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
+import io.herald.broker.keeper.SnapshotSchedule;
 import io.herald.broker.request.StoredCursor;
+import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
@@ -18,7 +20,6 @@ import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.leadership.Ownership;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,7 +44,11 @@ final class ChannelCursor {
     INSTANCE
   }
 
-  private static final int EVENTS_PER_SNAPSHOT = 1000;
+  private static final SnapshotSchedule<CursorEvent, CursorState> SNAPSHOTS =
+      new SnapshotSchedule<>(1000, CursorEvent::entryCount, CursorState::entryCount);
+
+  /** A flush with more ranges of one kind is split, because it might not fit in a single write. */
+  private static final int WRITE_RANGES_MAX = 50_000;
 
   /** If progress cannot be stored for this long, the partition may be about to move. */
   private static final long LATE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -64,6 +69,7 @@ final class ChannelCursor {
   private boolean isNew;
   private long tail;
   private boolean isFlushing;
+  private boolean hasPartFailed; // of the flush in progress
   private long unstoredSince; // set while flushes fail or are slow; 0 = the last flush succeeded
   private boolean isFlushScheduled;
   private boolean isSeeking;
@@ -104,7 +110,7 @@ final class ChannelCursor {
                     plugins,
                     CursorState.NEVER_OPENED,
                     CursorState::apply,
-                    EVENTS_PER_SNAPSHOT,
+                    SNAPSHOTS,
                     replies),
                 "cursor",
                 DispatcherSelector.sameAsParent()),
@@ -159,8 +165,14 @@ final class ChannelCursor {
     progress.set(state.ackFloor());
   }
 
-  /** Schedules a flush if something has changed and none is scheduled. */
+  /**
+   * Schedules a flush if something has changed and none is scheduled. If messages wait for the
+   * flush, it starts at once, unless the last one has failed.
+   */
   void scheduleFlush(ChannelLedger ledger) {
+    if (unstoredSince == 0 && ledger.order().isFlushAwaited()) {
+      write(ledger);
+    }
     if (!isFlushScheduled && !isFlushing && !isSeeking && ledger.hasChanges()) {
       isFlushScheduled = true;
       timers.startSingleTimer(FlushTick.INSTANCE, interval);
@@ -169,6 +181,10 @@ final class ChannelCursor {
 
   void flush(ChannelLedger ledger) {
     isFlushScheduled = false;
+    write(ledger);
+  }
+
+  private void write(ChannelLedger ledger) {
     boolean isBusy = isFlushing || isSeeking;
     CursorAdvanced delta = isBusy || !ownership.isValid() ? null : ledger.delta();
     if (delta == null) {
@@ -180,8 +196,8 @@ final class ChannelCursor {
     } else {
       isFlushing = true;
       unstoredSince = unstoredSince == 0 ? System.nanoTime() : unstoredSince;
-      kept.persist(
-          List.of(delta),
+      persist(
+          delta,
           () -> {
             unstoredSince = 0;
             ledger.deltaConfirmed();
@@ -193,6 +209,18 @@ final class ChannelCursor {
             flushed(ledger);
           });
     }
+  }
+
+  /** Queues all parts at once, so that no other event, such as a seek, is stored between them. */
+  private void persist(CursorAdvanced delta, Runnable onPersisted, Runnable onFailed) {
+    List<CursorAdvanced> parts = delta.split(WRITE_RANGES_MAX);
+    int last = parts.size() - 1;
+    hasPartFailed = false;
+    for (CursorAdvanced part : parts.subList(0, last)) {
+      kept.persist(List.of(part), () -> {}, () -> hasPartFailed = true);
+    }
+    kept.persist(
+        List.of(parts.get(last)), () -> (hasPartFailed ? onFailed : onPersisted).run(), onFailed);
   }
 
   private void flushed(ChannelLedger ledger) {

@@ -3,8 +3,8 @@ package io.herald.broker.channel;
 import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.MemoryPressure;
-import io.herald.broker.stats.LogLimit;
 import io.herald.config.HeapBudget;
+import io.herald.config.LogLimit;
 import java.time.Duration;
 
 /**
@@ -21,6 +21,12 @@ final class ChannelMemory {
    * other channels.
    */
   private static final int IDLE_BYTES = 8 << 10;
+
+  /**
+   * Ordered channels stop reading ahead at this usage, just before all channels come under
+   * pressure.
+   */
+  private static final long READ_AHEAD_BYTES = BUDGET.bytesMax() / 32 * 15;
 
   private final ChannelContext context;
   private final ChannelLedger ledger;
@@ -42,7 +48,9 @@ final class ChannelMemory {
    * Applies the limits for the current budget usage; called before the channel reads more messages.
    */
   void limit() {
-    MemoryPressure now = MemoryPressure.of(BUDGET.bytes(), BUDGET.bytesMax());
+    long used = BUDGET.bytes();
+    ledger.order().limitMemory(used < READ_AHEAD_BYTES);
+    MemoryPressure now = MemoryPressure.of(used, BUDGET.bytesMax());
     if (now != pressure) {
       pressure = now;
       boolean isShort = now != MemoryPressure.NONE;
@@ -71,7 +79,7 @@ final class ChannelMemory {
    * release it.
    */
   boolean isHolding() {
-    return isHolding;
+    return isHolding || ledger.order().isLimitReached();
   }
 
   /** Records that a REQ with a delay was rejected. */

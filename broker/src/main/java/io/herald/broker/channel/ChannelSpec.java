@@ -11,7 +11,7 @@ import org.slf4j.Logger;
  * @param startOffset first offset of a new channel
  * @param replayedTo end of the retained messages that a new channel replays; 0 if it replays none
  * @param isVolatile whether its progress is held only in memory
- * @param isOrdered whether it delivers one message at a time, in order
+ * @param isOrdered whether its topic is ordered, which makes partition order the default
  * @param restores the partition's restores; the channel skips the gaps that they left
  */
 public record ChannelSpec(

@@ -14,6 +14,7 @@ import io.herald.broker.request.Published;
 import io.herald.broker.topic.Publisher;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.Topics;
+import io.herald.config.ChannelSettings;
 import io.herald.config.ClientMemory;
 import io.herald.config.NodeClock;
 import io.herald.persistence.topic.TopicSpec;
@@ -43,6 +44,8 @@ import java.util.function.Function;
 final class DeadLetterPublisher implements MessageFetch.Receiver {
   private static final int MESSAGES_MAX = 64;
   private static final int BYTES_MAX = 1 << 20; // may be exceeded by one message
+  private static final int WAITERS_MAX = 1_000;
+  private static final int WAITING_IDS_MAX = 10_000; // may be exceeded by one request
   private static final Duration BACKOFF_MIN = Duration.ofMillis(500);
   private static final Duration BACKOFF_MAX = Duration.ofSeconds(30);
   private static final Duration CIRCULAR_DELAY =
@@ -54,7 +57,9 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private final ChannelLedger ledger;
   private final PendingDeadLetters deadLetters;
   private final MessageFetch fetch;
+  private final List<Waiter> waiters = new ArrayList<>();
   private TopicName deadLetterTopic;
+  private OrderingKeys keys;
   private Duration backoff = Duration.ZERO; // backoff after the last failure
   private boolean isPublishing;
   private boolean isStopped;
@@ -67,23 +72,51 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private long reservedBytes; // reserved from ClientMemory, as for other publishes
   private boolean isLowOnMemory;
 
+  /** A request that is answered once none of its messages is a pending dead letter. */
+  private record Waiter(List<Long> offsets, int idCount, Runnable then) {}
+
   DeadLetterPublisher(ChannelContext context, ChannelLedger ledger) {
     this.context = context;
     this.spec = context.spec();
     this.ledger = ledger;
     this.deadLetters = ledger.deadLetters();
     this.fetch = new MessageFetch(context, this);
-    configure("");
+    configure(ChannelSettings.DEFAULTS);
   }
 
-  /** Sets the dead-letter topic; empty = TOPIC.CHANNEL.dead. */
-  void configure(String configuredTopic) {
-    deadLetterTopic = DeadLetterTopic.of(spec.partition().topic(), spec.name(), configuredTopic);
+  void configure(ChannelSettings settings) {
+    keys = OrderingKeys.of(settings.orderBy());
+    deadLetterTopic =
+        DeadLetterTopic.of(spec.partition().topic(), spec.name(), settings.deadLetterTopic());
   }
 
   /** Prevents further rounds, because the channel is stopping. */
   void stop() {
     isStopped = true;
+  }
+
+  /** Whether {@link #await} may be called. */
+  boolean mayAwait() {
+    return !isStopped
+        && waiters.size() < WAITERS_MAX
+        && waiters.stream().mapToInt(Waiter::idCount).sum() < WAITING_IDS_MAX;
+  }
+
+  /**
+   * Runs {@code then} once these messages are published, or have left the queue otherwise.
+   *
+   * @param idCount the number of IDs in the request, all of which stay in memory until then
+   */
+  void await(List<Long> awaited, int idCount, Runnable then) {
+    waiters.add(new Waiter(awaited, idCount, then));
+  }
+
+  void answerWaiters() {
+    for (int n = waiters.size() - 1; n >= 0; n--) {
+      if (waiters.get(n).offsets().stream().noneMatch(deadLetters::contains)) {
+        waiters.remove(n).then().run();
+      }
+    }
   }
 
   /** Starts a round, unless one is in progress or has just failed. */
@@ -103,8 +136,9 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
       return;
     }
     byte[] frames = batch.bytes();
-    String json = batch.metadata().headers().of(offset);
-    int size = MessageFrame.next(frames, position) - position + json.length();
+    String json = keys.headersToKeep(batch, offset);
+    String key = batch.metadata().headers().keyOf(offset);
+    int size = MessageFrame.next(frames, position) - position + json.length() + key.length();
     if (bytes >= BYTES_MAX || !reserve((long) bytes + size)) {
       deadLetters.putBack(offset);
       return;
@@ -112,22 +146,23 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     int bodyAt = position + MessageFrame.HEADER_BYTES;
     DeadLetter letter =
         DeadLetter.of(
-            spec.partition().topic().value(),
-            spec.name().value(),
-            MessageFrame.id(frames, position),
-            MessageFrame.timestampNanos(frames, position),
-            deadLetters.attempts(offset),
-            deadLetters.why(offset),
-            Instant.ofEpochMilli(NodeClock.millis()),
-            Arrays.copyOfRange(frames, bodyAt, MessageFrame.next(frames, position)),
-            batch.isDeadLetter(offset));
+                spec.partition().topic().value(),
+                spec.name().value(),
+                MessageFrame.id(frames, position),
+                MessageFrame.timestampNanos(frames, position),
+                deadLetters.attempts(offset),
+                deadLetters.why(offset),
+                Instant.ofEpochMilli(NodeClock.millis()),
+                Arrays.copyOfRange(frames, bodyAt, MessageFrame.next(frames, position)),
+                batch.isDeadLetter(offset))
+            .withKey(key);
     if (letter.rounds() > DeadLetter.ROUNDS_MAX) {
       deferCircular(offset, letter);
       return;
     }
-    headers.add(Headers.ofFirst(json), letters.size());
+    headers.add(Headers.ofFirst(json).withKey(key, 1), letters.size());
     letters.add(letter.toJson());
-    bytes += letter.body().length + json.length();
+    bytes += letter.body().length + json.length() + key.length();
     offsets.add(offset);
   }
 

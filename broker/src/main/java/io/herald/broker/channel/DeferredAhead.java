@@ -9,6 +9,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
+import java.util.SortedSet;
 
 /**
  * Counts deferred messages that have not been read yet, so that /stats reports them as deferred
@@ -133,6 +134,45 @@ public final class DeferredAhead {
         count,
         true,
         OffsetRanges.EMPTY);
+  }
+
+  /**
+   * Stops counting cancelled messages; repeating it has no effect. Any offset within a span is
+   * assumed to be one of its messages, which keeps the count a lower bound.
+   */
+  void exclude(SortedSet<Long> cancelled) {
+    if (cancelled.isEmpty()) {
+      return;
+    }
+    for (int left = spans.size(); left > 0; left--) {
+      DeferredSpan span = spans.removeFirst();
+      DeferredSpan rest = without(span, cancelled.subSet(span.from(), span.to()));
+      count -= notDue(span);
+      if (rest != null) {
+        spans.addLast(rest);
+        count += notDue(rest);
+      }
+    }
+  }
+
+  /** Returns a span without these offsets, or null if nothing is left. */
+  private static DeferredSpan without(DeferredSpan span, SortedSet<Long> offsets) {
+    if (offsets.isEmpty()) {
+      return span;
+    }
+    OffsetRanges all = span.cancelled().union(OffsetRanges.copyOf(offsets));
+    long left = span.count() - (all.offsetCount() - span.cancelled().offsetCount());
+    return left <= 0
+        ? null
+        : new DeferredSpan(
+            span.from(),
+            span.to(),
+            span.dueMillis(),
+            span.dueOffset(),
+            span.lastDueMillis(),
+            left,
+            span.isEstimate(),
+            all);
   }
 
   private void append(DeferredSpan span) {

@@ -12,23 +12,29 @@ import io.herald.broker.connection.ConnectionMessage.ReadySet;
 import io.herald.broker.connection.ConnectionMessage.SettleFailed;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.LedgerView.MessageState;
+import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.broker.delivery.RateLimit;
 import io.herald.broker.delivery.Redelivery;
+import io.herald.broker.request.FailMessages;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ChannelSettings;
+import io.herald.config.ChannelSettings.Envelope;
 import io.herald.config.ChannelSettings.Unwanted;
 import io.herald.config.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Restores;
+import io.herald.protocol.message.CloudEvents;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -45,15 +51,10 @@ import java.util.function.LongConsumer;
  */
 final class Delivery {
   private static final int REDELIVERIES_MAX = 256; // per round
+  private static final int RELEASED_MAX = 2048; // per round in an ordered channel
   private static final long COUNTERS_LATE_MILLIS = 500;
   private static final long HELD_MILLIS =
       100; // interval between checks while delivery is suspended
-
-  /**
-   * Number of deliveries after which a message is dead-lettered if its consumer gives a reason in
-   * REQ. Applies unless the channel sets a limit.
-   */
-  private static final int FAILURES_MAX = 10;
 
   /**
    * Delay for a message that its consumer is not allowed to dead-letter, because it would fail
@@ -67,6 +68,7 @@ final class Delivery {
   private static final long RECONNECT_MILLIS = 60_000;
 
   private final int partition; // the partition index
+  private final TopicName topic;
   private final ChannelName name;
   private final ChannelLedger ledger;
   private final Restores restores;
@@ -77,7 +79,11 @@ final class Delivery {
   private final PublishTimes times = new PublishTimes();
   private final OldestMessage oldest;
   final BatchSource batches;
+  final GiveUps giveUps;
+  private final OrderingMonitor monitor;
   private final MessageFetch redeliveries;
+  private final ChannelOrder order;
+  private final WaitingBatches waiting;
   private final long startedMillis = NodeClock.millis();
   private final SpanReader spans;
   private final DelayLimit delayLimit;
@@ -92,6 +98,7 @@ final class Delivery {
   private boolean isFinishingUnwanted;
   private final RateLimit messagesPerSecond = new RateLimit();
   private final RateLimit bytesPerSecond = new RateLimit();
+  private CloudEvents envelope; // null = messages are delivered as published
   private int failuresMax = NO_LIMIT;
   private long ttlMillis; // 0 = messages never expire
   private boolean hasDeadLetterSettings;
@@ -100,7 +107,7 @@ final class Delivery {
   private boolean isHeld;
   private long rationedBytes; // size of the messages throttled by DeliveryMemory; 0 = none
   private boolean finishesUnwanted;
-  private MessageBatch filtered; // the batch that the ledger is currently filtering
+  private MessageBatch filtered; // the batch that the ledger is currently filtering or ordering
 
   /** Consumers whose RDY command is confirmed at the end of this round. */
   private final List<Outbox> asking = new ArrayList<>();
@@ -125,6 +132,7 @@ final class Delivery {
       long replayedTo,
       ChannelStats stats) {
     this.partition = context.spec().partition().index();
+    this.topic = context.spec().partition().topic();
     this.name = context.spec().name();
     this.ledger = ledger;
     this.restores = context.spec().restores();
@@ -134,8 +142,13 @@ final class Delivery {
     this.latency = stats.measureLatency(context.shared().broker()).orElse(null);
     this.durations = context.shared().stats().times();
     this.batches = new BatchSource(context, ledger, foreign, deferred);
-    this.oldest = new OldestMessage(context, ledger, times, this.stats);
-    this.redeliveries = new MessageFetch(context, new Redelivered());
+    this.oldest = new OldestMessage(context, ledger, batches, times, this.stats);
+    this.giveUps = new GiveUps(context, this.stats);
+    this.order = new ChannelOrder(context, ledger);
+    this.waiting = new WaitingBatches(ledger.order());
+    this.redeliveries = new MessageFetch(context, new Redelivered(), waiting);
+    ledger.order().hashes(offset -> order.hash(filtered, offset));
+    this.monitor = new OrderingMonitor(context, ledger, stats);
     this.delayLimit = new DelayLimit(context, ledger);
     this.spans = new SpanReader(context, ledger.parked());
     this.memory = new ChannelMemory(context, ledger, deferred, times);
@@ -205,13 +218,17 @@ final class Delivery {
   void configure(ChannelSettings settings) {
     finishesUnwanted = settings.unwanted() == Unwanted.FINISH;
     applyFilters(false);
+    order.configure(settings);
     messagesPerSecond.set(settings.rateLimit());
     bytesPerSecond.set(settings.rateLimitBytes());
     isSkipping = settings.skip();
+    envelope = settings.envelope() == Envelope.CLOUDEVENTS ? new CloudEvents(topic) : null;
     hasDeadLetterSettings =
         settings.maxAttempts().orElse(0) > 0 || !settings.deadLetterTopic().isEmpty();
     failuresMax =
-        name.isEphemeral() || settings.maxAttempts().isPresent() ? NO_LIMIT : FAILURES_MAX;
+        name.isEphemeral() || settings.maxAttempts().isPresent()
+            ? NO_LIMIT
+            : ChannelSettings.FAILURES_MAX;
   }
 
   void remove(long consumer) {
@@ -225,6 +242,7 @@ final class Delivery {
     }
     if (ledger.consumerCount() == 0) {
       batches.clear(); // the next consumer may not subscribe for a long time
+      waiting.clear();
     }
   }
 
@@ -253,6 +271,8 @@ final class Delivery {
       outbox.release();
     }
     redeliveries.closeStream();
+    order.release();
+    waiting.clear();
     memory.release();
   }
 
@@ -287,6 +307,7 @@ final class Delivery {
   void ttl(Duration ttl) {
     ttlMillis = ttl.toMillis();
     expiry.ttl(ttl);
+    order.ttl(ttl);
   }
 
   /** Applies the TTL and the maximum delay, unless the clock is not trusted. */
@@ -319,7 +340,8 @@ final class Delivery {
       return;
     }
     // Remember the size, or the channel would reread a large message repeatedly.
-    long wanted = Math.max(messageBytes, rationedBytes);
+    long sentBytes = envelope == null ? messageBytes : CloudEvents.estimateBytes(messageBytes);
+    long wanted = Math.max(sentBytes, rationedBytes);
     int fitting = DeliveryMemory.allowance(wanted);
     rationedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
     long bytes = bytesPerSecond.left(now);
@@ -344,6 +366,7 @@ final class Delivery {
   long nextWakeMillis() {
     long next = Math.min(ledger.nextWakeMillis(), oldest.nextWakeMillis());
     next = Math.min(next, Math.min(finishUnwantedFromMillis(), delayLimit.nextMillis()));
+    next = Math.min(next, waiting.nextCheckMillis());
     return isCaughtUp() ? next : Math.min(next, nextBacklogCheckMillis());
   }
 
@@ -353,10 +376,14 @@ final class Delivery {
     long countersDue =
         unreadDue == Long.MAX_VALUE ? Long.MAX_VALUE : unreadDue + COUNTERS_LATE_MILLIS;
     long next = Math.min(Math.min(countersDue, nextAllowedMillis()), batches.nextCheckMillis());
-    boolean expiresOnDelivery = ledger.capacity() > 0 && !filters.isAny();
-    return ledger.isPaused() || expiresOnDelivery
-        ? next
-        : Math.min(next, expiry.nextMillis(batches.hasUnread(), ledger.waitingCount() > 0));
+    if (ledger.isPaused()) {
+      return next;
+    }
+    // Messages that a consumer is ready for expire on delivery.
+    boolean areUnreadLeft = batches.hasUnread() && (!ledger.wantsUnread() || filters.isAny());
+    boolean areReadyLeft = ledger.readyCount() > 0 && (ledger.capacity() == 0 || filters.isAny());
+    next = Math.min(next, order.nextWakeMillis());
+    return Math.min(next, expiry.nextMillis(areUnreadLeft, areReadyLeft));
   }
 
   /** Drops all readable messages below {@code upTo}; returns how many were unfinished. */
@@ -399,6 +426,10 @@ final class Delivery {
     if (!isCaughtUp()) {
       offerWaiting(now);
     }
+    order.proceed(now);
+    if (!waiting.isEmpty()) {
+      waiting.trim(ledger.ackFloor(), now);
+    }
     filtered = null; // a batch can be large, and the next round may not start for a long time
     offered = batches.holdsNone() ? null : offered;
     send();
@@ -416,6 +447,9 @@ final class Delivery {
   /** Offers redeliveries and unread messages to the ledger, and requests the next batch. */
   private void offerWaiting(long now) {
     applyTimeLimits(now);
+    if (isSkipping) {
+      ledger.order().skipWaiting();
+    }
     if (isSkipping && batches.hasUnread()) {
       ledger.skipUnread(batches.readableTo());
       batches.clear();
@@ -427,6 +461,7 @@ final class Delivery {
     redeliver(now);
     for (MessageBatch batch = batches.next(); batch != null; batch = batches.next()) {
       int count = (int) (Math.min(batch.endOffset(), batches.readableTo()) - ledger.readOffset());
+      count = envelope == null ? count : Math.min(count, eventsPerOffer(batch));
       if (offer(batch, count, now) < count) {
         expiry.firstUnread(capped(batch.publishedMillis(), batch, now), now);
         break;
@@ -444,12 +479,18 @@ final class Delivery {
     }
   }
 
+  /** Limits an offer of wrapped messages, because memory is checked only between offers. */
+  private static int eventsPerOffer(MessageBatch batch) {
+    long eventBytes = CloudEvents.estimateBytes(batch.sizeBytes() / batch.count());
+    return (int) Math.max(1, Subscriber.UNWRITTEN_BYTES_MAX / eventBytes);
+  }
+
   /** Confirms RDY commands after the round, so that its deliveries are counted and sent first. */
   private void confirmReadyCounts() {
     if (asking.isEmpty() && listening.isEmpty()) {
       return;
     }
-    boolean moreWaits = !ledger.isPaused() && depth() > 0;
+    boolean moreWaits = !ledger.isPaused() && isAnyDeliverable();
     for (Outbox outbox : asking) {
       int inFlight = ledger.inFlightCount(outbox.id);
       boolean isAnyForIt = moreWaits && waitsFor(outbox);
@@ -470,10 +511,21 @@ final class Delivery {
 
   /** Whether any of the waiting messages may be for this consumer. */
   private boolean waitsFor(Outbox outbox) {
-    return !filters.isAny() || batches.unread() > 0 || ledger.isAnyWaitingFor(outbox.id);
+    return !filters.isAny() || isAnyUnchecked() || ledger.isAnyWaitingFor(outbox.id);
   }
 
-  /** Number of messages that could be delivered now if a consumer were ready. */
+  /** Whether a ready consumer would get a message. Those that wait for their key do not count. */
+  private boolean isAnyDeliverable() {
+    return isAnyUnchecked() || ledger.readyCount() + parkedDue() > 0;
+  }
+
+  /** Whether messages are next that the filters have not seen yet. */
+  private boolean isAnyUnchecked() {
+    return (!ledger.order().stopsReading() && batches.unread() > 0)
+        || ledger.order().isAboutToRelease();
+  }
+
+  /** Number of messages that are due and wait for a consumer or for their key. */
   long depth() {
     return batches.unread() + ledger.waitingCount() + parkedDue();
   }
@@ -510,6 +562,9 @@ final class Delivery {
       long published = MessageFrame.timestampNanos(batch.bytes(), batch.from());
       durations.delivered().add(NodeClock.nanos() - published, deliveredCount);
     }
+    if (taken > 0 && ledger.order().isOn()) {
+      waiting.add(batch, false);
+    }
     holdOverfull();
     return taken;
   }
@@ -536,7 +591,8 @@ final class Delivery {
       expiry.checkedWaiting(now);
       redeliveries.begin(ledger.takeOldest(REDELIVERIES_MAX));
     } else {
-      redeliveries.begin(ledger.takeRedeliveries(REDELIVERIES_MAX, batches.hasUnread(), now));
+      int max = ledger.order().isOn() && !filters.isAny() ? RELEASED_MAX : REDELIVERIES_MAX;
+      redeliveries.begin(ledger.takeRedeliveries(max, batches.hasUnread(), now));
     }
   }
 
@@ -562,6 +618,7 @@ final class Delivery {
                   addToOutbox(consumer, frame(batch, position, attempts), offset, batch));
       if (outcome == Redelivery.EXPIRED) {
         expiry.foundExpired();
+        order.foundExpired();
       }
     }
 
@@ -588,7 +645,9 @@ final class Delivery {
     Outbox outbox = outboxes.get(consumer);
     messagesPerSecond.used(slice.count());
     bytesPerSecond.used(slice.sizeBytes());
-    outbox.add(slice.withHeaders(firstOffset, batch.metadata().headers(), outbox.headers));
+    Headers headers = batch.metadata().headers();
+    FrameSlice sent = envelope == null ? slice : slice.wrapped(firstOffset, headers, envelope);
+    outbox.add(sent.withHeaders(firstOffset, headers, outbox.headers));
     toSend.add(outbox);
   }
 
@@ -640,6 +699,52 @@ final class Delivery {
     return settle(holder, settlement).isEmpty();
   }
 
+  /** Whether a message must not be dead-lettered for a client that may lack the permission. */
+  boolean isDenied(boolean lacksPermission) {
+    return lacksPermission && !hasDeadLetterSettings;
+  }
+
+  /**
+   * Applies a failure to one message; returns false if its holder does not have it in flight.
+   * Dead-lettering is idempotent, so that a request can be retried.
+   */
+  boolean fail(FailMessages request, long offset) {
+    boolean isOnTcp = request.holder() == FailMessages.TCP_CONSUMER;
+    MessageState seen = ledger.view().at(offset);
+    if (request.isDead()
+        && (seen.place() == Place.DEAD_LETTERING
+            || seen.place() == Place.BLOCKED
+            || seen.place() == Place.DEAD_LETTERED)) {
+      if (isOnTcp) {
+        ledger.deadLetters().expectAnswer(offset);
+      }
+      return true;
+    }
+    Outbox outbox = outboxes.get(isOnTcp ? seen.consumer() : request.holder());
+    if (outbox == null
+        || outbox.consumer.isPolled() == isOnTcp
+        || !ledger.holds(outbox.id, offset)) {
+      return false;
+    }
+    memory.limit();
+    boolean isDenied = isDenied(request.isDeadLetterDenied());
+    if (isOnTcp && !request.isDead()) {
+      // The message stays in flight, or the consumer's REQ could hit a later delivery.
+      ledger.reportFailure(offset, isDenied ? NO_LIMIT : failuresMax, request.reason());
+      return true;
+    }
+    long now = NodeClock.millis();
+    if (!requeue(outbox.id, offset, request.delayMillis(), request.reason(), isDenied, now)) {
+      return false;
+    }
+    if (isOnTcp) {
+      ledger.deadLetters().expectAnswer(outbox.id, offset);
+    }
+    outbox.stats.add(REQUEUED, 1);
+    publish(outbox);
+    return true;
+  }
+
   private List<Failure> settle(Outbox outbox, Settlement settlement) {
     List<Failure> failures = new ArrayList<>();
     long now = NodeClock.millis();
@@ -667,30 +772,21 @@ final class Delivery {
     byte kind = settlement.kind(n);
     switch (kind) {
       case Settlement.FINISH -> {
+        if (outbox.mayGiveUp && ledger.attempts(consumer, offset) == GiveUps.ATTEMPT) {
+          giveUps.add(offset, outbox.consumer.stats());
+        }
         if (ledger.finish(consumer, offset)) {
           outbox.stats.add(FINISHED, 1);
           measure(offset);
         } else {
-          failures.add(notInFlight(kind, offset));
+          notInFlight(consumer, kind, offset, failures);
         }
       }
-      case Settlement.REQUEUE -> {
-        boolean isDenied = outbox.consumer.isDeadLetterDenied() && !hasDeadLetterSettings;
-        if (requeue(consumer, offset, argument, settlement.why(n), isDenied, now)) {
-          outbox.stats.add(REQUEUED, 1);
-          if (isDenied && argument == Settlement.NEVER) {
-            failures.add(Failure.deadLetterDenied(MessageId.of(partition, offset)));
-          }
-        } else if (ledger.holds(consumer, offset)) {
-          memory.refusedDelay();
-          failures.add(Failure.tooManyDeferred(MessageId.of(partition, offset)));
-        } else {
-          failures.add(notInFlight(kind, offset));
-        }
-      }
+      case Settlement.REQUEUE ->
+          onRequeue(outbox, offset, argument, settlement.why(n), now, failures);
       case Settlement.TOUCH -> {
         if (!ledger.touch(consumer, offset, now)) {
-          failures.add(notInFlight(kind, offset));
+          notInFlight(consumer, kind, offset, failures);
         }
       }
       default -> {
@@ -700,6 +796,25 @@ final class Delivery {
           asking.add(outbox);
         }
       }
+    }
+  }
+
+  private void onRequeue(
+      Outbox outbox, long offset, long delay, String why, long now, List<Failure> failures) {
+    long consumer = outbox.id;
+    // A client that still requeues at this attempt does not have the default limit.
+    outbox.mayGiveUp &= ledger.attempts(consumer, offset) < GiveUps.ATTEMPT;
+    boolean isDenied = isDenied(outbox.consumer.isDeadLetterDenied());
+    if (requeue(consumer, offset, delay, why, isDenied, now)) {
+      outbox.stats.add(REQUEUED, 1);
+      if (isDenied && delay == Settlement.NEVER) {
+        failures.add(Failure.deadLetterDenied(MessageId.of(partition, offset)));
+      }
+    } else if (ledger.holds(consumer, offset)) {
+      memory.refusedDelay();
+      failures.add(Failure.tooManyDeferred(MessageId.of(partition, offset)));
+    } else {
+      notInFlight(consumer, Settlement.REQUEUE, offset, failures);
     }
   }
 
@@ -734,8 +849,11 @@ final class Delivery {
     }
   }
 
-  private Failure notInFlight(byte kind, long offset) {
-    return Failure.notInFlight(kind, offset < 0 ? -1 : MessageId.of(partition, offset));
+  /** Adds the error for a command, unless its message was dead-lettered over HTTP. */
+  private void notInFlight(long consumer, byte kind, long offset, List<Failure> failures) {
+    if (!ledger.deadLetters().takeAnswer(consumer, offset, kind != Settlement.TOUCH)) {
+      failures.add(Failure.notInFlight(kind, offset < 0 ? -1 : MessageId.of(partition, offset)));
+    }
   }
 
   /** Updates the in-flight counts of all consumers, for example after timeouts. */
@@ -754,6 +872,7 @@ final class Delivery {
     stats.set(DROPPED, ledger.droppedCount());
     stats.set(DEAD_LETTERED, ledger.deadLetteredCount());
     stats.set(EXPIRED, ledger.expiredCount());
+    monitor.update();
     times.forgetBelow(ledger.ackFloor());
     oldest.update(depth + ledger.inFlightCount() == 0);
     memory.recount(batches.hasUnread());
@@ -782,6 +901,7 @@ final class Delivery {
     private long unwrittenBytes;
     private long countedBytes; // see DeliveryMemory
     private boolean held;
+    private boolean mayGiveUp; // see GiveUps
     private long sentCount;
     private long settlements;
 
@@ -794,6 +914,7 @@ final class Delivery {
       this.headers = consumer.headers();
       this.stats = consumer.stats().partition(partition);
       this.delivered = delivered;
+      this.mayGiveUp = GiveUps.remedy(consumer.stats().identity().userAgent()).isPresent();
     }
 
     /** Adds frames; adjacent ones are merged into one slice. */

@@ -12,6 +12,7 @@ import java.util.List;
  * Handles one round of offsets at a time; nearby offsets share a read. Runs in its {@link Channel}.
  */
 final class MessageFetch {
+  private static final long[] NONE = {};
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   /** Bytes to read ahead from the cache, which may include the next messages of the round. */
@@ -22,6 +23,9 @@ final class MessageFetch {
    * stream, which starts at a sparse index entry and reads ahead.
    */
   private static final long SKIPPED_BYTES_MAX = 512 << 10;
+
+  /** Bytes to read beyond a message, for the messages that wait for their keys. */
+  private static final int PREFETCH_BYTES = 256 << 10;
 
   /** Receives the result for each message of a round, through exactly one of three methods. */
   interface Receiver {
@@ -39,15 +43,24 @@ final class MessageFetch {
 
   private final ChannelContext context;
   private final Receiver receiver;
+  private final WaitingBatches cache; // null = none
 
-  private long[] offsets = new long[0];
+  private long[] offsets = NONE;
   private int next;
   private boolean isBusy;
+  private boolean isWaking;
+  private long prefetchBytes; // how much more the stream may read without finding a message
   private HistoryReader.Reading reading; // null = no stream is open
   private String missedIn; // the log from which the next message was missing; null = none
 
   MessageFetch(ChannelContext context, Receiver receiver) {
+    this(context, receiver, null);
+  }
+
+  /** Creates an instance that prefers this cache, and fills it with the batches that it reads. */
+  MessageFetch(ChannelContext context, Receiver receiver, WaitingBatches cache) {
     this.context = context;
+    this.cache = cache;
     this.receiver = receiver;
   }
 
@@ -66,6 +79,10 @@ final class MessageFetch {
     next = 0;
     isBusy = true;
     ask();
+    if (!isBusy && !isWaking) { // the channel relies on an event after each round
+      isWaking = true;
+      context.actor().getSelf().tell(new Channel.Resumed(() -> isWaking = false));
+    }
   }
 
   /** Closes the stream from the store, if one is open; also called when the channel has stopped. */
@@ -78,13 +95,34 @@ final class MessageFetch {
 
   private void ask() {
     closeStream();
+    takeCached();
     if (next < offsets.length) {
-      int aheadBytes = next + 1 < offsets.length ? AHEAD_BYTES : 0;
+      int aheadBytes = next + 1 < offsets.length || isPrefetching() ? AHEAD_BYTES : 0;
       context.read(offsets[next], aheadBytes, this::onAnswer);
     } else {
       isBusy = false;
+      offsets = NONE;
+      next = 0;
       receiver.roundEnded();
     }
+  }
+
+  private void takeCached() {
+    while (cache != null && next < offsets.length) {
+      WaitingBatches.Entry cached = cache.find(offsets[next]);
+      if (cached == null) {
+        return;
+      }
+      missedIn = null;
+      while (next < offsets.length && cached.batch.contains(offsets[next])) {
+        long offset = offsets[next++];
+        receiver.take(offset, cached.batch, cached.position(offset));
+      }
+    }
+  }
+
+  private boolean isPrefetching() {
+    return cache != null && cache.nextWaiting(offsets[next]) != Long.MAX_VALUE;
   }
 
   private void onAnswer(ReadReply reply) {
@@ -93,8 +131,9 @@ final class MessageFetch {
       ask();
     } else if (reply instanceof ReadReply.Stored stored
         && !stored.persistenceId().equals(missedIn)) {
-      reading =
-          context.history().read(stored.below(offsets[offsets.length - 1] + 1), offsets[next]);
+      long end = isPrefetching() ? Long.MAX_VALUE : offsets[offsets.length - 1] + 1;
+      reading = context.history().read(stored.below(end), offsets[next]);
+      prefetchBytes = 0;
       pull(stored, next);
     } else {
       lose();
@@ -119,21 +158,24 @@ final class MessageFetch {
     if (next == first) {
       missedIn = stored.persistenceId(); // another segment may have replaced this one meanwhile
     }
-    if (!batches.isEmpty() && isNextNear(batches.get(batches.size() - 1), stored)) {
+    if (!batches.isEmpty() && isWorthContinuing(batches.get(batches.size() - 1), stored)) {
       pull(stored, first);
     } else {
       ask();
     }
   }
 
-  /**
-   * Whether the next message is reached faster by continuing this stream than by opening a new one.
-   */
-  private boolean isNextNear(MessageBatch last, ReadReply.Stored stored) {
-    if (next == offsets.length || offsets[next] >= stored.endOffset()) {
+  private boolean isWorthContinuing(MessageBatch last, ReadReply.Stored stored) {
+    return (next < offsets.length && isNear(offsets[next], last, stored))
+        || (prefetchBytes > 0 && isNear(cache.nextWaiting(last.endOffset()), last, stored));
+  }
+
+  /** Whether a message is reached faster by continuing this stream than by opening a new one. */
+  private static boolean isNear(long offset, MessageBatch last, ReadReply.Stored stored) {
+    if (offset >= stored.endOffset()) {
       return false;
     }
-    long between = offsets[next] - last.endOffset();
+    long between = offset - last.endOffset();
     return between >= 0 && between * last.sizeBytes() <= SKIPPED_BYTES_MAX * last.count();
   }
 
@@ -154,6 +196,11 @@ final class MessageFetch {
 
   private void take(MessageBatch batch) {
     missedIn = null;
+    if (cache != null) {
+      boolean isWanted = next < offsets.length && batch.contains(offsets[next]);
+      long left = isWanted ? PREFETCH_BYTES : prefetchBytes - batch.sizeBytes();
+      prefetchBytes = cache.add(batch, true) ? left : 0;
+    }
     long walked = batch.baseOffset();
     int position = batch.from();
     while (next < offsets.length && batch.contains(offsets[next])) {

@@ -5,6 +5,7 @@ import io.herald.broker.history.ReadReply;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.config.NodeClock;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -22,15 +23,22 @@ final class OldestMessage {
 
   private final ChannelContext context;
   private final ChannelLedger ledger;
+  private final BatchSource batches;
   private final PublishTimes times;
   private final Counts shown; // receives the timestamp
   private long nextMillis;
   private boolean isReading;
   private boolean isLate;
 
-  OldestMessage(ChannelContext context, ChannelLedger ledger, PublishTimes times, Counts shown) {
+  OldestMessage(
+      ChannelContext context,
+      ChannelLedger ledger,
+      BatchSource batches,
+      PublishTimes times,
+      Counts shown) {
     this.context = context;
     this.ledger = ledger;
+    this.batches = batches;
     this.times = times;
     this.shown = shown;
   }
@@ -49,8 +57,14 @@ final class OldestMessage {
       nextMillis = now + INTERVAL_MILLIS;
       long oldest = ledger.oldestDue();
       times.forgetBelow(oldest);
-      show(oldest);
+      show(oldest < ledger.readOffset() ? oldest : firstUnread());
     }
+  }
+
+  /** Passes over unread messages that are not part of the backlog. */
+  private long firstUnread() {
+    OffsetRanges ready = batches.unreadReady();
+    return ready.isEmpty() ? ledger.readOffset() : ready.start(0);
   }
 
   /** When {@link #update} must next be called, even without an event. */

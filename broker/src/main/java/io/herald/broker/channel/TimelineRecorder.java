@@ -38,6 +38,9 @@ final class TimelineRecorder implements MessageObserver {
   /** Heap size of an entry, including its strings. */
   private static final int ENTRY_BYTES = 200;
 
+  /** Measured heap size of the actor that stores the entries. */
+  private static final int KEEPER_BYTES = 6 << 10;
+
   /** Maximum length of a client ID, which is repeated in every entry. */
   private static final int CLIENT_ID_LENGTH_MAX = 64;
 
@@ -51,9 +54,11 @@ final class TimelineRecorder implements MessageObserver {
   private final Delivery delivery;
   private final Deque<TimelineEntry> pending = new ArrayDeque<>();
   private final List<Runnable> waiting = new ArrayList<>();
+  private final List<Runnable> drainers = new ArrayList<>();
   private KeptState<TimelineAppended, Timeline> kept; // null until tracing is enabled
   private int oneIn; // 0 = tracing is off
   private boolean isFlushScheduled;
+  private boolean isStoreFailing; // the keeper's last reply was a failure
   private long storedEntries;
   private long countedBytes; // see HeapBudget.recount
 
@@ -72,9 +77,10 @@ final class TimelineRecorder implements MessageObserver {
     }
   }
 
-  private void startKeeper() {
-    if (kept != null) {
-      return;
+  /** Returns whether the keeper runs. None is started while tracing is short of memory. */
+  private boolean startKeeper() {
+    if (kept != null || entriesMax() < ENTRIES_MAX) {
+      return kept != null;
     }
     Consumer<EventKeeper.Reply<Timeline>> replies =
         EventKeeper.replies(
@@ -92,11 +98,13 @@ final class TimelineRecorder implements MessageObserver {
         KeptState.outlivingLease(
             context.actor().spawn(keeper, "timeline", DispatcherSelector.sameAsParent()),
             context.ownership());
+    count();
+    return true;
   }
 
   @Override
   public void onEvent(MessageEvent what, long offset, long consumer, int attempts) {
-    if (!isTraced(offset)) {
+    if (!isTraced(offset) || !startKeeper()) {
       return;
     }
     Subscriber client = consumer == NO_CONSUMER ? null : delivery.consumer(consumer);
@@ -134,7 +142,7 @@ final class TimelineRecorder implements MessageObserver {
   }
 
   private void count() {
-    long bytes = (storedEntries + pending.size()) * ENTRY_BYTES;
+    long bytes = KEEPER_BYTES + (storedEntries + pending.size()) * ENTRY_BYTES;
     countedBytes = HeapBudget.CHANNELS.recountChannel(countedBytes, bytes);
   }
 
@@ -170,11 +178,36 @@ final class TimelineRecorder implements MessageObserver {
     count();
     waiting.forEach(Runnable::run);
     waiting.clear();
+    isStoreFailing = reply.isFailure();
+    if (!drainers.isEmpty()) {
+      continueDraining();
+    }
     scheduleFlush();
   }
 
+  /**
+   * Stores all entries now, and then runs {@code then}. It does not wait for a store that fails,
+   * because a timeline must not hold up a shutdown or a move.
+   */
+  void drain(Runnable then) {
+    drainers.add(then);
+    continueDraining();
+  }
+
+  private void continueDraining() {
+    if (kept != null && !isStoreFailing && context.ownership().isValid()) {
+      flush();
+      if (kept.isWriting() || !pending.isEmpty()) {
+        return;
+      }
+    }
+    List<Runnable> answered = List.copyOf(drainers);
+    drainers.clear();
+    answered.forEach(Runnable::run);
+  }
+
   /** Stores the new entries, if the store is available. */
-  void flush() {
+  private void flush() {
     if (pending.isEmpty()
         || kept.isWriting()
         || kept.state() == null
@@ -195,21 +228,28 @@ final class TimelineRecorder implements MessageObserver {
         });
   }
 
-  /** Reads the timeline of a message, oldest entry first. It is empty if the store fails. */
+  /**
+   * Reads the timeline of a message, oldest entry first. Empty if the store fails or memory is low.
+   */
   void timeline(long offset, Consumer<List<TimelineEntry>> then) {
-    startKeeper();
-    if (kept.state() == null) {
+    if (!startKeeper()) {
+      then.accept(List.of());
+    } else if (kept.state() == null) {
       waiting.add(() -> then.accept(kept.state() == null ? List.of() : entries(offset)));
     } else {
       then.accept(entries(offset));
     }
   }
 
-  /** Returns the entries of a message without the duplicates that a failed write can cause. */
+  /**
+   * Returns the entries of a message that are stored, being written or pending, without the
+   * duplicates that a failed write can cause.
+   */
   private List<TimelineEntry> entries(long offset) {
+    Stream<TimelineEntry> unstored =
+        Stream.concat(kept.pending().flatMap(event -> event.entries().stream()), pending.stream());
     return Stream.concat(
-            kept.state().of(offset).stream(),
-            pending.stream().filter(entry -> entry.offset() == offset))
+            kept.state().of(offset).stream(), unstored.filter(entry -> entry.offset() == offset))
         .distinct()
         .toList();
   }

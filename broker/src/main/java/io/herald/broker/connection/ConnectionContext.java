@@ -7,8 +7,11 @@ import io.herald.broker.tls.ServerTls;
 import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.Topics;
 import io.herald.config.BrokerSettings;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.CommandDecoder;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 /**
  * Shared by all connections of a node.
@@ -17,6 +20,8 @@ import java.util.Optional;
  * @param requiresTls whether every command except IDENTIFY requires TLS
  * @param tls the node's certificate; empty if TLS is not available
  * @param authServers authorize clients; empty if authentication is disabled
+ * @param administration makes the changes to topics and channels that Youzan's commands ask for;
+ *     the stage fails with a {@link io.herald.broker.request.BrokerException}
  */
 public record ConnectionContext(
     BrokerSettings settings,
@@ -27,7 +32,8 @@ public record ConnectionContext(
     Connections connections,
     boolean requiresTls,
     Optional<ServerTls> tls,
-    Optional<AuthServers> authServers) {
+    Optional<AuthServers> authServers,
+    Function<ClientCommand, CompletionStage<?>> administration) {
   private static final int LINE_BYTES_MAX = 16 << 10; // as in nsqd
 
   CommandDecoder.Limits limits() {

@@ -8,8 +8,7 @@ import java.util.Map;
 
 /**
  * Tracks the share of {@link HeapBudget#CONNECTIONS} that one connection uses even while idle.
- * Sizes are estimates and include the off-heap buffers for TLS and compression. Confined to the
- * connection's event loop.
+ * Sizes are estimates and include the off-heap buffers for TLS and compression. Thread-safe.
  */
 final class ConnectionMemory {
   /** Memory for the stream and a small, partially received command. */
@@ -40,12 +39,12 @@ final class ConnectionMemory {
     SECRET,
     GRANT,
     SUBSCRIPTION,
-    FILTER_COPIES,
     PUBLISH_COUNTS
   }
 
   private final HeapBudget budget;
   private final Map<Part, Long> taken = new EnumMap<>(Part.class);
+  private boolean isReleased;
 
   ConnectionMemory(HeapBudget budget) {
     this.budget = budget;
@@ -53,11 +52,11 @@ final class ConnectionMemory {
 
   /**
    * Reserves the given number of bytes for a part until {@link #release}. Returns false if the
-   * budget is exhausted.
+   * budget is exhausted, or after the release.
    */
-  boolean tryGrow(Part part, long bytes) {
+  synchronized boolean tryGrow(Part part, long bytes) {
     long more = bytes - taken.getOrDefault(part, 0L);
-    if (more > 0 && budget.tryTake(more)) {
+    if (more > 0 && !isReleased && budget.tryTake(more)) {
       taken.put(part, bytes);
       return true;
     }
@@ -71,16 +70,8 @@ final class ConnectionMemory {
     }
   }
 
-  /** Like {@link #tryGrow}, but for memory that is already in use. */
-  void grown(Part part, long bytes) {
-    long more = bytes - taken.getOrDefault(part, 0L);
-    if (more > 0) {
-      budget.add(more);
-      taken.put(part, bytes);
-    }
-  }
-
-  void release() {
+  synchronized void release() {
+    isReleased = true;
     taken.values().forEach(bytes -> budget.add(-bytes));
     taken.clear();
   }

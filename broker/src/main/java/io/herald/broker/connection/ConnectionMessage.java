@@ -6,7 +6,7 @@ import io.herald.broker.channel.Channel;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.wire.FrameSlice;
-import io.herald.broker.wire.NodeMessage;
+import io.herald.cluster.node.NodeMessage;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
@@ -28,6 +28,14 @@ public sealed interface ConnectionMessage {
      * @param isDuplicate whether they had already been stored under the same deduplication key
      */
     record Appended(long token, long firstId, boolean isDuplicate) implements AppendReply {}
+
+    /** Acknowledgments for another node in one message. Its proxy passes them on individually. */
+    record AllAppended(List<Appended> replies) implements AppendReply {
+      @Override
+      public long token() {
+        return replies.get(0).token();
+      }
+    }
 
     /** The append was not acknowledged. */
     sealed interface Failed extends AppendReply {
@@ -133,6 +141,12 @@ public sealed interface ConnectionMessage {
       return new Failure(ErrorCode.E_REQ_FAILED, text);
     }
 
+    /** A REQ has an invalid option. The message stays in flight. */
+    static Failure invalidOption(long messageId, String problem) {
+      String id = messageId < 0 ? "" : MessageId.toString(messageId) + " ";
+      return new Failure(ErrorCode.E_REQ_FAILED, "REQ " + id + "failed " + problem);
+    }
+
     /** The client is not authorized to dead-letter the message, so it is requeued instead. */
     public static Failure deadLetterDenied(long messageId) {
       return new Failure(
@@ -155,6 +169,14 @@ public sealed interface ConnectionMessage {
 
   /** The partition now has messages waiting because no consumer has capacity. */
   record MoreWaits(int partition) implements ChannelMessage {}
+
+  /** {@link ConnectionContext#administration} has made the changes that a command asks for. */
+  enum Administered implements Message {
+    INSTANCE
+  }
+
+  /** The command that the connection is waiting for has failed on this node. */
+  record Refused(BrokerException reason) implements Message {}
 
   /** The result of an auth query; empty if no server returned a valid response. */
   record AuthAnswered(Optional<AuthGrant> grant) implements Message {}

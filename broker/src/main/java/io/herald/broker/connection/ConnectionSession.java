@@ -7,27 +7,30 @@ import io.herald.broker.auth.AuthGrant;
 import io.herald.broker.channel.HeaderFilter;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMemory.Part;
+import io.herald.broker.connection.ConnectionMessage.Administered;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.AuthAnswered;
 import io.herald.broker.connection.ConnectionMessage.ChannelMessage;
 import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
 import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.connection.ConnectionMessage.Drain;
+import io.herald.broker.connection.ConnectionMessage.Failure;
 import io.herald.broker.connection.ConnectionMessage.OpenFailed;
 import io.herald.broker.connection.ConnectionMessage.ReadySet;
+import io.herald.broker.connection.ConnectionMessage.Refused;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.connection.ConnectionMessage.TopicExpanded;
 import io.herald.broker.connection.ConnectionMessage.TopicOpened;
 import io.herald.broker.connection.NegotiatedSettings.Features;
 import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.tls.CertificateSubject;
 import io.herald.broker.tls.HandshakeFailure;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.Topics;
 import io.herald.broker.transport.DeflateLayer;
 import io.herald.broker.transport.SnappyLayer;
 import io.herald.broker.transport.TlsLayer;
@@ -39,6 +42,7 @@ import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Cls;
 import io.herald.protocol.command.ClientCommand.Fin;
 import io.herald.protocol.command.ClientCommand.Identify;
+import io.herald.protocol.command.ClientCommand.InvalidReq;
 import io.herald.protocol.command.ClientCommand.Nop;
 import io.herald.protocol.command.ClientCommand.Rdy;
 import io.herald.protocol.command.ClientCommand.Req;
@@ -51,6 +55,7 @@ import io.herald.protocol.command.SessionPhase;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.frame.FrameEncoder;
+import io.herald.protocol.message.Headers;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -105,7 +110,7 @@ final class ConnectionSession {
   private SessionPhase phase = SessionPhase.CONNECTED;
 
   private Subscription subscription; // null before SUB
-  private long filterCopyBytes; // per-partition size of the consumer's filter
+  private long partitionBytes; // memory per consumed partition, with a copy of the filter
   private PublishReservation reservation; // null unless a publish is partially received
 
   /** Number of bytes received so far of the four-byte magic that identifies the protocol. */
@@ -115,6 +120,7 @@ final class ConnectionSession {
 
   private boolean isPaused; // the rest of the chunk waits for the backlog to shrink
   private boolean awaitsSubscribed; // waiting for the first reply to SUB
+  private ClientCommand administered; // the command whose changes are being made, or null
   private boolean isDisconnected; // disconnected by its channel, which no longer replies
   private boolean isDrained; // drained because the node is stopping
   private boolean hasReceivedCommand; // only complete commands count
@@ -274,7 +280,8 @@ final class ConnectionSession {
    * Otherwise, a client could flood actor mailboxes by reconnecting.
    */
   boolean hasBacklog() {
-    return !isDisconnected && (awaitsSubscribed || backlogBytes() > SHORT_BACKLOG_BYTES_MAX);
+    return !isDisconnected
+        && (awaitsSubscribed || administered != null || backlogBytes() > SHORT_BACKLOG_BYTES_MAX);
   }
 
   /** Handles a message after {@link #ended}. Returns whether more replies are pending. */
@@ -285,6 +292,9 @@ final class ConnectionSession {
       subscription.acknowledged(set.partition());
     } else if (message instanceof Subscribed || message instanceof SubscribeFailed) {
       awaitsSubscribed = false;
+    } else if (message instanceof Administered || message instanceof Refused) {
+      awaitsSubscribed = false;
+      administered = null;
     }
     return hasBacklog() && message != Disconnect.INSTANCE && !(message instanceof ChannelMoved);
   }
@@ -337,6 +347,7 @@ final class ConnectionSession {
   private boolean isWaiting() {
     return isPaused
         || isSubscribing()
+        || administered != null
         || publishing.isWaiting()
         || upgrade != null
         || (authentication != null && authentication.isWaiting());
@@ -431,6 +442,8 @@ final class ConnectionSession {
     } else if (command instanceof Req req) {
       long delay = req.isDead() ? Settlement.NEVER : req.delayMillis();
       subscription.settle(Settlement.REQUEUE, req.id(), delay, req.why());
+    } else if (command instanceof InvalidReq req) {
+      subscription.refuse(Failure.invalidOption(req.id(), req.problem()));
     } else if (command instanceof Touch touch) {
       subscription.settle(Settlement.TOUCH, touch.id(), 0, "");
     } else if (command instanceof Sub sub) {
@@ -441,6 +454,8 @@ final class ConnectionSession {
       stopConsuming();
     } else if (command instanceof Auth auth) {
       authenticate(auth);
+    } else if (command instanceof ClientCommand.CreateTopic) {
+      administer(command);
     } else if (!(command instanceof Nop)) {
       throw new AssertionError("unhandled " + command);
     }
@@ -540,40 +555,92 @@ final class ConnectionSession {
     if (client.heartbeatMillis() == 0) {
       throw new ProtocolException(ErrorCode.E_INVALID, "cannot SUB with heartbeats disabled");
     }
+    if (sub.kind() == Sub.Kind.SUB_ORDERED && client.identity().sampleRate() != 0) {
+      throw new ProtocolException(ErrorCode.E_INVALID, "cannot SUB_ORDERED with a sample rate");
+    }
     if (authentication != null && !authentication.admits(sub)) {
       return;
     }
-    OpenTopic open = context.directory().find(sub.topic());
-    long partitions = open == null ? 1 : open.spec().partitions();
-    memory.require(Part.SUBSCRIPTION, partitions * PARTITION_BYTES, ErrorCode.E_SUB_FAILED, "SUB");
     HeaderFilter filter = client.validFilter();
-    filterCopyBytes = filter.textBytes() + filter.compiledBytes();
-    reserveFilterCopies(partitions);
+    partitionBytes = PARTITION_BYTES + filter.textBytes() + filter.compiledBytes();
+    OpenTopic open = context.directory().find(sub.topic());
+    boolean isForOne = open == null || sub.partition() != ClientCommand.NO_PARTITION;
+    reservePartitions(isForOne ? 1 : open.spec().partitions());
     Subscriber consumer =
         new Subscriber(
             id,
             self,
             stats,
             client.messageTimeoutMillis(),
-            client.headers(),
+            sub.isYouzan() ? client.headers().binary(sub.kind() != Sub.Kind.SUB) : client.headers(),
             filter,
             false,
             authentication != null && !authentication.allowsDeadLetters(sub));
     subscription = new Subscription(context, sub, consumer, outbound, watch);
+    if (sub.kind() == Sub.Kind.SUB_ORDERED || !sub.start().isEmpty()) {
+      administer(sub);
+    } else {
+      startSubscription();
+    }
+  }
+
+  private void startSubscription() {
     awaitsSubscribed = true;
-    context.topics().tell(new Topics.Subscribe(sub.topic(), sub.channel(), consumer));
+    subscription.start(count -> memory.tryGrow(Part.SUBSCRIPTION, count * partitionBytes));
   }
 
-  private void reserveFilterCopies(long partitions) throws ProtocolException {
-    memory.require(Part.FILTER_COPIES, partitions * filterCopyBytes, ErrorCode.E_SUB_FAILED, "SUB");
+  /** Makes the changes that one of Youzan's commands asks for. Later commands wait for them. */
+  private void administer(ClientCommand command) {
+    administered = command;
+    var unused =
+        context
+            .administration()
+            .apply(command)
+            .whenComplete(
+                (done, failure) -> {
+                  if (failure == null) {
+                    self.tell(Administered.INSTANCE);
+                  } else if (BrokerException.unwrap(failure) instanceof BrokerException refusal) {
+                    self.tell(new Refused(refusal));
+                  } else {
+                    self.tell(new Refused(BrokerException.unknown(failure.toString())));
+                  }
+                });
   }
 
-  /**
-   * Reserves filter memory for partitions added since SUB. Disconnects the consumer if that fails.
-   */
-  private boolean tryReserveFilterCopies(long partitions) {
+  private void onAdministered() {
+    boolean isSub = administered instanceof Sub;
+    administered = null;
+    if (!isSub) {
+      outbound.ok();
+      execute();
+    } else if (closing == Closing.NOT_YET) {
+      startSubscription();
+    }
+  }
+
+  private void onRefused(BrokerException refusal) {
+    boolean isSub = !(administered instanceof ClientCommand.CreateTopic);
+    administered = null;
+    awaitsSubscribed = false;
+    ErrorCode code =
+        switch (refusal.reason()) {
+          case PARTITION_NOT_FOUND -> ErrorCode.E_TOPIC_NOT_EXIST;
+          case FORBIDDEN -> ErrorCode.E_UNAUTHORIZED;
+          case INVALID -> ErrorCode.E_INVALID;
+          default -> isSub ? ErrorCode.E_SUB_FAILED : ErrorCode.E_CREATE_TOPIC_FAILED;
+        };
+    refuse(new ProtocolException(code, refusal.getMessage()));
+  }
+
+  private void reservePartitions(long partitions) throws ProtocolException {
+    memory.require(Part.SUBSCRIPTION, partitions * partitionBytes, ErrorCode.E_SUB_FAILED, "SUB");
+  }
+
+  /** Reserves memory for partitions added since SUB. Disconnects the consumer if that fails. */
+  private boolean tryReservePartitions(long partitions) {
     try {
-      reserveFilterCopies(partitions);
+      reservePartitions(partitions);
       return true;
     } catch (ProtocolException shortage) {
       if (closing == Closing.NOT_YET) {
@@ -631,6 +698,8 @@ final class ConnectionSession {
     }
     if (publishing.tick()) {
       execute();
+    } else {
+      sendReplies(); // a publish may have been rejected instead of resent
     }
     if (subscription != null) {
       subscription.tick();
@@ -669,13 +738,17 @@ final class ConnectionSession {
     } else if (message instanceof TopicExpanded expanded) {
       if (subscription != null
           && subscription.consumes(expanded.topic())
-          && tryReserveFilterCopies(expanded.partitions())) {
+          && tryReservePartitions(expanded.partitions())) {
         subscription.expanded(expanded.partitions());
       }
     } else if (message instanceof AuthAnswered answered) {
       onAuthAnswered(answered);
+    } else if (message == Administered.INSTANCE) {
+      onAdministered();
+    } else if (message instanceof Refused refused) {
+      onRefused(refused.reason());
     } else if (message == Disconnect.INSTANCE) {
-      if (!isSubscribing() || !subscription.startAgain()) {
+      if (!isSubscribing() || administered != null || !subscription.startAgain()) {
         isDisconnected = true;
         close(Closing.NOW);
       }
@@ -689,14 +762,17 @@ final class ConnectionSession {
 
   private void onSubscribed(Subscribed subscribed) {
     awaitsSubscribed = false;
-    memory.grown(Part.SUBSCRIPTION, (subscribed.partition() + 1L) * PARTITION_BYTES);
     subscription.subscribed(subscribed);
-    if (!tryReserveFilterCopies(subscribed.partition() + 1L)) {
+    if (!tryReservePartitions(subscription.isForAll() ? subscribed.partition() + 1L : 1)) {
       return;
     }
     if (isSubscribing()) { // the first partition triggers the reply; the others join later
       enter(SessionPhase.SUBSCRIBED);
-      outbound.ok();
+      if (client.headers() == Headers.Layout.WITH_KEY && subscription.isTopicOrdered()) {
+        outbound.reply(FrameEncoder.response("OK ordered"));
+      } else {
+        outbound.ok();
+      }
     }
     execute();
   }
@@ -742,7 +818,9 @@ final class ConnectionSession {
   }
 
   private void refuse(ProtocolException violation) {
-    ClientErrorLog.log(stats, violation.getMessage());
+    if (!violation.isHarmless()) {
+      ClientErrorLog.log(stats, violation.getMessage());
+    }
     close(Closing.AFTER_REPLIES);
     if (!violation.isSilent()) {
       outbound.reply(FrameEncoder.error(violation.getMessage()));

@@ -1,6 +1,6 @@
 package io.herald.broker.connection;
 
-import io.herald.broker.stats.LogLimit;
+import io.herald.config.LogLimit;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;

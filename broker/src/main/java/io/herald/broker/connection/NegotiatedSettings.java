@@ -135,6 +135,9 @@ record NegotiatedSettings(
     if (headers != Headers.Layout.NONE) {
       reply.put(headers == Headers.Layout.ALWAYS ? "extend_support" : "headers", true);
     }
+    if (headers == Headers.Layout.WITH_KEY) {
+      reply.put("partition_keys", true);
+    }
     if (messageIds) {
       reply.put("message_ids", true);
     }
@@ -163,6 +166,7 @@ record NegotiatedSettings(
       @JsonProperty("topology_region") String topologyRegion,
       @JsonProperty("extend_support") boolean extendSupport,
       @JsonProperty("headers") boolean headers,
+      @JsonProperty("partition_keys") boolean partitionKeys,
       @JsonProperty("message_ids") boolean messageIds,
       @JsonProperty("desired_tag") String desiredTag,
       @JsonProperty("ext_filter") ExtFilter extFilter) {
@@ -262,7 +266,8 @@ record NegotiatedSettings(
 
     private Headers.Layout headerLayout() {
       Headers.Layout ifAny = headers ? Headers.Layout.IF_ANY : Headers.Layout.NONE;
-      return extendSupport ? Headers.Layout.ALWAYS : ifAny;
+      Headers.Layout own = partitionKeys ? Headers.Layout.WITH_KEY : ifAny;
+      return extendSupport ? Headers.Layout.ALWAYS : own;
     }
 
     /**
@@ -348,7 +353,7 @@ record NegotiatedSettings(
     }
 
     private Condition condition(Pair pair) throws ProtocolException {
-      if (!isText(pair.key()) || !isText(pair.data())) {
+      if (pair == null || !isText(pair.key()) || !isText(pair.data())) {
         throw invalid(
             "filter_ext_key and filter_data must have 1 to " + TEXT_LENGTH_MAX + " characters");
       }

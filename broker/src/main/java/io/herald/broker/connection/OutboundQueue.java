@@ -106,13 +106,13 @@ public final class OutboundQueue {
    * <pre>
    *  0    2            10         18                        26                  30
    * ┌────┬────────────┬──────────┬─────────────────────────┬───────────────────┐
-   * │ OK │ message id │ trace id │ offset in the partition │ bytes of the body │
+   * │ OK │ message id │ trace id │ offset in the partition │ number of messages│
    * └────┴────────────┴──────────┴─────────────────────────┴───────────────────┘
    * </pre>
    *
    * @param index the message's position in its append
    */
-  void publishTraced(Ticket ticket, ErrorCode failureCode, int index, long traceId, int bodyBytes) {
+  void publishTraced(Ticket ticket, ErrorCode failureCode, int index, long traceId, int count) {
     publish(
         ticket,
         failureCode,
@@ -123,7 +123,7 @@ public final class OutboundQueue {
                 .putLong(stored.firstId + index)
                 .putLong(traceId)
                 .putLong(MessageId.offset(stored.firstId + index))
-                .putInt(bodyBytes)
+                .putInt(count)
                 .array());
   }
 

@@ -11,6 +11,7 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.channel.HeaderFilter;
 import io.herald.broker.channel.Subscriber;
+import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
 import io.herald.broker.connection.ConnectionMessage.Deliver;
 import io.herald.broker.connection.ConnectionMessage.Disconnect;
@@ -32,7 +33,6 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.GoDuration;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -119,17 +119,23 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
    * @param holder an unguessable token that proves to {@link
    *     io.herald.broker.request.Change.SettleMessages} that the client received the message
    * @param attempts the number of deliveries, including this one
+   * @param key the partition key; empty = none
    * @param headers as JSON; empty = none
    */
   public record Received(
-      long id, long holder, long timestampNanos, int attempts, String headers, byte[] body) {
+      long id,
+      long holder,
+      long timestampNanos,
+      int attempts,
+      String key,
+      String headers,
+      byte[] body) {
 
-    /** Parses a frame in the {@link Headers.Layout#ALWAYS} layout. */
+    /** Parses a frame in the {@link Headers.Layout#WITH_KEY} layout. */
     private static Received of(long holder, byte[] frames, int at) {
       int from = at + MessageFrame.HEADER_BYTES;
       ByteBuffer rest = ByteBuffer.wrap(frames, from, MessageFrame.next(frames, at) - from);
-      byte[] headers = new byte[rest.get() == 0 ? 0 : Short.toUnsignedInt(rest.getShort())];
-      rest.get(headers);
+      MessageFrame.Extras extras = MessageFrame.Extras.read(MessageFrame.type(frames, at), rest);
       byte[] body = new byte[rest.remaining()];
       rest.get(body);
       return new Received(
@@ -137,7 +143,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
           holder,
           MessageFrame.timestampNanos(frames, at),
           MessageFrame.attempts(frames, at),
-          new String(headers, StandardCharsets.UTF_8),
+          extras.key(),
+          extras.headers(),
           body);
     }
   }
@@ -179,6 +186,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
   private final ReadyShares shares = new ReadyShares(this::share); // used while RECEIVING
   private final List<Received> messages = new ArrayList<>();
+  private final ConnectionMemory unforeseen; // for partitions that were unknown at the start
   private long messageBytes;
   private long countedBytes; // see ClientMemory.recount
   private boolean hasResponded;
@@ -198,6 +206,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     this.countedBytes = countedBytes;
     this.timers = timers;
     this.connections = connections;
+    this.unforeseen = new ConnectionMemory(connections.memory().budget());
     this.request = request;
     this.answer = answer;
     this.id = Connections.nextSecretId();
@@ -214,10 +223,12 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                 self,
                 request.client(),
                 timeoutMillis,
-                Headers.Layout.ALWAYS,
+                Headers.Layout.WITH_KEY,
                 HeaderFilter.NONE,
                 true,
-                false)));
+                false),
+            count ->
+                unforeseen.tryGrow(Part.SUBSCRIPTION, heldBytes(count) - heldBytes(partitions))));
     var unused =
         answer.whenComplete(
             (taken, failure) -> {
@@ -282,6 +293,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     links.values().forEach(link -> link.channel.tell(new Channel.Unsubscribe(id, true)));
     connections.remove(id);
     count(0);
+    unforeseen.release();
     answer.completeExceptionally(new BrokerException(Reason.EXITING, "the node is stopping"));
     return this;
   }

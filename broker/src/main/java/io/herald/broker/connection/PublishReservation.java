@@ -3,7 +3,6 @@ package io.herald.broker.connection;
 import io.herald.config.ByteSize;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
-import io.herald.protocol.command.ClientCommand.BodyPrefix;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.error.ProtocolException;
@@ -24,11 +23,6 @@ final class PublishReservation {
    * A sender may fall behind that rate by at most two seconds, no matter how fast it was before.
    */
   private static final int CREDIT_BYTES_MAX = 20 * TICK_BYTES_MIN;
-
-  /**
-   * A message with headers counts as this many messages, because headers are copied between maps.
-   */
-  private static final int HEADERS_WEIGHT = 16;
 
   private static final String SHORTAGE =
       "this node is low on memory for clients; nothing is stored, try again later";
@@ -56,14 +50,12 @@ final class PublishReservation {
    */
   void expect(Unfinished arriving, boolean isFirstCommand) throws ProtocolException {
     publish = arriving;
-    long messages = weighted(arriving.messages(), arriving.prefix());
+    long messages = ClientMemory.weighted(arriving.messages(), arriving.hasHeaders());
     long bytes = ClientMemory.ofPublish(arriving.bodyBytes(), messages);
     if (bytes <= ClientMemory.SMALL_BYTES) {
       end();
     } else if (messages > ClientMemory.PUBLISH_MESSAGES_MAX) {
-      String weight = "; a message with headers counts as " + HEADERS_WEIGHT;
-      throw refusal(
-          ClientMemory.TOO_MANY_MESSAGES + (messages > arriving.messages() ? weight : ""));
+      throw refusal(ClientMemory.tooManyMessages(arriving.hasHeaders()));
     } else if (reservation != null) {
       require(reservation.covers(bytes)); // it is larger than initially announced
     } else if (arriving.bodyBytes() > memory.bytesMax()) {
@@ -85,14 +77,14 @@ final class PublishReservation {
    * @throws ProtocolException if it is large and the memory budget is exceeded
    */
   static void checkUnreserved(Publish whole, ClientMemory memory) throws ProtocolException {
-    long bytes = ClientMemory.ofPublish(whole.bodyBytes(), weighted(whole.count(), whole.prefix()));
+    boolean hasHeaders = !whole.headers().jsonByOffset().isEmpty();
+    long bytes =
+        ClientMemory.ofPublish(
+            (long) whole.bodyBytes() + whole.headers().sizeBytes(),
+            ClientMemory.weighted(whole.count(), hasHeaders));
     if (bytes > ClientMemory.SMALL_BYTES && memory.isOverdrawn()) {
       throw new ProtocolException(whole.kind().failure(), whole.word() + " failed: " + SHORTAGE);
     }
-  }
-
-  private static long weighted(long messages, BodyPrefix prefix) {
-    return prefix == BodyPrefix.NOTHING ? messages : messages * HEADERS_WEIGHT;
   }
 
   /** Whether more of the publish may be read. */

@@ -5,6 +5,7 @@ import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.OutboundQueue.Ticket;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
@@ -28,6 +29,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 
 /**
  * The publishing half of a connection. The PUBs, MPUBs and DPUBs of one chunk of input become one
@@ -66,7 +68,7 @@ final class Publishing {
   private final ActorRef<ConnectionMessage> self;
   private final OutboundQueue outbound;
   private final ClientStats stats;
-  private final PublishMetadata metadata;
+  private PublishMetadata metadata;
 
   private String clientId = ""; // on an ordered topic, clients with the same ID share a partition
 
@@ -94,6 +96,13 @@ final class Publishing {
   private long collectedBytes; // bytes that the collectors will add to unansweredBytes
   private int outdatedRoutes;
 
+  /**
+   * The first append that failed. Its error closes the connection, but only after the earlier
+   * publishes have been answered. Until then, no later publish may be sent or resent, because it
+   * would overtake the client's retry.
+   */
+  private long failedToken = Long.MAX_VALUE;
+
   /** The event that the held command is waiting for. */
   private enum WaitsFor {
     /** Waiting for the replies to earlier appends. */
@@ -115,14 +124,22 @@ final class Publishing {
   /** The partition that a destination's in-flight appends were sent to. */
   private static final class Route {
     final Destination destination;
+    final int keyPartitions; // of the topic, when the destination was chosen
     ActorRef<TopicPartition.Command> partition;
     int unanswered;
     int toResend; // appends that the partition rejected with TopicGone
     RouteState state = RouteState.IN_USE;
 
-    Route(Destination destination, ActorRef<TopicPartition.Command> partition) {
-      this.destination = destination;
-      this.partition = partition;
+    Route(Collector first) {
+      this.destination = first.destination;
+      this.keyPartitions = first.keyPartitions;
+      this.partition = first.partition;
+    }
+
+    /** Whether the destination is wrong, because the topic was re-created or its keys remapped. */
+    boolean isObsolete(OpenTopic topic) {
+      return destination.partition() >= topic.spec().partitions()
+          || (topic.ordersByKey() && keyPartitions != topic.spec().keyPartitions());
     }
   }
 
@@ -165,12 +182,17 @@ final class Publishing {
 
   void identified(NegotiatedSettings client) {
     clientId = client.identity().clientId();
-    warnsUser = client.headers() == Headers.Layout.IF_ANY;
+    metadata = PublishMetadata.of(stats.remoteAddress(), clientId);
+    warnsUser =
+        client.headers() == Headers.Layout.IF_ANY || client.headers() == Headers.Layout.WITH_KEY;
     wantsIds = client.messageIds();
   }
 
   /** Handles PUB, MPUB or DPUB. The body stays in the input until {@link #send}. */
   void accept(Publish command) {
+    if (command.options().partition() != ClientCommand.NO_PARTITION && isOutOfRange(command)) {
+      return;
+    }
     Collector collector = collector(command);
     if (collector == null) {
       held = command.copied();
@@ -186,6 +208,19 @@ final class Publishing {
     answer(command, collector, first);
   }
 
+  /** Rejects the publish if its topic is open and lacks the partition that it names. */
+  private boolean isOutOfRange(Publish command) {
+    OpenTopic topic = directory.find(command.topic());
+    int partition = command.options().partition();
+    if (topic == null || partition < topic.spec().partitions()) {
+      return false;
+    }
+    Ticket refused = new Ticket();
+    refused.failed(BrokerException.noPartition(partition, topic.spec().partitions()).getMessage());
+    outbound.publish(refused, ErrorCode.E_TOPIC_NOT_EXIST);
+    return true;
+  }
+
   private static long sizeBytes(Publish command) {
     return (long) command.count() * MessageFrame.HEADER_BYTES
         + command.bodyBytes()
@@ -197,16 +232,16 @@ final class Publishing {
    * append) and a warning that the partition key does not order these messages.
    */
   private void answer(Publish command, Collector collector, int first) {
-    ErrorCode failure = command.kind().failure();
+    ErrorCode failure = command.failure();
     if (command.traceId().isPresent() && !wantsIds) {
       long traceId = command.traceId().getAsLong();
-      outbound.publishTraced(collector.ticket, failure, first, traceId, collector.lengths[first]);
+      outbound.publishTraced(collector.ticket, failure, first, traceId, command.count());
       return;
     }
     boolean isUnordered = false;
     if (warnsUser && !command.options().partitionKey().isEmpty()) {
       OpenTopic topic = directory.find(command.topic());
-      isUnordered = topic != null && !topic.spec().isOrdered();
+      isUnordered = topic != null && !topic.ordersByKey();
     }
     if (wantsIds || isUnordered) {
       outbound.publishDetailed(collector.ticket, failure, wantsIds ? first : -1, isUnordered);
@@ -220,6 +255,10 @@ final class Publishing {
    * null.
    */
   private Collector collector(Publish command) {
+    if (failedToken != Long.MAX_VALUE) {
+      heldFor = WaitsFor.ANSWERS;
+      return null;
+    }
     TopicName name = command.topic();
     PublishOptions options = command.options();
     boolean isPlain = options.equals(PublishOptions.NONE);
@@ -262,7 +301,8 @@ final class Publishing {
       return null;
     }
     PublishMetadata from = options.once().map(metadata::once).orElse(metadata);
-    Collector collector = new Collector(destination, isPlain, from, partition.actor());
+    Collector collector =
+        new Collector(destination, topic.spec().keyPartitions(), isPlain, from, partition.actor());
     collectors.add(collector);
     return collector;
   }
@@ -306,8 +346,7 @@ final class Publishing {
               collector.metadata.with(collector.headers.build()),
               self.narrow());
       Route route =
-          routes.computeIfAbsent(
-              collector.destination, destination -> new Route(destination, collector.partition));
+          routes.computeIfAbsent(collector.destination, destination -> new Route(collector));
       route.unanswered++;
       unanswered.put(append.token(), new Unanswered(route, collector.ticket, append));
       unansweredBytes += append.sizeBytes() + APPEND_BYTES;
@@ -394,6 +433,7 @@ final class Publishing {
     }
     if (reply instanceof AppendReply.Failed failed) {
       answered.ticket.failed(failed.refusal().getMessage());
+      failedToken = Math.min(failedToken, reply.token());
     } else if (reply instanceof AppendReply.Appended appended) {
       answered.ticket.stored(appended.firstId(), appended.isDuplicate());
     }
@@ -432,6 +472,11 @@ final class Publishing {
       reopen(route);
       return;
     }
+    if (route.isObsolete(topic)) {
+      rejectResends(
+          waiting -> waiting.route == route, "the topic's partitions have changed; publish again");
+      return;
+    }
     PartitionRef partition = topic.partition(route.destination.partition(), connection);
     if (partition == null || (partition.actor().equals(route.partition) && !allowSameActor)) {
       enter(route, RouteState.OUTDATED);
@@ -439,6 +484,9 @@ final class Publishing {
     }
     enter(route, RouteState.IN_USE);
     route.partition = partition.actor();
+    rejectResends(
+        waiting -> waiting.route == route && waiting.append.token() > failedToken,
+        "an earlier publish has failed");
     route.toResend = 0;
     for (Unanswered waiting : unanswered.values()) {
       if (waiting.route == route) {
@@ -456,20 +504,25 @@ final class Publishing {
   /** Fails all publishes that are waiting for a topic that cannot be opened. */
   void openFailed(TopicName topic, String reason) {
     unblock(topic);
-    for (Unanswered waiting : List.copyOf(unanswered.values())) {
-      if (waiting.needsResend && waiting.route.destination.topic().equals(topic)) {
-        settle(waiting, new AppendReply.Rejected(waiting.append.token(), reason));
-      }
-    }
+    rejectResends(waiting -> waiting.route.destination.topic().equals(topic), reason);
     if (held != null && held.topic().equals(topic)) {
       refuseHeld(reason);
+    }
+  }
+
+  private void rejectResends(Predicate<Unanswered> isRejected, String reason) {
+    for (Unanswered waiting : List.copyOf(unanswered.values())) {
+      if (waiting.needsResend && isRejected.test(waiting)) {
+        settle(waiting, new AppendReply.Rejected(waiting.append.token(), reason));
+      }
     }
   }
 
   private void refuseHeld(String reason) {
     Ticket refused = new Ticket();
     refused.failed(reason);
-    outbound.publish(refused, held.kind().failure());
+    failedToken = Math.min(failedToken, ++lastToken);
+    outbound.publish(refused, held.failure());
     held = null;
     ticksHeld = 0;
   }
@@ -501,7 +554,7 @@ final class Publishing {
    * reply.
    */
   boolean tick() {
-    for (Route route : routes.values()) {
+    for (Route route : List.copyOf(routes.values())) {
       if (route.state == RouteState.OUTDATED) {
         resend(route, true);
       }
@@ -525,6 +578,7 @@ final class Publishing {
    */
   private static final class Collector implements ClientCommand.BodyVisitor {
     final Destination destination;
+    final int keyPartitions;
     final boolean isPlain; // whether publishes without options go here
     final PublishMetadata metadata;
     final ActorRef<TopicPartition.Command> partition;
@@ -541,10 +595,12 @@ final class Publishing {
 
     Collector(
         Destination destination,
+        int keyPartitions,
         boolean isPlain,
         PublishMetadata metadata,
         ActorRef<TopicPartition.Command> partition) {
       this.destination = destination;
+      this.keyPartitions = keyPartitions;
       this.isPlain = isPlain;
       this.metadata = metadata;
       this.partition = partition;

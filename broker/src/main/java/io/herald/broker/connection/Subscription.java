@@ -13,9 +13,11 @@ import io.herald.broker.connection.ConnectionMessage.ReadySet;
 import io.herald.broker.connection.ConnectionMessage.SettleFailed;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.connection.ConnectionMessage.Subscribed;
+import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ClientMemory;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.MessageId;
@@ -26,6 +28,7 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 
 /**
  * The consuming half of a connection. A channel has one actor per partition, on any node, and the
@@ -243,7 +246,12 @@ public final class Subscription {
     link.settlement.because(why);
   }
 
-  private void refuse(Failure failure) {
+  boolean isTopicOrdered() {
+    OpenTopic topic = context.directory().find(sub.topic());
+    return topic != null && topic.spec().isOrdered();
+  }
+
+  void refuse(Failure failure) {
     outbound.reply(FrameEncoder.error(failure.code() + " " + failure.text()));
   }
 
@@ -296,8 +304,20 @@ public final class Subscription {
       return false;
     }
     restarts++;
-    context.topics().tell(new Topics.Subscribe(sub.topic(), sub.channel(), consumer));
+    start(one -> true);
     return true;
+  }
+
+  /** Requests the subscription; see {@link Topics.Subscribe#reserve}. */
+  void start(IntPredicate reserve) {
+    context
+        .topics()
+        .tell(new Topics.Subscribe(sub.topic(), sub.channel(), sub.partition(), consumer, reserve));
+  }
+
+  /** Whether the client consumes all partitions, rather than the one that it named. */
+  boolean isForAll() {
+    return sub.partition() == ClientCommand.NO_PARTITION;
   }
 
   /** Schedules a retry after a partition has rejected the subscription. */
@@ -313,7 +333,7 @@ public final class Subscription {
   }
 
   boolean consumes(TopicName topic) {
-    return !isStopped && topic.equals(sub.topic());
+    return !isStopped && isForAll() && topic.equals(sub.topic());
   }
 
   /** Subscribes to partitions that were added to the topic. */

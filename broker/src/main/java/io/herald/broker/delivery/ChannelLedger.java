@@ -2,10 +2,12 @@ package io.herald.broker.delivery;
 
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
 
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
+import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
@@ -13,6 +15,8 @@ import io.herald.persistence.cursor.CursorState.Counters;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import java.util.Collections;
+import java.util.SortedSet;
 import java.util.random.RandomGenerator;
 
 /**
@@ -98,25 +102,35 @@ public final class ChannelLedger {
   final NewMessages newMessages;
   final PendingDeadLetters deadLetters;
   final ParkedMessages parked;
+  final KeyOrder order;
+  private final SortedSet<Long> cancelledUnread;
   private final Counters recoveredCounters;
+
+  /** Creates the ledger of an unordered channel. */
+  public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random) {
+    this(limits, recovered, random, Order.NONE);
+  }
 
   /**
    * Creates a ledger from a stored cursor. Messages that were read but not finished are
    * redelivered.
    */
-  public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random) {
+  public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random, Order rule) {
     this.limits = limits;
     recoveredCounters = recovered.counters();
     messages = new UnfinishedMessages(recovered.ackFloor());
     changes = new CursorChanges(this, recovered);
-    deadLetters = new PendingDeadLetters(messages, changes);
+    deadLetters = new PendingDeadLetters(messages, changes, offset -> order().blocks(offset));
     dispatcher = new Dispatcher(random.nextLong());
     redeliveries = new Redeliveries(messages, deadLetters, dispatcher);
+    order = new KeyOrder(this, rule);
     window = new InFlightWindow(this);
     window.pause(recovered.paused());
     parked = new ParkedMessages(this, recovered.parked());
     newMessages = new NewMessages(this, recovered);
-    redeliveries.recover(recovered);
+    cancelledUnread = Collections.unmodifiableSortedSet(newMessages.cancelled);
+    redeliveries.recover(recovered, order);
+    order.configure(rule);
   }
 
   // ---- consumers
@@ -160,6 +174,7 @@ public final class ChannelLedger {
     int held = gone.inFlight;
     window.releaseAll(gone, reason);
     dispatcher.remove(gone);
+    deadLetters.consumerLeft(consumer);
     return held;
   }
 
@@ -238,6 +253,7 @@ public final class ChannelLedger {
         + changes.heapBytes()
         + deadLetters.heapBytes()
         + parked.heapBytes()
+        + order.heapBytes()
         + (long) STORED_MESSAGE_BYTES * messages.count()
         + (long) CANCELLED_BYTES * newMessages.cancelled.size();
   }
@@ -254,6 +270,11 @@ public final class ChannelLedger {
     return window.capacity();
   }
 
+  /** Whether an unread message could be delivered now. */
+  public boolean wantsUnread() {
+    return capacity() > order.reserved() && !order.stopsReading();
+  }
+
   /**
    * Offers the next unread messages. Delivers as many as consumers have capacity for. Deferred
    * messages are set aside until they are due, which needs no capacity.
@@ -261,8 +282,8 @@ public final class ChannelLedger {
    * <p>It may accept fewer messages than the capacity allows. It stops when too many messages are
    * unfinished, not counting deferred ones. It also stops at a message if all consumers with
    * capacity skip it because of sampling. In that case, offer again after the next change;
-   * redeliveries may use the remaining capacity. In an ordered topic, it accepts at most one
-   * message, and none while another is unfinished.
+   * redeliveries may use the remaining capacity. In an ordered channel, it also accepts messages
+   * that must wait for their key, up to the limit of {@link KeyOrder}.
    *
    * <p>Expired and cancelled messages count as accepted and need no capacity.
    *
@@ -315,16 +336,13 @@ public final class ChannelLedger {
    */
   public long[] takeRedeliveries(int max, boolean newMessagesWait, long nowMillis) {
     redeliveries.promoteDue(nowMillis);
-    if (limits.isOrdered()) {
-      return max > 0 && capacity() > 0
-          ? redeliveries.takeFirstUnfinished(dispatcher::spare)
-          : Redeliveries.NOTHING;
-    } else if (dispatcher.isFiltering()) {
+    boolean newWait = newMessagesWait && !order.stopsReading();
+    if (dispatcher.isFiltering()) {
       return capacity() > 0
-          ? redeliveries.takeFiltered(max, dispatcher::spare, newMessagesWait, nowMillis)
+          ? redeliveries.takeFiltered(max, dispatcher::spare, newWait, nowMillis)
           : Redeliveries.NOTHING;
     }
-    return redeliveries.take(max, capacity(), newMessagesWait, nowMillis);
+    return redeliveries.take(max, capacity(), newWait, nowMillis);
   }
 
   /**
@@ -337,7 +355,8 @@ public final class ChannelLedger {
 
   /**
    * Checks a fetched message as if it were new, because the channel's state for it can be lost in a
-   * power failure. Defers it if it is not due yet, and skips it if it is for another channel.
+   * power failure. Defers it if it is not due yet, and skips it if it is for another channel. In an
+   * ordered channel, it may have to wait for its key.
    *
    * @param dueMillis when it is due, if it was published as deferred; otherwise 0
    * @return whether it can be delivered now
@@ -350,8 +369,12 @@ public final class ChannelLedger {
       skip(offset);
       changes.skipped(offset, offset + 1);
       return false;
+    } else if (!order.admits(offset, slot)) {
+      return false;
     } else if (redeliveries.capped(dueMillis, nowMillis) <= nowMillis
-        || messages.attempts(slot) > 0) {
+        || messages.slots(slot).failures[UnfinishedMessages.index(slot)] > 0) {
+      // A failure proves that it was due once, before the clock went back. An attempt does not:
+      // recovery assumes one for a message whose cancellation was lost.
       return true;
     }
     redeliveries.deferAsNew(offset, dueMillis);
@@ -373,6 +396,9 @@ public final class ChannelLedger {
     MessageSlots slots = messages.slots(slot);
     int index = UnfinishedMessages.index(slot);
     if (newMessages.isExpired(Math.max(publishedMillis, slots.time[index]), nowMillis)) {
+      if (slots.attempts[index] == 0) {
+        order.expiresUndelivered(offset);
+      }
       skip(offset);
       changes.expired(offset, offset + 1);
       return Redelivery.EXPIRED;
@@ -434,6 +460,11 @@ public final class ChannelLedger {
     return parked;
   }
 
+  /** The rules for delivering the messages of each key in order. */
+  public KeyOrder order() {
+    return order;
+  }
+
   /** Defers a message that was taken from {@link #deadLetters} and resets its attempt count. */
   public void deferAsNew(long offset, long dueMillis) {
     if (deadLetters.isInProgress(offset)) {
@@ -459,19 +490,48 @@ public final class ChannelLedger {
     boolean isDeferred =
         offset >= messages.end()
             ? dueMillis > nowMillis || newMessages.isCancelled(offset)
-            : messages.state(messages.find(offset)) == DEFERRED;
+            : messages.state(messages.find(offset)) == DEFERRED
+                || (dueMillis > nowMillis && waitsUntried(offset));
     return isDeferred && drop(offset);
   }
 
+  /** Whether a message waits for its key, or has not been checked since its key was released. */
+  private boolean waitsUntried(long offset) {
+    int slot = messages.find(offset);
+    return order.waiting.contains(offset)
+        || (order.isOn() && messages.state(slot) != FINISHED && messages.failures(slot) == 0);
+  }
+
   /**
-   * Finishes a waiting or unread message, so that it is never delivered.
+   * Finishes a waiting, blocked or unread message, so that it is never delivered.
    *
    * @return false if it is in another state, or if too many unread messages have been dropped
    */
   public boolean drop(long offset) {
     return offset >= messages.end()
         ? newMessages.cancel(offset)
-        : redeliveries.drop(offset, changes);
+        : order.drop(offset) || redeliveries.drop(offset, changes);
+  }
+
+  /**
+   * Resolves a message that blocks its key.
+   *
+   * @param isRetry true to redeliver it as attempt 1, because go-nsq and pynsq discard a message
+   *     with too many attempts; false to dead-letter it
+   * @return false if the message is not blocked
+   */
+  public boolean unblock(long offset, boolean isRetry) {
+    if (!deadLetters.isBlocked(offset)) {
+      return false;
+    } else if (isRetry) {
+      messages.replace(messages.find(offset), WAITING, 0, -1, 0, 0);
+      deadLetters.forgetReason(offset);
+      redeliveries.resume(offset);
+      changes.changed(offset);
+    } else {
+      deadLetters.unblock(offset);
+    }
+    return true;
   }
 
   // ---- FIN, REQ and TOUCH
@@ -492,8 +552,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Handles REQ with a reason for the failure. In an ordered topic this message blocks all others,
-   * so its delay is capped at one second, and the cap doubles with each further failure.
+   * Handles REQ with a reason for the failure. A message with an ordering key delays the rest of
+   * that key, so its delay is capped at one second, and the cap doubles with each further failure.
    *
    * @param attemptsMax number of failed deliveries after which the message is dead-lettered, in
    *     addition to {@link #limitAttempts}
@@ -501,6 +561,11 @@ public final class ChannelLedger {
    */
   public boolean requeue(
       long consumer, long offset, long delayMillis, int attemptsMax, String why, long nowMillis) {
+    Report report = why.isEmpty() && holds(consumer, offset) ? deadLetters.report(offset) : null;
+    if (report != null) {
+      int limit = Math.min(attemptsMax, report.attemptsMax());
+      return requeue(consumer, offset, delayMillis, limit, report.why(), nowMillis);
+    }
     boolean isDone =
         window.requeue(consumer, offset, delayMillis, attemptsMax, !why.isEmpty(), nowMillis);
     if (isDone && !why.isEmpty()) {
@@ -509,9 +574,25 @@ public final class ChannelLedger {
     return isDone;
   }
 
+  /**
+   * Attaches a failure reason to the current delivery of an in-flight message. If the delivery ends
+   * with a REQ, a timeout or a disconnect, it has the effect of a REQ with this reason.
+   *
+   * @param attemptsMax as for {@link #requeue(long, long, long, int, String, long)}
+   * @param why not empty
+   */
+  public void reportFailure(long offset, int attemptsMax, String why) {
+    deadLetters.report(offset, why, attemptsMax, redeliveries.pressure);
+  }
+
   /** Whether this consumer has the message in flight. */
   public boolean holds(long consumer, long offset) {
     return window.holds(consumer, offset);
+  }
+
+  /** The attempt count of a message that this consumer has in flight; otherwise 0. */
+  public int attempts(long consumer, long offset) {
+    return window.attempts(consumer, offset);
   }
 
   /** Handles TOUCH: restarts the timeout, up to a maximum of max-msg-timeout after delivery. */
@@ -548,6 +629,7 @@ public final class ChannelLedger {
 
   /** Drops all messages below {@code upTo}, in any state; later FINs for them fail. */
   public void empty(long upTo) {
+    order.removeBelow(upTo);
     window.dropBelow(upTo);
     parked.removeBelow(upTo);
     newMessages.emptied(upTo);
@@ -561,15 +643,14 @@ public final class ChannelLedger {
    */
   public long dropBelow(long upTo, OffsetRanges foreign) {
     long notForIt = newMessages.skip(foreign.within(messages.end(), upTo));
-    long unfinished =
-        seekEffect(upTo).skipped() - newMessages.cancelled.headSet(upTo).size() - notForIt;
+    long unfinished = seekEffect(upTo).skipped() - notForIt;
     empty(upTo);
     changes.dropped(unfinished);
     return unfinished;
   }
 
   public SeekEffect seekEffect(long offset) {
-    return SeekEffect.of(messages, parked, offset);
+    return SeekEffect.of(this, offset);
   }
 
   /**
@@ -581,6 +662,7 @@ public final class ChannelLedger {
    * would restore the old position.
    */
   public void seek(long offset) {
+    order.restarted();
     window.restartAt(offset);
     parked.removeBelow(Long.MAX_VALUE);
     newMessages.restarted();
@@ -630,9 +712,16 @@ public final class ChannelLedger {
     return messages.end();
   }
 
+  /**
+   * A read-only view of the unread messages that were cancelled or dropped, and so are finished.
+   */
+  public SortedSet<Long> cancelledUnread() {
+    return cancelledUnread;
+  }
+
   /** All messages below this offset are finished. */
   public long ackFloor() {
-    return Math.min(messages.floor(), parked.floor());
+    return Math.min(messages.floor(), Math.min(parked.floor(), order.waiting.first()));
   }
 
   /**
@@ -640,15 +729,21 @@ public final class ChannelLedger {
    * Scans the unfinished messages if the first one is deferred.
    */
   public long oldestDue() {
-    return messages.count(DEFERRED) == 0 ? messages.floor() : messages.firstExcept(DEFERRED);
+    long first = messages.count(DEFERRED) == 0 ? messages.floor() : messages.firstExcept(DEFERRED);
+    return Math.min(first, order.waiting.first());
   }
 
   public boolean isPaused() {
     return window.isPaused();
   }
 
-  /** Messages waiting for redelivery, including those being fetched. */
+  /** Messages that are ready, blocked, or waiting for their key. */
   public int waitingCount() {
+    return readyCount() + order.stalledCount();
+  }
+
+  /** Messages that have been read and wait only for a consumer, including those being fetched. */
+  public int readyCount() {
     return messages.count(WAITING) + messages.count(FETCHING);
   }
 
@@ -661,7 +756,7 @@ public final class ChannelLedger {
    * dead-lettered.
    */
   public boolean isAllInFlight() {
-    return window.count() == messages.count() && parked.isEmpty();
+    return window.count() == messages.count() && parked.isEmpty() && order.waiting.isEmpty();
   }
 
   /** Whether messages wait to be published to the dead-letter topic. */

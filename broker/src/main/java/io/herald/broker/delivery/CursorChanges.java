@@ -37,6 +37,8 @@ final class CursorChanges {
   private long flushedFloor;
   private long flushedReadTo;
   private CursorAdvanced inProgress; // null = none
+  private long begunNumber; // see CursorAdvanced.number
+  private long confirmedNumber;
   private boolean isDirty;
   private long droppedCount;
   private long flushedDroppedCount;
@@ -50,6 +52,8 @@ final class CursorChanges {
     dead = new RetiredOffsets(recovered.retired().dead());
     expired = new RetiredOffsets(recovered.retired().expired());
     skipped = new RetiredOffsets(recovered.retired().skipped());
+    begunNumber = recovered.flushNumber();
+    confirmedNumber = begunNumber;
     flushedFloor = recovered.ackFloor();
     flushedReadTo = recovered.readTo();
     droppedCount = recovered.retired().dropped();
@@ -65,9 +69,11 @@ final class CursorChanges {
     return observer != null;
   }
 
+  /** Records that a message with a slot was finished. Invalidates slot numbers. */
   void finished(long offset) {
     finished.add(offset);
     isDirty = true;
+    ledger.order.finished(offset);
   }
 
   void finished(long from, long to) {
@@ -78,9 +84,9 @@ final class CursorChanges {
   }
 
   /** Records that a finished message was dead-lettered. */
-  void dead(long offset) {
+  void dead(long offset, int attempts) {
     dead.add(offset, offset + 1);
-    observe(MessageEvent.DEAD_LETTERED, offset, offset + 1);
+    observe(MessageEvent.DEAD_LETTERED, offset, offset + 1, MessageObserver.NO_CONSUMER, attempts);
   }
 
   void expired(long from, long to) {
@@ -123,6 +129,7 @@ final class CursorChanges {
   boolean isPresent() {
     return isDirty
         || ledger.parked.hasUnstored()
+        || ledger.order.hasUnstored()
         || !isFlushedTo(ledger.ackFloor(), messages.end());
   }
 
@@ -141,25 +148,33 @@ final class CursorChanges {
     if (inProgress != null) {
       return null;
     }
+    inProgress = drain(counters);
+    if (inProgress != null && ledger.order.isOn()) {
+      // If an earlier flush is lost, this one must not finish later messages of the same keys.
+      inProgress = inProgress.numbered(++begunNumber, confirmedNumber);
+    }
+    return inProgress;
+  }
+
+  private CursorAdvanced drain(Counters counters) {
     PendingMessages pending = changed.drain();
     if (!changed.isEmpty()) {
       // Store the position only after all changed messages, because an unlisted message below it
       // counts as due.
       OffsetRanges none = OffsetRanges.EMPTY;
-      inProgress =
-          new CursorAdvanced(
-              flushedFloor,
-              none,
-              flushedReadTo,
-              pending,
-              none,
-              none,
-              flushedDroppedCount,
-              none,
-              flushedReadTo);
-      return inProgress;
+      return new CursorAdvanced(
+          flushedFloor,
+          none,
+          flushedReadTo,
+          pending,
+          none,
+          none,
+          flushedDroppedCount,
+          none,
+          flushedReadTo);
     }
     isDirty = false;
+    ledger.order.flushBegan();
     long floor = ledger.ackFloor();
     long readTo = messages.end();
     DeferredSpan.Changes parked = ledger.parked.drain();
@@ -169,23 +184,23 @@ final class CursorChanges {
     OffsetRanges nowSkipped = skipped.drain(floor);
     boolean isNothingRetired = nowDead.isEmpty() && nowExpired.isEmpty() && nowSkipped.isEmpty();
     boolean isNothingListed = ranges.isEmpty() && pending.isEmpty() && parked.covered().isEmpty();
-    if (isFlushedTo(floor, readTo) && isNothingListed && isNothingRetired) {
+    // Keys are released only by a confirmation, because the channel then resumes delivery.
+    boolean isNeeded = !isNothingListed || !isNothingRetired || ledger.order.isStoring();
+    if (isFlushedTo(floor, readTo) && !isNeeded) {
       return null;
     }
-    inProgress =
-        new CursorAdvanced(
-            floor,
-            ranges,
-            readTo,
-            pending,
-            nowDead,
-            nowExpired,
-            droppedCount,
-            nowSkipped,
-            flushedReadTo,
-            counters,
-            parked);
-    return inProgress;
+    return new CursorAdvanced(
+        floor,
+        ranges,
+        readTo,
+        pending,
+        nowDead,
+        nowExpired,
+        droppedCount,
+        nowSkipped,
+        flushedReadTo,
+        counters,
+        parked);
   }
 
   /** Restarts at an offset that has been stored; no flush may be in progress. */
@@ -205,10 +220,12 @@ final class CursorChanges {
 
   void confirmed() {
     if (inProgress != null) {
+      confirmedNumber = Math.max(confirmedNumber, inProgress.number());
       flushedFloor = inProgress.ackFloor();
       flushedReadTo = inProgress.readTo();
       flushedDroppedCount = inProgress.dropped();
       inProgress = null;
+      ledger.order.flushConfirmed();
     }
   }
 
@@ -224,6 +241,7 @@ final class CursorChanges {
     for (int i = 0; i < inProgress.pending().size(); i++) {
       changed.add(inProgress.pending().offset(i));
     }
+    ledger.order.flushFailed();
     ledger.parked.unstored(inProgress.parked().covered());
     dead.failed(inProgress.dead());
     expired.failed(inProgress.expired());

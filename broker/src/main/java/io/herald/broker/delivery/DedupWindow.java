@@ -24,10 +24,6 @@ public final class DedupWindow {
 
   private record First(long offset, long millis) {}
 
-  public DedupWindow(long windowMillis, int keysMax) {
-    this(windowMillis, keysMax, age -> true);
-  }
-
   /** Creates a window that expires keys only while {@code mayExpire} accepts their age. */
   public DedupWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
     this.mayExpire = mayExpire;

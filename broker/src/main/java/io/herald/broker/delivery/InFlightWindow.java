@@ -5,6 +5,7 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGHT;
 
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
+import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.timeline.MessageEvent;
 
@@ -16,7 +17,7 @@ import io.herald.persistence.timeline.MessageEvent;
  * scans the unfinished messages only after it has passed.
  */
 final class InFlightWindow {
-  /** Maximum delay after the first failure in an ordered topic. */
+  /** Maximum delay after the first failure of a message that holds a key. */
   private static final long ORDERED_DELAY_MILLIS = 1_000;
 
   private static final int ORDERED_DOUBLINGS_MAX = 20;
@@ -27,6 +28,7 @@ final class InFlightWindow {
   private final PendingDeadLetters deadLetters;
   private final Dispatcher dispatcher;
   private final CursorChanges changes;
+  private final KeyOrder order;
   private long deadlineBound = Long.MAX_VALUE; // lower bound of all deadlines
   private long lastScanMillis;
   private boolean paused;
@@ -43,6 +45,7 @@ final class InFlightWindow {
     this.deadLetters = ledger.deadLetters;
     this.dispatcher = ledger.dispatcher;
     this.changes = ledger.changes;
+    this.order = ledger.order;
   }
 
   int count() {
@@ -70,9 +73,6 @@ final class InFlightWindow {
   /** How many messages could be delivered now, in addition to those being fetched. */
   int capacity() {
     long free = Math.min(dispatcher.spare(), allowance) - messages.count(FETCHING);
-    if (limits.isOrdered()) {
-      free = Math.min(free, 1 - count() - messages.count(FETCHING));
-    }
     return paused ? 0 : (int) Math.max(0, Math.min(free, Integer.MAX_VALUE));
   }
 
@@ -111,6 +111,11 @@ final class InFlightWindow {
     return holder(messages.find(offset), consumer) != null;
   }
 
+  int attempts(long consumer, long offset) {
+    int slot = messages.find(offset);
+    return holder(slot, consumer) == null ? 0 : messages.attempts(slot);
+  }
+
   boolean finish(long consumer, long offset) {
     int slot = messages.find(offset);
     ConsumerShare holder = holder(slot, consumer);
@@ -136,7 +141,7 @@ final class InFlightWindow {
     MessageSlots slots = messages.slots(slot);
     int i = UnfinishedMessages.index(slot);
     long delay = Math.min(delayMillis, limits.maxReqTimeoutMillis());
-    if (hasFailed && limits.isOrdered()) {
+    if (hasFailed && order.isOrdered(offset)) {
       int doublings = Math.min(slots.attempts[i] - 1, ORDERED_DOUBLINGS_MAX);
       delay = Math.min(delay, ORDERED_DELAY_MILLIS << doublings);
     }
@@ -256,7 +261,15 @@ final class InFlightWindow {
       long offset, MessageSlots slots, int i, DeadLetterReason reason, long since) {
     released(offset, slots, i, reason);
     slots.delivered[i] = since;
-    redeliveries.requeue(offset, slots, i, reason);
+    Report report = deadLetters.report(offset);
+    if (report != null && slots.failures[i] >= report.attemptsMax()) {
+      deadLetters.add(offset, slots, i, reason);
+    } else {
+      redeliveries.requeue(offset, slots, i, reason);
+    }
+    if (report != null) {
+      deadLetters.recordReason(offset, report.why(), redeliveries.pressure);
+    }
   }
 
   private void released(long offset, MessageSlots slots, int i, DeadLetterReason reason) {

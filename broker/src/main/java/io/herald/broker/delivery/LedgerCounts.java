@@ -1,11 +1,13 @@
 package io.herald.broker.delivery;
 
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.BLOCKED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEAD_LETTERING;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGHT;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_FOR_KEY;
 
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
@@ -25,7 +27,7 @@ import java.util.List;
  * @param unfinished the unfinished messages between the two, except parked ones
  * @param parked deferred messages that wait in the log; {@code deferred} includes them
  * @param inFlight messages that consumers hold
- * @param waiting messages waiting for redelivery, including those being fetched
+ * @param waiting messages waiting for redelivery or for their key, being fetched, or blocked
  * @param deadLettering messages that are being moved to the dead-letter topic
  * @param differences empty if everything is consistent
  */
@@ -93,6 +95,7 @@ public record LedgerCounts(
     private final List<Difference> differences = new ArrayList<>();
     private final int[] held; // indexed by consumer slot
     private long fetching;
+    private long stalled; // blocked, or waiting for their key
     private long inFlight;
     private final OffsetRanges.Builder spent = new OffsetRanges.Builder(16);
     private long deadLettering;
@@ -125,11 +128,16 @@ public record LedgerCounts(
       long floor = ledger.messages.floor();
       compare(
           "first unfinished offset", all.isEmpty() ? ledger.messages.end() : all.start(0), floor);
-      long waitingCount = waits.offsetCount() + fetching;
+      OffsetRanges slotless = ledger.order.waiting.within(OffsetRanges.of(0, Long.MAX_VALUE));
+      OffsetRanges both = all.union(slotless);
+      compare("read", both.offsetCount(), all.offsetCount() + ledger.order.waiting.size());
+      stalled += slotless.offsetCount();
+      compare("blocked or waiting for a key", stalled, ledger.order.stalledCount());
+      long waitingCount = waits.offsetCount() + fetching + stalled;
       return new LedgerCounts(
           ledger.ackFloor(),
           ledger.messages.end(),
-          all,
+          both,
           ledger.parked.count(),
           inFlight,
           waitingCount,
@@ -145,6 +153,7 @@ public record LedgerCounts(
         case DEFERRED -> deferred.append(offset, offset + 1);
         case SPENT -> spent.append(offset, offset + 1);
         case FETCHING -> fetching++;
+        case BLOCKED, WAITING_FOR_KEY -> stalled++;
         case DEAD_LETTERING -> deadLettering++;
         case IN_FLIGHT -> {
           inFlight++;

@@ -3,6 +3,9 @@ package io.herald.broker.delivery;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
 
 /**
  * A read-only view of a ledger: the state of any message, and lists of messages in a given state.
@@ -26,7 +29,9 @@ public final class LedgerView {
     int slot = messages.find(offset);
     Place place = place(messages.state(slot));
     if (place == Place.FINISHED) {
-      return finished(offset);
+      return ledger.order.waiting.contains(offset)
+          ? MessageState.WAITING_FOR_KEY
+          : finished(offset);
     }
     MessageSlots slots = messages.slots(slot);
     int i = UnfinishedMessages.index(slot);
@@ -68,20 +73,73 @@ public final class LedgerView {
     return both;
   }
 
+  /** The totals of ordered delivery, in constant time. */
+  public Ordering ordering() {
+    return ledger.order.totals();
+  }
+
+  /** Up to {@code max} keys: the blocked ones, then those with the most waiting messages. */
+  public List<KeyQueue> busiestKeys(int max) {
+    return ledger.order.busiest(max);
+  }
+
+  /** Up to {@code max} offsets that wait for their key, in ascending order. */
+  public long[] waitingForKey(int max) {
+    return ledger.order.firstWaiting(max);
+  }
+
+  /** Up to {@code max} blocked offsets, in ascending order. */
+  public long[] blocked(int max) {
+    return ledger.order.blocked(max);
+  }
+
+  /** Why a message is blocked or being dead-lettered; empty in other states. */
+  public String failureReason(long offset) {
+    PendingDeadLetters failed = ledger.deadLetters;
+    return failed.isBlocked(offset) || failed.contains(offset) ? failed.why(offset) : "";
+  }
+
   public LedgerCounts counts() {
     return new LedgerCounts.Audit(ledger).counts();
+  }
+
+  /** The key with the most waiting messages, whether or not it is blocked. */
+  public Optional<KeyQueue> longestQueue() {
+    return busiestKeys(ordering().blockedKeys() + 1).stream()
+        .max(Comparator.comparingLong(KeyQueue::waiting));
   }
 
   private static Place place(byte state) {
     return switch (state) {
       case MessageSlots.IN_FLIGHT -> Place.IN_FLIGHT;
       case MessageSlots.WAITING -> Place.WAITING;
+      case MessageSlots.WAITING_FOR_KEY -> Place.WAITING_FOR_KEY;
+      case MessageSlots.BLOCKED -> Place.BLOCKED;
       case MessageSlots.FETCHING -> Place.FETCHING;
       case MessageSlots.DEFERRED -> Place.DEFERRED;
       case MessageSlots.SPENT, MessageSlots.DEAD_LETTERING -> Place.DEAD_LETTERING;
       default -> Place.FINISHED;
     };
   }
+
+  /**
+   * The state of ordered delivery; all zero in an unordered channel.
+   *
+   * @param activeKeys keys with an unfinished message that has been read
+   * @param waitingForKey messages that have been read and wait for an earlier one with their key
+   * @param blockedKeys keys whose message has failed and waits for an operator
+   * @param isLimitReached whether reading has stopped because too many messages wait
+   */
+  public record Ordering(
+      int activeKeys, long waitingForKey, int blockedKeys, boolean isLimitReached) {}
+
+  /**
+   * The messages of one key.
+   *
+   * @param activeOffset the message that the others wait for
+   * @param waiting the number of messages that have been read and wait for it
+   */
+  public record KeyQueue(long activeOffset, long waiting, boolean isBlocked) {}
 
   /**
    * The state of a message in a channel.
@@ -101,6 +159,10 @@ public final class LedgerView {
       UNREAD,
       /** Waiting for redelivery: requeued, timed out or due. */
       WAITING,
+      /** Waiting for an earlier message with the same key. */
+      WAITING_FOR_KEY,
+      /** Has failed, and holds its key until an operator retries or skips it. */
+      BLOCKED,
       /** Being read from the log for delivery. */
       FETCHING,
       IN_FLIGHT,
@@ -117,6 +179,7 @@ public final class LedgerView {
     }
 
     static final MessageState UNREAD = new MessageState(Place.UNREAD, 0, 0, 0, 0);
+    static final MessageState WAITING_FOR_KEY = new MessageState(Place.WAITING_FOR_KEY, 0, 0, 0, 0);
     static final MessageState FINISHED = new MessageState(Place.FINISHED, 0, 0, 0, 0);
     static final MessageState DEAD_LETTERED = new MessageState(Place.DEAD_LETTERED, 0, 0, 0, 0);
     static final MessageState EXPIRED = new MessageState(Place.EXPIRED, 0, 0, 0, 0);

@@ -1,20 +1,15 @@
 package io.herald.broker.delivery;
 
 /**
- * The limits of a channel, and whether it delivers in order.
+ * The limits of a channel.
  *
  * @param maxDeferred maximum number of messages deferred by REQ; further deferrals are rejected
  * @param maxMsgTimeoutMillis maximum time in flight, including extensions by TOUCH (NSQ's
  *     max-msg-timeout)
  * @param maxReqTimeoutMillis longer REQ delays are capped at this value (NSQ's max-req-timeout)
- * @param isOrdered whether a message is delivered only after the previous one is finished
  */
 public record Limits(
-    int maxDeferred,
-    long maxMsgTimeoutMillis,
-    long maxReqTimeoutMillis,
-    boolean isOrdered,
-    Parking parking) {
+    int maxDeferred, long maxMsgTimeoutMillis, long maxReqTimeoutMillis, Parking parking) {
 
   /**
    * Limits how many messages published as deferred are held in memory; see {@link ParkedMessages}.
@@ -35,8 +30,7 @@ public record Limits(
   }
 
   /** Limits with {@link Parking#DEFAULT}. */
-  public Limits(
-      int maxDeferred, long maxMsgTimeoutMillis, long maxReqTimeoutMillis, boolean isOrdered) {
-    this(maxDeferred, maxMsgTimeoutMillis, maxReqTimeoutMillis, isOrdered, Parking.DEFAULT);
+  public Limits(int maxDeferred, long maxMsgTimeoutMillis, long maxReqTimeoutMillis) {
+    this(maxDeferred, maxMsgTimeoutMillis, maxReqTimeoutMillis, Parking.DEFAULT);
   }
 }

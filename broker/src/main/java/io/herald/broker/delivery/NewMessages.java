@@ -24,10 +24,11 @@ final class NewMessages implements Dispatcher.Allotment {
   private final Dispatcher dispatcher;
   private final InFlightWindow window;
   private final ParkedMessages parked;
+  private final KeyOrder order;
 
   /**
-   * Deferred messages that were cancelled before the channel read them. They are stored as finished
-   * messages beyond the read position.
+   * Messages that were cancelled or redriven before the channel read them. They are stored as
+   * finished messages beyond the read position.
    */
   final TreeSet<Long> cancelled = new TreeSet<>();
 
@@ -45,6 +46,7 @@ final class NewMessages implements Dispatcher.Allotment {
     this.dispatcher = ledger.dispatcher;
     this.window = ledger.window;
     this.parked = ledger.parked;
+    this.order = ledger.order;
     OffsetRanges ahead = recovered.acked().within(recovered.readTo(), Long.MAX_VALUE);
     for (int range = 0; range < ahead.rangeCount(); range++) {
       LongStream.range(ahead.start(range), ahead.end(range)).forEach(cancelled::add);
@@ -84,7 +86,7 @@ final class NewMessages implements Dispatcher.Allotment {
       boolean isDeferralLeft = deferral < deferrals.size();
       long runEnd = isDeferralLeft ? Math.min(deferrals.offset(deferral), end) : end;
       int run = (int) (nextCancelled(at, runEnd) - at);
-      int taken = isOld ? expire(at, run) : dispatcher.share(at, run, capacity(), this);
+      int taken = isOld ? expire(at, run) : share(at, run);
       passCancelled();
       if (taken < run || mustWait()) {
         break;
@@ -103,21 +105,46 @@ final class NewMessages implements Dispatcher.Allotment {
     }
     parked.offered();
     long at = messages.end();
-    boolean isStuck = at < end && !limits.isOrdered() && window.capacity() > 0;
+    boolean isStuck = at < end && window.capacity() > 0;
     redeliveries.newOffered(given, isStuck, publishedMillis);
     return (int) (Math.min(at, end) - base);
   }
 
   /**
-   * Whether new messages must wait, because the topic is ordered and an earlier one is unfinished,
-   * or because too many have failed or are in flight.
+   * Whether new messages must wait, because earlier ones may have the same key, or because too many
+   * have failed or are in flight.
    */
   private boolean mustWait() {
-    return limits.isOrdered() ? messages.count() > 0 : redeliveries.isFull();
+    return order.holdsUnread() || redeliveries.isFull();
   }
 
   private int capacity() {
-    return Math.min(window.capacity(), Math.max(0, redeliveries.roomForNew()));
+    return Math.max(0, Math.min(window.capacity() - order.reserved(), redeliveries.roomForNew()));
+  }
+
+  /** Accepts consecutive messages that are due; returns how many. */
+  private int share(long first, int count) {
+    if (!order.isOn()) {
+      return dispatcher.share(first, count, capacity(), this);
+    }
+    int taken = 0;
+    while (taken < count && capacity() > 0 && shareInOrder(first + taken)) {
+      taken++;
+    }
+    return taken;
+  }
+
+  private boolean shareInOrder(long offset) {
+    long hash = order.hash(offset);
+    if (order.isTaken(hash)) {
+      return order.accept(hash);
+    }
+    order.take(hash);
+    boolean isAccepted = dispatcher.share(offset, 1, 1, this) == 1;
+    if (!isAccepted) {
+      order.untake();
+    }
+    return isAccepted;
   }
 
   /**
@@ -125,15 +152,21 @@ final class NewMessages implements Dispatcher.Allotment {
    */
   private boolean takeDeferred(long offset, long storedDue, long publishedMillis) {
     long due = redeliveries.capped(storedDue, now);
-    if (due != storedDue) {
+    long hash = order.hash(offset);
+    boolean hasKey = hash != KeyOrder.NO_KEY;
+    if (due != storedDue || hasKey) {
       parked.close(); // based on its stored due time, the message would belong to the open span
     }
-    if (!limits.isOrdered() && parked.park(offset, due, now)) {
+    if (!hasKey && parked.park(offset, due, now)) {
       return true;
     } else if (isExpired(Math.max(publishedMillis, due), now)) {
       return expire(offset, 1) == 1;
     } else if (due <= now) {
-      return dispatcher.share(offset, 1, capacity(), this) == 1;
+      return share(offset, 1) == 1;
+    } else if (order.isTaken(hash)) {
+      return order.accept(hash); // it is deferred when its key is released
+    } else if (hasKey && !order.accept(hash)) {
+      return false;
     }
     messages.append(1, DEFERRED, 0, -1, due, 0);
     redeliveries.defer(offset, due);
@@ -233,13 +266,9 @@ final class NewMessages implements Dispatcher.Allotment {
     sink.deliver(consumer.id, firstOffset, count);
   }
 
-  /**
-   * Sets a message aside, unless the topic is ordered, in which case no message may overtake
-   * another.
-   */
   @Override
   public boolean setAside(long offset, long passed) {
-    if (limits.isOrdered() || !redeliveries.hasRoomAside()) {
+    if (!redeliveries.hasRoomAside()) {
       return false;
     }
     messages.append(1, WAITING, 0, -1, 0, 0);

@@ -57,6 +57,7 @@ public final class ParkedMessages {
   private final Redeliveries redeliveries;
   private final Dispatcher dispatcher;
   private final CursorChanges changes;
+  private final KeyOrder order;
   private final TreeMap<Long, DeferredSpan> spans = new TreeMap<>(); // keyed by first offset
   private final TreeSet<DeferredSpan> byDue =
       new TreeSet<>(
@@ -82,6 +83,7 @@ public final class ParkedMessages {
     this.redeliveries = ledger.redeliveries;
     this.dispatcher = ledger.dispatcher;
     this.changes = ledger.changes;
+    this.order = ledger.order;
     recovered.forEach(this::put);
   }
 
@@ -287,7 +289,7 @@ public final class ParkedMessages {
     scan = null;
     long missing = done.span.isEstimate() ? 0 : Math.max(0, done.span.count() - done.foundCount);
     List<DeferredSpan> taken = done.take();
-    messages.insertDeferred(taken.stream().mapToLong(DeferredSpan::from).toArray());
+    messages.insert(taken.stream().mapToLong(DeferredSpan::from).toArray(), taken.size());
     for (DeferredSpan message : taken) {
       redeliveries.deferAsNew(
           message.from(), redeliveries.capped(message.dueMillis(), checkedMillis));
@@ -420,7 +422,8 @@ public final class ParkedMessages {
             unfinished.append(offset, offset + 1);
           }
         });
-    return new DeferredSpan.Changes(covered, List.copyOf(changed), unfinished.build());
+    OffsetRanges all = unfinished.build().union(order.waiting.within(covered));
+    return new DeferredSpan.Changes(covered, List.copyOf(changed), all);
   }
 
   /**

@@ -1,36 +1,48 @@
 package io.herald.broker.delivery;
 
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.BLOCKED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEAD_LETTERING;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGHT;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
 
+import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.LongPredicate;
 
 /**
  * Messages that have reached the attempt limit. They are not redelivered; they wait in a queue
  * until the dead-letter topic has stored them, and are then finished.
  *
- * <p>Until then they are unfinished, so they hold back the ack floor and, in an ordered topic, all
- * later messages. The queue does not survive a crash, but the failure counts do, so the messages
- * are queued again.
+ * <p>Until then they are unfinished, so they hold back the ack floor and, in an ordered channel,
+ * their keys. The queue does not survive a crash, but the failure counts do, so the messages are
+ * queued again.
+ *
+ * <p>With {@link Order#blocksOnFailure}, a message with a key is <em>blocked</em> instead. It stays
+ * outside the queue until an operator retries or skips it.
  */
 @SuppressWarnings("EnumOrdinal") // reasons are only in memory
 public final class PendingDeadLetters {
-  private static final int WHY_MAX = 1_000; // characters
-  private static final int WHYS_MAX = 1_000;
-  private static final int WHYS_MIN =
-      4; // retained even if the memory budget for channels is exhausted
+  /** The due time that marks a message as blocked in the stored cursor. */
+  static final long BLOCKED_DUE_MILLIS = 1;
+
+  private static final int UNANSWERED_MAX = 1_000;
+  private static final int ENTRY_BYTES = 96;
+  private static final long ANY_CONSUMER = -1;
 
   private final UnfinishedMessages messages;
   private final CursorChanges changes;
+  private final LongPredicate blocks;
   private final RequeuedQueue queue = new RequeuedQueue();
-  private final Map<Long, String> reasonTexts =
-      new LinkedHashMap<>(); // reasons from REQ, by offset
+  private final FailureReasons reasons = new FailureReasons(); // of the messages in the queue
+  private final FailureReasons reports = new FailureReasons(); // of in-flight messages
+  private final Map<Long, Long> unanswered = new LinkedHashMap<>(); // consumers, by offset
   private int attemptsMax; // 0 = no limit
 
-  PendingDeadLetters(UnfinishedMessages messages, CursorChanges changes) {
+  PendingDeadLetters(UnfinishedMessages messages, CursorChanges changes, LongPredicate blocks) {
+    this.blocks = blocks;
     this.messages = messages;
     this.changes = changes;
   }
@@ -50,29 +62,112 @@ public final class PendingDeadLetters {
 
   /** Adds a message that was not delivered successfully. */
   void add(long offset, MessageSlots slots, int index, DeadLetterReason reason) {
-    messages.state(slots, index, SPENT);
     slots.consumer[index] = reason.ordinal();
+    reasons.remove(offset);
+    if (blocks.test(offset)) {
+      messages.state(slots, index, BLOCKED);
+      slots.time[index] = BLOCKED_DUE_MILLIS;
+      changes.changed(offset);
+    } else {
+      messages.state(slots, index, SPENT);
+      queue.addLast(offset);
+    }
+  }
+
+  void recoverBlocked(long offset) {
+    int slot = messages.find(offset);
+    messages.state(slot, BLOCKED);
+    messages.slots(slot).consumer[UnfinishedMessages.index(slot)] =
+        DeadLetterReason.NOT_FINISHED.ordinal();
+  }
+
+  /** Whether a message has failed and holds its key. */
+  public boolean isBlocked(long offset) {
+    return messages.state(messages.find(offset)) == BLOCKED;
+  }
+
+  /** Queues a blocked message. It is stored as blocked until it is finished. */
+  void unblock(long offset) {
+    messages.state(messages.find(offset), SPENT);
     queue.addLast(offset);
-    reasonTexts.remove(offset);
+  }
+
+  void forgetReason(long offset) {
+    reasons.remove(offset);
+    reports.remove(offset); // its attempt number may be used again
   }
 
   long heapBytes() {
-    return queue.heapBytes() + 2L * WHY_MAX * reasonTexts.size();
+    return queue.heapBytes()
+        + reasons.heapBytes()
+        + reports.heapBytes()
+        + (long) ENTRY_BYTES * unanswered.size();
   }
 
   void shrink() {
     queue.shrink();
+    reports.removeIf(offset -> messages.state(messages.find(offset)) != IN_FLIGHT);
   }
 
-  /** Records the consumer's reason for a failure, if the message is waiting to be published. */
+  /** Records the consumer's reason for a failure, if the message is blocked or in the queue. */
   void recordReason(long offset, String why, MemoryPressure pressure) {
-    boolean hasRoom = !pressure.isExceeded() || reasonTexts.size() < WHYS_MIN;
-    if (hasRoom && messages.state(messages.find(offset)) == SPENT) {
-      reasonTexts.put(offset, why.length() > WHY_MAX ? why.substring(0, WHY_MAX) + "…" : why);
-      if (reasonTexts.size() > WHYS_MAX) {
-        reasonTexts.remove(reasonTexts.keySet().iterator().next());
-      }
+    if (messages.state(messages.find(offset)) == SPENT || isBlocked(offset)) {
+      reasons.put(offset, new Report(attempts(offset), why, attemptsMax), pressure);
     }
+  }
+
+  /** Attaches a reason to the current delivery of an in-flight message. */
+  void report(long offset, String why, int limit, MemoryPressure pressure) {
+    reports.put(offset, new Report(attempts(offset), why, limit), pressure);
+  }
+
+  /** The reason attached to the latest delivery of an unfinished message; null if there is none. */
+  Report report(long offset) {
+    Report report = reports.get(offset);
+    return report != null && report.attempts() == attempts(offset) ? report : null;
+  }
+
+  /** Records that a message was dead-lettered while its consumer still has to send FIN or REQ. */
+  public void expectAnswer(long consumer, long offset) {
+    unanswered.put(offset, consumer);
+    if (unanswered.size() > UNANSWERED_MAX) {
+      unanswered.remove(unanswered.keySet().iterator().next());
+    }
+  }
+
+  /**
+   * Expects an answer from any consumer, because a failover or timeout may have left it unknown.
+   */
+  public void expectAnswer(long offset) {
+    expectAnswer(unanswered.getOrDefault(offset, ANY_CONSUMER), offset);
+  }
+
+  /**
+   * Whether {@link #expectAnswer(long, long)} was called for this consumer and message.
+   *
+   * @param isLast whether no further command is expected: true for FIN and REQ, false for TOUCH
+   */
+  public boolean takeAnswer(long consumer, long offset, boolean isLast) {
+    Long expected = unanswered.get(offset);
+    boolean isExpected = expected != null && (expected == consumer || expected == ANY_CONSUMER);
+    if (isExpected && isLast) {
+      unanswered.remove(offset);
+    }
+    return isExpected;
+  }
+
+  void consumerLeft(long consumer) {
+    unanswered.values().removeIf(holder -> holder == consumer);
+  }
+
+  /** Whether a message waits in this queue or is being published. */
+  public boolean contains(long offset) {
+    return messages.state(messages.find(offset)) == SPENT || isInProgress(offset);
+  }
+
+  /** Whether the dead-letter topic has recently stored this message, or it is blocked instead. */
+  public boolean isSettled(long offset) {
+    return changes.dead.contains(offset) || isBlocked(offset);
   }
 
   /** The number of messages being published to the dead-letter topic. */
@@ -102,7 +197,7 @@ public final class PendingDeadLetters {
     return messages.attempts(messages.find(offset));
   }
 
-  /** Why the last attempt of a message in this queue failed. */
+  /** Why the last attempt of a message that is blocked or in this queue failed. */
   public DeadLetterReason reason(long offset) {
     int slot = messages.find(offset);
     return DeadLetterReason.values()[messages.slots(slot).consumer[UnfinishedMessages.index(slot)]];
@@ -110,15 +205,18 @@ public final class PendingDeadLetters {
 
   /** The reason as a string; the consumer's own reason if it gave one. */
   public String why(long offset) {
-    return reasonTexts.getOrDefault(offset, reason(offset).words);
+    Report given = reasons.get(offset);
+    return given == null ? reason(offset).words : given.why();
   }
 
   /** Finishes a message that the dead-letter topic has stored. */
   public boolean published(long offset) {
-    if (!lose(offset)) {
+    if (!isInProgress(offset)) {
       return false;
     }
-    changes.dead(offset);
+    int attempts = attempts(offset);
+    lose(offset);
+    changes.dead(offset, attempts);
     return true;
   }
 
@@ -127,7 +225,7 @@ public final class PendingDeadLetters {
     if (!isInProgress(offset)) {
       return false;
     }
-    reasonTexts.remove(offset);
+    reasons.remove(offset);
     messages.finish(messages.find(offset));
     changes.finished(offset);
     return true;
@@ -153,11 +251,14 @@ public final class PendingDeadLetters {
     int count = 0;
     for (int left = queue.size(); left > 0; left--) {
       long offset = queue.removeFirst();
-      if (isExhausted(messages.failures(messages.find(offset)))) {
+      int slot = messages.find(offset);
+      boolean wasBlocked =
+          messages.slots(slot).time[UnfinishedMessages.index(slot)] == BLOCKED_DUE_MILLIS;
+      if (wasBlocked || isExhausted(messages.failures(slot))) {
         queue.addLast(offset);
       } else {
         unspent[count++] = offset;
-        reasonTexts.remove(offset);
+        reasons.remove(offset);
       }
     }
     return Arrays.copyOf(unspent, count);
@@ -165,6 +266,7 @@ public final class PendingDeadLetters {
 
   void removeBelow(long floor) {
     queue.removeBelow(floor);
-    reasonTexts.keySet().removeIf(offset -> offset < floor);
+    reasons.removeIf(offset -> offset < floor);
+    reports.removeIf(offset -> offset < floor);
   }
 }

@@ -1,9 +1,11 @@
 package io.herald.broker.delivery;
 
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.BLOCKED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_FOR_KEY;
 
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorState;
@@ -36,6 +38,9 @@ import java.util.stream.Stream;
  *
  * <p>A message's wait is therefore bounded by what was ahead of it: at most the backlog, plus
  * {@value #OTHERS_PER_FAILURE} deliveries for each message that fails before it.
+ *
+ * <p>In an ordered channel, messages do not wait behind the backlog, because the rest of their key
+ * would wait with them.
  */
 final class Redeliveries {
   static final int OTHERS_PER_FAILURE = 99;
@@ -44,6 +49,9 @@ final class Redeliveries {
 
   /** With this many waiting messages and dead letters, no new messages are delivered. */
   static final int WAITING_MAX = 1_000_000;
+
+  /** Recovery creates at most this many slots for messages that the cursor does not list. */
+  private static final int RECOVERED_MAX = UnfinishedMessages.RING_MAX;
 
   /** Waiting messages in order, and separately those that consumers' filters exclude. */
   private static final class Line {
@@ -58,11 +66,12 @@ final class Redeliveries {
   private final UnfinishedMessages messages;
   private final PendingDeadLetters deadLetters;
   private final Dispatcher dispatcher;
-  private final Line untried =
-      new Line(); // never delivered, because they were deferred or set aside
+  private final Line untried = new Line(); // never delivered: deferred, set aside or ordered
   private final Line failed = new Line();
   final DeferredQueue deferred = new DeferredQueue();
   MemoryPressure pressure = MemoryPressure.NONE;
+  boolean isOrdered;
+  private long nowMillis; // the latest known time
   private int untriedDeferred; // deferred messages that were never delivered
   private long delayMaxMillis = Long.MAX_VALUE;
   private long owed; // deliveries owed to other messages before the next failed one
@@ -76,19 +85,28 @@ final class Redeliveries {
     this.dispatcher = dispatcher;
   }
 
-  void recover(CursorState cursor) {
+  /** Restores the unfinished messages. Most of an ordered channel's wait without a slot. */
+  void recover(CursorState cursor, KeyOrder order) {
+    int slotsLeft = isOrdered ? 0 : RECOVERED_MAX;
     OffsetRanges unfinished = cursor.unfinished();
     PendingMessages pending = cursor.pending();
     int next = 0;
     for (int range = 0; range < unfinished.rangeCount(); range++) {
       for (long offset = unfinished.start(range); offset < unfinished.end(range); offset++) {
         boolean isListed = next < pending.size() && pending.offset(next) == offset;
+        if (!isListed && slotsLeft == 0) {
+          order.waiting.add(offset);
+          continue;
+        }
+        slotsLeft -= isListed ? 0 : 1;
         int attempts = isListed ? pending.attempts(next) : PendingMessages.DEFAULT_ATTEMPTS;
         int failures = isListed ? pending.failures(next) : 0;
         long due = isListed ? pending.dueMillis(next) : 0;
         next += isListed ? 1 : 0;
         messages.appendRecovered(offset, due > 0 ? DEFERRED : WAITING, attempts, failures, due);
-        if (due > 0) {
+        if (due == PendingDeadLetters.BLOCKED_DUE_MILLIS) {
+          deadLetters.recoverBlocked(offset);
+        } else if (due > 0) {
           defer(offset, due);
         } else {
           line(offset).queue.addLast(offset);
@@ -96,6 +114,7 @@ final class Redeliveries {
       }
     }
     messages.skipTo(cursor.readTo());
+    order.recovered();
   }
 
   int waiting() {
@@ -103,7 +122,8 @@ final class Redeliveries {
   }
 
   boolean isFull() {
-    return waiting() + messages.count(SPENT) >= WAITING_MAX || roomForNew() <= 0;
+    return waiting() + messages.count(SPENT) + messages.count(BLOCKED) >= WAITING_MAX
+        || roomForNew() <= 0;
   }
 
   /**
@@ -116,6 +136,15 @@ final class Redeliveries {
   /** Whether one more message may be deferred by REQ. */
   boolean hasRoomToDefer(int max) {
     return deferred.size() - untriedDeferred < Math.min(max, pressure.deferredMax);
+  }
+
+  int untriedDeferred() {
+    return untriedDeferred;
+  }
+
+  /** Messages that were never delivered and are next in line. */
+  int untriedQueued() {
+    return untried.queue.size();
   }
 
   /** Deferred and waiting messages that were never delivered. */
@@ -201,6 +230,18 @@ final class Redeliveries {
     }
   }
 
+  /** Queues a message whose key was released, and which has just been given a slot. */
+  void release(long offset, int attempts) {
+    messages.replace(messages.find(offset), WAITING, attempts, -1, 0, nowMillis);
+    (attempts == 0 ? untried : failed).queue.addLast(offset);
+  }
+
+  /** Queues a message that was blocked or waited for its key. */
+  void resume(long offset) {
+    messages.state(messages.find(offset), WAITING);
+    line(offset).queue.addLast(offset);
+  }
+
   void defer(long offset, long due) {
     deferred.add(offset, due);
     untriedDeferred += untried(offset);
@@ -220,6 +261,8 @@ final class Redeliveries {
         untriedDeferred -= untried(offset);
       }
       case WAITING -> removeWaiting(offset);
+      case BLOCKED -> deadLetters.forgetReason(offset);
+      case WAITING_FOR_KEY -> {} // its key's queue skips it
       default -> {
         return false;
       }
@@ -288,6 +331,7 @@ final class Redeliveries {
 
   /** Moves due messages to the end of the queue; returns how many were moved. */
   int promoteDue(long now) {
+    nowMillis = now;
     int promoted = 0;
     while (deferred.nextDueMillis() <= now) {
       long offset = deferred.removeFirst();
@@ -376,7 +420,8 @@ final class Redeliveries {
     long untriedSince = hasUntried ? waitingSince(untried) : Long.MAX_VALUE;
     long failedSince = owed > 0 ? Long.MAX_VALUE : waitingSince(failed);
     long since = Math.min(untriedSince, failedSince);
-    if (newWait && since >= readMillis && since > now - WAIT_MILLIS_MAX) {
+    long newSince = isOrdered ? Long.MAX_VALUE : readMillis;
+    if (newWait && since >= newSince && since > now - WAIT_MILLIS_MAX) {
       return null;
     }
     return failedSince < untriedSince ? failed : untried;
@@ -405,20 +450,6 @@ final class Redeliveries {
       messages.state(messages.find(offset), FETCHING);
     }
     return taken;
-  }
-
-  /**
-   * Takes the first unfinished message, if it is waiting and wanted; in an ordered topic no message
-   * may overtake it.
-   */
-  long[] takeFirstUnfinished(IntUnaryOperator capacityOf) {
-    long first = messages.floor();
-    if (messages.state(messages.find(first)) != WAITING
-        || line(first).aside.isHeld(first, capacityOf)) {
-      return NOTHING;
-    }
-    removeWaiting(first);
-    return fetching(new long[] {first});
   }
 
   /**
@@ -535,16 +566,6 @@ final class Redeliveries {
         }
       }
       return Arrays.copyOf(taken, count);
-    }
-
-    /** Whether a message is set aside and none of these consumers can receive it. */
-    boolean isHeld(long offset, IntUnaryOperator capacity) {
-      Long passed = filters.get(offset);
-      boolean isHeld = passed != null;
-      for (long left = isHeld ? passed : 0; isHeld && left != 0; left &= left - 1) {
-        isHeld = capacity.applyAsInt(Long.numberOfTrailingZeros(left)) == 0;
-      }
-      return isHeld;
     }
 
     boolean isAny(int filter) {

@@ -2,6 +2,8 @@ package io.herald.broker.delivery;
 
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGHT;
 
+import java.util.SortedSet;
+
 /**
  * The effect of a seek on a channel's messages.
  *
@@ -11,17 +13,24 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGH
  */
 public record SeekEffect(long replayed, long skipped, int dropped) {
 
-  static SeekEffect of(UnfinishedMessages messages, ParkedMessages parked, long target) {
+  static SeekEffect of(ChannelLedger ledger, long target) {
+    UnfinishedMessages messages = ledger.messages;
+    ParkedMessages parked = ledger.parked;
+    SortedSet<Long> cancelled = ledger.cancelledUnread();
     int[] counts = new int[3]; // below the target, at or after it, in flight
+    counts[0] = ledger.order.waiting.countBelow(target);
+    counts[1] = ledger.order.waiting.size() - counts[0];
     messages.forEach(
         (offset, slots, index) -> {
           counts[offset < target ? 0 : 1]++;
           counts[2] += slots.state[index] == IN_FLIGHT ? 1 : 0;
         });
     long parkedBelow = parked.countBelow(target);
-    long skipped = counts[0] + parkedBelow + Math.max(0, target - messages.end());
+    int cancelledBelow = cancelled.headSet(target).size();
+    long skipped = counts[0] + parkedBelow + Math.max(0, target - messages.end()) - cancelledBelow;
     long replayed =
         Math.max(0, messages.end() - target) - counts[1] - (parked.count() - parkedBelow);
-    return new SeekEffect(Math.max(0, replayed), skipped, counts[2]);
+    int restored = cancelled.size() - cancelledBelow; // a seek clears the cancellations
+    return new SeekEffect(Math.max(0, replayed) + restored, skipped, counts[2]);
   }
 }

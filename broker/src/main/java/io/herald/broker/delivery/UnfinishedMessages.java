@@ -157,12 +157,14 @@ final class UnfinishedMessages {
   }
 
   /**
-   * Inserts parked messages as deferred; until now they counted as finished here. The offsets must
-   * be ascending.
+   * Inserts the first {@code count} of these messages as deferred; the caller fills in their slots.
+   * They were parked or waited for their key, and until now counted as finished here. The offsets
+   * must be ascending. Invalidates slot numbers.
    */
-  void insertDeferred(long[] offsets) {
+  void insert(long[] offsets, int count) {
     int old = 0;
-    for (long offset : offsets) {
+    for (int n = 0; n < count; n++) {
+      long offset = offsets[n];
       if (offset < ringBase) {
         old++;
       } else {
@@ -171,7 +173,7 @@ final class UnfinishedMessages {
       }
     }
     stragglers.insertDeferred(offsets, old);
-    counts[MessageSlots.DEFERRED] += offsets.length;
+    counts[MessageSlots.DEFERRED] += count;
   }
 
   long heapBytes() {
@@ -311,13 +313,15 @@ final class UnfinishedMessages {
     static final byte DEFERRED = 4;
     static final byte SPENT = 5; // has reached the attempt limit
     static final byte DEAD_LETTERING = 6; // is being published to the dead-letter topic
-    private static final int STATES = 7;
+    static final byte BLOCKED = 7; // would be dead-lettered, but holds its key instead
+    static final byte WAITING_FOR_KEY = 8; // rare: most such messages have no slot
+    private static final int STATES = 9;
     private static final int BYTES = 25; // size of one slot across all arrays
 
     final byte[] state; // written only by UnfinishedMessages, which updates the counts
     final char[] attempts; // number of deliveries
     final char[] failures; // deliveries that were requeued, timed out or abandoned
-    final int[] consumer; // in flight: the consumer's slot; spent: the reason code
+    final int[] consumer; // in flight: the consumer's slot; spent or blocked: the reason code
     final long[] time; // in flight: the deadline; otherwise the due time of its last delay, or 0
     final long[]
         delivered; // in flight: delivery time, which limits TOUCH; afterwards: when the delivery
@@ -410,7 +414,9 @@ final class UnfinishedMessages {
      * its end.
      */
     void insertDeferred(long[] added, int count) {
-      if (tail + count > offsets.length) {
+      if (count == 1 && fillGap(added[0])) {
+        return;
+      } else if (tail + count > offsets.length) {
         compact(count);
       }
       int old = tail - 1;
@@ -424,6 +430,19 @@ final class UnfinishedMessages {
       }
       tail += count;
       unfinished += count;
+    }
+
+    /** Reuses the preceding slot if it is free, as it is when one key is drained. */
+    private boolean fillGap(long offset) {
+      int before = -Arrays.binarySearch(offsets, head, tail, offset) - 2;
+      if (before < 0 || (before >= head && slots.state[before] != MessageSlots.FINISHED)) {
+        return false;
+      }
+      offsets[before] = offset;
+      slots.state[before] = MessageSlots.DEFERRED;
+      head = Math.min(head, before);
+      unfinished++;
+      return true;
     }
 
     void finish(int index) {

@@ -25,6 +25,9 @@
  * <p>If consumers filter, an unread message that matches no consumer with capacity is set aside,
  * and other messages overtake it.
  *
+ * <p>In an ordered channel, a message first waits until the previous one with its key is finished:
+ * see {@link io.herald.broker.delivery.KeyOrder}.
+ *
  * <p>Memory use depends on the number of unfinished messages, not on the backlog. Most messages
  * that were published as deferred use no memory: see {@link
  * io.herald.broker.delivery.ParkedMessages}.

@@ -26,6 +26,7 @@ import java.util.function.Predicate;
 public final class PartitionHistory {
   private final PartitionId id;
   private final HistoryReader reader;
+  private final LogExtent extent;
   private final ManifestState manifest;
   private final long firstOffset;
   private final List<Segment> segments; // excludes empty and open segments
@@ -38,12 +39,23 @@ public final class PartitionHistory {
       long firstOffset) {
     this.id = id;
     this.reader = reader;
+    this.extent = extent;
     this.manifest = manifest;
     this.firstOffset = firstOffset;
     this.segments =
         extent.segments().stream()
             .filter(each -> each.endOffset() > Math.max(each.baseOffset(), firstOffset))
             .toList();
+  }
+
+  /** Adds the older messages that compaction has kept, whose offsets have gaps. */
+  public PartitionHistory withCompacted() {
+    long first =
+        extent.segments().stream()
+            .filter(Segment::isCompacted)
+            .mapToLong(each -> Math.max(each.baseOffset(), manifest.droppedTo()))
+            .reduce(firstOffset, Math::min);
+    return new PartitionHistory(id, reader, extent, manifest, first);
   }
 
   /**

@@ -1,9 +1,9 @@
 package io.herald.broker.history;
 
+import io.herald.config.DaemonThread;
 import io.herald.config.HeapBudget;
 import io.herald.config.HeapBudget.Reservation;
 import io.herald.config.HeapBudget.WaitQueue;
-import io.herald.persistence.journal.DaemonThread;
 import io.herald.protocol.message.MessageFrame;
 import java.util.List;
 import java.util.Set;

@@ -84,6 +84,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
     compare("read", finished + unfinished, restores.count(from, ledger.readOffset()), differences);
 
     long readableTo = channel.readableTo();
+    long cancelled = channel.ledger().cancelledUnread().headSet(readableTo).size();
     return new ChannelAudit(
         readableTo,
         ledger.ackFloor(),
@@ -94,9 +95,9 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
               name,
               from,
               restores.count(from, tail),
-              byClients,
+              byClients + cancelled,
               dropped,
-              restores.count(ledger.readOffset(), readableTo) + ledger.waiting(),
+              restores.count(ledger.readOffset(), readableTo) - cancelled + ledger.waiting(),
               ledger.inFlight(),
               ledger.deferred(),
               ledger.deadLettering(),

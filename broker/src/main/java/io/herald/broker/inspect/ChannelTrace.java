@@ -63,6 +63,10 @@ public record ChannelTrace(
     UNREAD,
     /** Ready for delivery: requeued, timed out, or deferred and now due. */
     WAITING,
+    /** Waiting for an earlier message with the same ordering key. */
+    WAITING_FOR_KEY,
+    /** Has failed, and holds its ordering key until an operator retries or skips it. */
+    BLOCKED,
     /** Being fetched from the log, to be delivered next. */
     FETCHING,
     IN_FLIGHT,

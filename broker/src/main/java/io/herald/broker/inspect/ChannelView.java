@@ -84,14 +84,18 @@ public final class ChannelView {
           case READY -> channel.depth();
           case INFLIGHT -> channel.ledger().inFlightCount();
           case DEFERRED -> channel.deferred();
-          case UNFINISHED -> channel.depth() + channel.ledger().inFlightCount();
+          case WAITING_FOR_KEY -> view.ordering().waitingForKey();
+          case BLOCKED -> view.ordering().blockedKeys();
+          case GAVE_UP -> channel.gaveUp().length;
         };
     Stream<Peeked> messages =
         switch (state) {
           case READY -> traced(ready(end));
           case INFLIGHT -> traced(view.inFlight(end));
           case DEFERRED -> deferred(end);
-          case UNFINISHED -> Stream.concat(traced(view.inFlight(end)), traced(ready(end)));
+          case WAITING_FOR_KEY -> traced(view.waitingForKey(end));
+          case BLOCKED -> traced(view.blocked(end));
+          case GAVE_UP -> Arrays.stream(channel.gaveUp()).mapToObj(this::gaveUp);
         };
     boolean isPartial = state == PeekState.DEFERRED && spans().anyMatch(span -> span.count() > 1);
     return new Listed(messages.skip(passed).limit(limit).toList(), total, isPartial);
@@ -101,16 +105,28 @@ public final class ChannelView {
     return Arrays.stream(offsets).mapToObj(offset -> new Peeked(offset, trace(offset)));
   }
 
+  /** The ledger forgets the attempts of a finished message, but here they are known. */
+  private Peeked gaveUp(long offset) {
+    return new Peeked(
+        offset,
+        view.at(offset).place() == Place.FINISHED
+            ? new ChannelTrace(
+                name, State.FINISHED, ChannelAccess.GIVE_UP_ATTEMPT, "", "", "", 0, 0, List.of())
+            : trace(offset));
+  }
+
   private long[] ready(int limit) {
-    long[] waiting = view.waiting(limit);
+    long[] waiting =
+        Stream.of(view.waiting(limit), view.blocked(limit), view.waitingForKey(limit))
+            .flatMapToLong(Arrays::stream)
+            .limit(limit)
+            .toArray();
     long[] ready = Arrays.copyOf(waiting, limit);
     int count = waiting.length;
     OffsetRanges unread = channel.unreadReady();
     for (int range = 0; range < unread.rangeCount() && count < limit; range++) {
       for (long at = unread.start(range); at < unread.end(range) && count < limit; at++) {
-        if (isUnread(at)) {
-          ready[count++] = at;
-        }
+        ready[count++] = at;
       }
     }
     return Arrays.copyOf(ready, count);

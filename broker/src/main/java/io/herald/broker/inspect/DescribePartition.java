@@ -12,6 +12,7 @@ import io.herald.broker.request.Retryable;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenFull;
 import io.herald.persistence.partition.Restores;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.time.Instant;
@@ -27,12 +28,30 @@ import java.util.stream.LongStream;
  * Queries what a partition has stored and how far its channels lag; returns {@link
  * PartitionDescription}. Reads one batch for the oldest message, and one for each channel with
  * unfinished messages.
+ *
+ * @param order filled in by the topic
  */
-public record DescribePartition() implements PartitionRequest, Retryable {
+public record DescribePartition(TopicOrder order) implements PartitionRequest, Retryable {
+  public DescribePartition() {
+    this(new TopicOrder(false, 0));
+  }
+
+  @Override
+  public PartitionRequest inPartitions(TopicState topic) {
+    return new DescribePartition(
+        new TopicOrder(topic.spec().isOrdered(), topic.spec().keyPartitions()));
+  }
 
   public record PartitionDescription(
-      boolean isPaused, AppliedSettings settings, PartitionContents contents)
+      boolean isPaused, TopicOrder order, AppliedSettings settings, PartitionContents contents)
       implements PartitionResult {}
+
+  /**
+   * How a topic orders its messages. Channels may be ordered even if the topic is not.
+   *
+   * @param keyPartitions number of partitions that receive messages with a key
+   */
+  public record TopicOrder(boolean isOrdered, int keyPartitions) {}
 
   /**
    * The effective settings: the topic's overrides, or else the node's defaults.
@@ -82,6 +101,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
   /**
    * The lag of a channel.
    *
+   * @param orderBy the effective {@code order-by} setting; empty if the channel is not ordered
    * @param depth messages ready for delivery, as in /stats
    * @param inFlight messages in flight to clients
    * @param deferred deferred messages that are not due yet
@@ -95,6 +115,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
   public record ChannelLag(
       ChannelName channel,
       boolean isPaused,
+      String orderBy,
       long depth,
       long inFlight,
       long deferred,
@@ -108,6 +129,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
       return new ChannelLag(
           parts.get(0).channel,
           parts.stream().anyMatch(ChannelLag::isPaused),
+          parts.stream().map(ChannelLag::orderBy).max(Comparator.naturalOrder()).orElseThrow(),
           sum(parts, ChannelLag::depth),
           sum(parts, ChannelLag::inFlight),
           sum(parts, ChannelLag::deferred),
@@ -164,8 +186,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
         channels -> readTimes(partition, channels, replyTo));
   }
 
-  private static void readTimes(
-      PartitionAccess partition, List<Seen> channels, ReplyTarget replyTo) {
+  private void readTimes(PartitionAccess partition, List<Seen> channels, ReplyTarget replyTo) {
     long first = partition.firstOffset();
     long tail = partition.tail();
     Restores restores = partition.restores();
@@ -196,16 +217,17 @@ public record DescribePartition() implements PartitionRequest, Retryable {
                       held,
                       Optional.ofNullable(times.get(restores.advance(first, 0))),
                       channels.stream()
-                          .map(seen -> lag(seen, tail, times, extent, restores))
+                          .map(seen -> lag(seen, partition, tail, times, extent))
                           .toList());
               replyTo.answer(
                   new PartitionDescription(
-                      partition.isPaused(), AppliedSettings.of(partition), contents));
+                      partition.isPaused(), order, AppliedSettings.of(partition), contents));
             });
   }
 
   private static ChannelLag lag(
-      Seen seen, long tail, Map<Long, Instant> times, LogExtent extent, Restores restores) {
+      Seen seen, PartitionAccess partition, long tail, Map<Long, Instant> times, LogExtent extent) {
+    Restores restores = partition.restores();
     long unread = Math.max(0, restores.count(seen.readOffset(), tail));
     long unreadBytes = extent.bytesFrom(seen.readOffset());
     long readBytes = extent.bytesFrom(seen.ackFloor()) - unreadBytes;
@@ -213,6 +235,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
     return new ChannelLag(
         seen.name(),
         seen.isPaused(),
+        partition.orderBy(seen.name()).toString(),
         seen.depth(),
         seen.inFlight(),
         seen.deferred(),

@@ -6,6 +6,7 @@ import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 
 /**
  * Reads individual messages from a partition, batch by batch: the newest from memory, others from
@@ -18,6 +19,7 @@ public final class MessageReader {
   private final long totalBytesMax;
   private final List<StoredMessage> messages = new ArrayList<>();
   private final List<Long> lost = new ArrayList<>();
+  private ObjLongConsumer<MessageBatch> visitor = (found, offset) -> {};
   private MessageBatch batch;
   private long bytes;
   private int next;
@@ -34,6 +36,12 @@ public final class MessageReader {
     this.offsets = offsets;
     this.bodyBytesMax = bodyBytesMax;
     this.totalBytesMax = totalBytesMax;
+  }
+
+  /** Also passes the batch and offset of each message to {@code each}. */
+  MessageReader visiting(ObjLongConsumer<MessageBatch> each) {
+    visitor = each;
+    return this;
   }
 
   /**
@@ -66,6 +74,7 @@ public final class MessageReader {
     if (batch != null && batch.contains(offset)) {
       StoredMessage message = StoredMessage.of(batch, batch.position(offset), offset, bodyBytesMax);
       messages.add(message);
+      visitor.accept(batch, offset);
       bytes += message.shownBytes();
     } else {
       lost.add(offset);

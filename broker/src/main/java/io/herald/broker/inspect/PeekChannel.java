@@ -79,8 +79,12 @@ public record PeekChannel(
     READY,
     INFLIGHT,
     DEFERRED,
-    /** In-flight messages, followed by ready ones. */
-    UNFINISHED
+    /** The ready messages that wait for an earlier message with the same key. */
+    WAITING_FOR_KEY,
+    /** The ready messages that have failed, and hold their keys until an operator intervenes. */
+    BLOCKED,
+    /** The latest finished messages that a client has probably discarded at its own limit. */
+    GAVE_UP
   }
 
   public static final int LIMIT_MAX = 1000;

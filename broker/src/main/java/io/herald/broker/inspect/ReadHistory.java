@@ -21,8 +21,10 @@ import java.util.function.Predicate;
  * originals are already in the log.
  *
  * @param from where to start; clamped to the oldest retained message
+ * @param withKeys whether the frames include partition keys
  */
-public record ReadHistory(int partition, SeekTarget from) implements PartitionRequest, Retryable {
+public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
+    implements PartitionRequest, Retryable {
   /**
    * Maximum size of a response, unless a single message is larger; small enough to send to another
    * node.
@@ -35,7 +37,7 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
    * @param fromOffset the offset at which this part starts
    * @param nextOffset the offset at which to continue
    * @param endOffset the offset after the last stored message
-   * @param frames as sent to a consumer that supports headers (NSQ protocol, frame types 2 and 3)
+   * @param frames as sent to a consumer that supports headers (NSQ protocol, frame types 2 to 4)
    */
   public record HistoryPart(long fromOffset, long nextOffset, long endOffset, byte[] frames)
       implements PartitionResult {}
@@ -43,8 +45,10 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
     long tail = access.tail();
+    Headers.Layout layout = withKeys ? Headers.Layout.WITH_KEY : Headers.Layout.IF_ANY;
     access.when(
-        SearchMessages.scan(access, from, Part::new).thenApply(part -> part.found(tail)),
+        SearchMessages.scan(access, access.history(), from, offset -> new Part(offset, layout))
+            .thenApply(part -> part.found(tail)),
         replyTo,
         replyTo::answer);
   }
@@ -54,9 +58,11 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
     private final List<FrameSlice> slices = new ArrayList<>(); // copied once all are known
     private int bytes;
     private final long from;
+    private final Headers.Layout layout;
     private long next;
 
-    Part(long from) {
+    Part(long from, Headers.Layout layout) {
+      this.layout = layout;
       this.from = from;
       this.next = from;
     }
@@ -75,8 +81,7 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
         return true;
       }
       FrameSlice slice =
-          head(batch)
-              .withHeaders(batch.baseOffset(), batch.metadata().headers(), Headers.Layout.IF_ANY);
+          head(batch).withHeaders(batch.baseOffset(), batch.metadata().headers(), layout);
       slices.add(slice);
       bytes += slice.sizeBytes();
       next = batch.baseOffset() + slice.count();
@@ -88,12 +93,13 @@ public record ReadHistory(int partition, SeekTarget from) implements PartitionRe
       if (batch.sizeBytes() <= BYTES_MAX) {
         return new FrameSlice(batch.bytes(), batch.from(), batch.to(), batch.count());
       }
+      Headers headers = batch.metadata().headers();
       int to = batch.from();
       int count = 0;
       for (long size = 0; count < batch.count(); count++) {
         int end = MessageFrame.next(batch.bytes(), to);
-        size +=
-            (long) end - to + batch.metadata().headers().of(batch.baseOffset() + count).length();
+        long offset = batch.baseOffset() + count;
+        size += (long) end - to + headers.of(offset).length() + headers.keyOf(offset).length();
         if (count > 0 && size > BYTES_MAX) {
           break;
         }

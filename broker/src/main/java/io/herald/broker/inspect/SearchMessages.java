@@ -90,7 +90,11 @@ public record SearchMessages(
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
     long tail = access.tail();
     access.when(
-        scan(access, from, start -> new HistorySearch(this, start))
+        scan(
+                access,
+                access.history().withCompacted(),
+                from,
+                start -> new HistorySearch(this, start))
             .thenApply(search -> search.found(tail)),
         replyTo,
         replyTo::answer);
@@ -102,12 +106,11 @@ public record SearchMessages(
    * @param visitor created with the first offset to examine, which may be inside a batch
    */
   static <V extends Predicate<MessageBatch>> CompletionStage<V> scan(
-      PartitionAccess access, SeekTarget from, LongFunction<V> visitor) {
+      PartitionAccess access, PartitionHistory history, SeekTarget from, LongFunction<V> visitor) {
     if (access.id().topic().isEphemeral()) {
       return CompletableFuture.failedStage(
           new BrokerException(Reason.INVALID, "topic: ephemeral topics have no retained messages"));
     }
-    PartitionHistory history = access.history();
     long tail = access.tail();
     long first = Math.min(history.firstOffset(), tail);
     return FindPosition.offset(from, history, access.id().index(), first, tail)

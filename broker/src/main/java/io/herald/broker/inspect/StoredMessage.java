@@ -20,6 +20,7 @@ import java.util.Optional;
  * @param dueMillis due time of a deferred publish (DPUB), in epoch milliseconds; otherwise 0
  * @param publishedBy address of the publisher, such as {@code 10.0.0.7:53124}; empty = unknown
  * @param audience the only channel that receives it; empty = all channels
+ * @param key the partition key; empty = none
  * @param headers as JSON; empty = none
  * @param bodyBytes size of the whole body, at least 1
  * @param body the whole body or a prefix of it
@@ -30,6 +31,7 @@ public record StoredMessage(
     long dueMillis,
     String publishedBy,
     Optional<ChannelName> audience,
+    String key,
     String headers,
     int bodyBytes,
     byte[] body) {
@@ -41,9 +43,9 @@ public record StoredMessage(
         "no message %s in topic %s".formatted(MessageId.toString(id), partition.id().topic()));
   }
 
-  /** The approximate size of its headers and of the included part of its body. */
+  /** The approximate size of its key and headers and of the included part of its body. */
   int shownBytes() {
-    return headers.length() + body.length;
+    return key.length() + headers.length() + body.length;
   }
 
   /** Like {@link #shownBytes}, plus an estimate for the other fields. */
@@ -78,6 +80,7 @@ public record StoredMessage(
         batch.deferrals().dueMillisOf(offset),
         batch.publisher(offset),
         batch.metadata().audience(),
+        batch.metadata().headers().keyOf(offset),
         batch.metadata().headers().of(offset),
         bodyBytes,
         Arrays.copyOfRange(frames, bodyAt, bodyAt + Math.min(bodyBytes, bodyBytesMax)));

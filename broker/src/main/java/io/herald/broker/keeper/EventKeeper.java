@@ -8,20 +8,22 @@ import akka.actor.typed.PreRestart;
 import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.persistence.typed.EventAdapter;
 import akka.persistence.typed.PersistenceId;
 import akka.persistence.typed.RecoveryCompleted;
 import akka.persistence.typed.RecoveryFailed;
+import akka.persistence.typed.SnapshotCompleted;
 import akka.persistence.typed.SnapshotFailed;
 import akka.persistence.typed.javadsl.CommandHandler;
 import akka.persistence.typed.javadsl.EventHandler;
 import akka.persistence.typed.javadsl.EventSourcedBehavior;
-import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
+import io.herald.cluster.leadership.LeadershipLostException;
+import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.PersistencePlugins;
-import io.herald.persistence.leadership.Ownership;
-import io.herald.persistence.lease.OwnedEvents;
+import io.herald.persistence.fencing.OwnedEvents;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -31,6 +33,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.slf4j.event.Level;
 
 /**
@@ -64,7 +67,12 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private record Resumed<E>(Runnable next) implements Command<E> {}
 
   /** Replies to the owner. */
-  public sealed interface Reply<S> {}
+  public sealed interface Reply<S> {
+    /** Whether a read or a write has failed. */
+    default boolean isFailure() {
+      return this instanceof PersistFailed || this instanceof Unreadable;
+    }
+  }
 
   /** The stored state; sent first, and again after {@link PersistFailed}. */
   public record Recovered<S>(S state) implements Reply<S> {}
@@ -79,7 +87,6 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
   private static final int EVENTS_PER_SNAPSHOT = 200;
 
-  private static final int SNAPSHOTS_KEPT = 2;
   private static final Duration BACKOFF_MIN = Duration.ofMillis(200);
   private static final Duration BACKOFF_MAX = Duration.ofSeconds(10);
 
@@ -97,7 +104,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private final PersistencePlugins plugins;
   private final S emptyState;
   private final BiFunction<S, E, S> apply;
-  private final int eventsPerSnapshot;
+  private final SnapshotSchedule<E, S> snapshots;
   private final Consumer<Reply<S>> owner;
   private Ownership ownership; // null until it is set
   private ActorRef<WriteEvents<E>> writer; // null during a backoff
@@ -119,14 +126,14 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       PersistencePlugins plugins,
       S emptyState,
       BiFunction<S, E, S> apply,
-      int eventsPerSnapshot,
+      SnapshotSchedule<E, S> snapshots,
       Consumer<Reply<S>> owner) {
     super(context);
     this.persistenceId = persistenceId;
     this.plugins = plugins;
     this.emptyState = emptyState;
     this.apply = apply;
-    this.eventsPerSnapshot = eventsPerSnapshot;
+    this.snapshots = snapshots;
     this.owner = owner;
     startWriter();
   }
@@ -145,7 +152,13 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       S emptyState,
       BiFunction<S, E, S> apply,
       Consumer<Reply<S>> owner) {
-    return durable(persistenceId, plugins, emptyState, apply, EVENTS_PER_SNAPSHOT, owner);
+    return durable(
+        persistenceId,
+        plugins,
+        emptyState,
+        apply,
+        SnapshotSchedule.every(EVENTS_PER_SNAPSHOT),
+        owner);
   }
 
   /** A keeper that stores its events. */
@@ -154,7 +167,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       PersistencePlugins plugins,
       S emptyState,
       BiFunction<S, E, S> apply,
-      int eventsPerSnapshot,
+      SnapshotSchedule<E, S> snapshots,
       Consumer<Reply<S>> owner) {
     return Behaviors.setup(
         context ->
@@ -164,7 +177,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
                 plugins,
                 emptyState,
                 apply,
-                eventsPerSnapshot,
+                snapshots,
                 owner));
   }
 
@@ -277,7 +290,10 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   /** Recovers once and writes until the first failure. Reads only final fields of its keeper. */
   private final class Writer extends EventSourcedBehavior<WriteEvents<E>, Object, S> {
     private final ActorContext<WriteEvents<E>> context;
-    private final OwnedEvents<E, S> events = new OwnedEvents<>(apply);
+    private final OwnedEvents<E, S> events = new OwnedEvents<>(this::applied);
+    private long snapshotSequenceNr = -1; // of the latest snapshot; 0 = none, -1 = not known yet
+    private long attemptSequenceNr; // of the latest snapshot, even if it failed
+    private long entryCount; // in the events since then
 
     Writer(ActorContext<WriteEvents<E>> context) {
       super(persistenceId, WAIT_FOR_STOP);
@@ -301,7 +317,17 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
     @Override
     public EventHandler<S, Object> eventHandler() {
-      return (state, event) -> events.apply(state, event, () -> lastSequenceNumber(context));
+      return (state, event) -> {
+        if (snapshotSequenceNr < 0) {
+          snapshotIsAt(lastSequenceNumber(context) - 1); // the replay starts after it
+        }
+        return events.apply(state, event, () -> lastSequenceNumber(context));
+      };
+    }
+
+    private S applied(S state, E event) {
+      entryCount += snapshots.eventEntries().applyAsLong(event);
+      return apply.apply(state, event);
     }
 
     @Override
@@ -310,9 +336,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     }
 
     @Override
-    public RetentionCriteria retentionCriteria() {
-      return RetentionCriteria.snapshotEvery(eventsPerSnapshot, SNAPSHOTS_KEPT)
-          .withDeleteEventsOnSnapshot();
+    public boolean shouldSnapshot(S state, Object event, long sequenceNr) {
+      return snapshots.isDue(state, sequenceNr - attemptSequenceNr, entryCount);
     }
 
     @Override
@@ -322,6 +347,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
           .onSignal(
               RecoveryFailed.class,
               (state, signal) -> report(() -> failed(signal.getFailure().getMessage())))
+          .onSignal(SnapshotCompleted.class, (state, signal) -> snapshotCompleted(signal))
           .onSignal(SnapshotFailed.class, (state, signal) -> snapshotFailed(signal))
           .onSignal(RecoveryCompleted.instance(), this::recoveryCompleted)
           .build();
@@ -341,11 +367,31 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
     private void recoveryCompleted(S state) {
       events.recovered();
+      if (snapshotSequenceNr < 0) {
+        snapshotIsAt(lastSequenceNumber(context));
+      }
       report(() -> recovered(state));
+    }
+
+    /** Retains the previous snapshot and the events after it, in case the new one is damaged. */
+    private void snapshotCompleted(SnapshotCompleted signal) {
+      if (snapshotSequenceNr > 0) {
+        Adapter.actorOf(
+            context, OldEventDeletion.create(persistenceId().id(), plugins, snapshotSequenceNr));
+      }
+      snapshotIsAt(signal.metadata().sequenceNr());
+    }
+
+    private void snapshotIsAt(long sequenceNr) {
+      snapshotSequenceNr = sequenceNr;
+      attemptSequenceNr = sequenceNr;
+      entryCount = 0;
     }
 
     /** Handles a failed snapshot. This is not critical, because the events are not deleted. */
     private void snapshotFailed(SnapshotFailed signal) {
+      attemptSequenceNr = signal.metadata().sequenceNr();
+      entryCount = 0;
       String reason = signal.getFailure().getMessage();
       StoreErrorLog.report(persistenceId.id(), "could not store a snapshot: " + reason);
     }
@@ -380,7 +426,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
     /**
      * Creates the state for an owner that must stop when it loses its lease. If the lease is lost,
-     * a write or reply throws {@link LeaseLostException}, and the owner restarts from the store.
+     * a write or reply throws {@link LeadershipLostException}, and the owner restarts from the
+     * store.
      *
      * @param ownership a stored event is accepted only while this is valid, because otherwise
      *     another node may have written in the meantime
@@ -409,6 +456,11 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     /** The current stored state; null until it has been recovered. */
     public S state() {
       return state;
+    }
+
+    /** The events that are being written or are queued. */
+    public Stream<E> pending() {
+      return writes.stream().flatMap(write -> write.events().stream());
     }
 
     /** Whether events are being written or are queued. */
@@ -445,7 +497,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
     private void checkLease() {
       if (!mayOutliveLease) {
-        LeaseLostException.check(ownership);
+        LeadershipLostException.check(ownership);
       }
     }
 

@@ -1,6 +1,6 @@
 package io.herald.broker.keeper;
 
-import io.herald.broker.stats.LogLimit;
+import io.herald.config.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;
 import org.slf4j.Logger;

@@ -1,5 +1,6 @@
 package io.herald.broker.loop;
 
+import io.herald.config.DaemonThread;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.EventExecutorGroup;
 import java.time.Duration;
@@ -108,8 +109,6 @@ public final class LoopWatchdog {
   }
 
   private static void startDaemon(Runnable task) {
-    Thread thread = new Thread(task, "herald-watchdog");
-    thread.setDaemon(true);
-    thread.start();
+    new DaemonThread("herald-watchdog").newThread(task).start();
   }
 }

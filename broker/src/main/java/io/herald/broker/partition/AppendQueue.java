@@ -1,8 +1,10 @@
 package io.herald.broker.partition;
 
+import akka.actor.typed.ActorRef;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.NodeClock;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.protocol.message.DedupKey;
@@ -296,12 +298,19 @@ final class AppendQueue {
     long acknowledge(int partition, long baseOffset) {
       long bodyBytes = 0;
       long offset = baseOffset;
+      Map<ActorRef<AppendReply>, List<AppendReply.Appended>> remote = new HashMap<>();
       for (Append append : appends) {
         bodyBytes += append.bodyBytes();
-        long firstId = MessageId.of(partition, offset);
-        append.replyTo().tell(new AppendReply.Appended(append.token(), firstId, false));
+        var reply =
+            new AppendReply.Appended(append.token(), MessageId.of(partition, offset), false);
+        if (RemoteWatch.isLocal(append.replyTo())) {
+          append.replyTo().tell(reply);
+        } else {
+          remote.computeIfAbsent(append.replyTo(), proxy -> new ArrayList<>()).add(reply);
+        }
         offset += append.count();
       }
+      remote.forEach((proxy, replies) -> proxy.tell(new AppendReply.AllAppended(replies)));
       for (Append repeat : duplicates) {
         long first = baseOffset + keys.get(repeat.metadata().key().orElseThrow());
         long firstId = MessageId.of(partition, first);

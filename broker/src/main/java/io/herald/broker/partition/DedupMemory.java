@@ -1,8 +1,8 @@
 package io.herald.broker.partition;
 
 import io.herald.broker.delivery.DedupWindow;
-import io.herald.broker.stats.LogLimit;
 import io.herald.config.HeapBudget;
+import io.herald.config.LogLimit;
 import io.herald.persistence.partition.PartitionId;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;

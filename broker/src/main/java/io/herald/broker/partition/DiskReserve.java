@@ -4,7 +4,7 @@ import akka.actor.typed.ActorRef;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
-import io.herald.persistence.lease.PeerDisks;
+import io.herald.persistence.replicated.status.PeerDisks;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;

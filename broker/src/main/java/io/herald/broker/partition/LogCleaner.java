@@ -6,6 +6,7 @@ import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.topic.TopicContext;
+import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.config.NodeClock;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -272,8 +273,7 @@ final class LogCleaner {
     if (!purging.add(segment.number())) {
       return CompletableFuture.completedFuture(Done.getInstance());
     }
-    CompletableFuture<Done> purged =
-        shared.purge().purge(id.segmentPersistenceId(segment.number())).toCompletableFuture();
+    CompletableFuture<Done> purged = purge(id.segmentPersistenceId(segment.number()));
     context.pipeToSelf(
         purged,
         (done, failure) ->
@@ -300,14 +300,18 @@ final class LogCleaner {
    */
   void purge(List<String> persistenceIds, Runnable purged) {
     CompletableFuture<?>[] purges =
-        persistenceIds.stream()
-            .map(each -> shared.purge().purge(each).toCompletableFuture())
-            .toArray(CompletableFuture<?>[]::new);
+        persistenceIds.stream().map(this::purge).toArray(CompletableFuture<?>[]::new);
     context.pipeToSelf(
         CompletableFuture.allOf(purges),
         (done, failure) ->
             new TopicPartition.Resumed(
                 failure == null ? purged : () -> purgeAgain(persistenceIds, purged, failure)));
+  }
+
+  /** Cassandra does not fence a purge, and the next leader may still need the data. */
+  private CompletableFuture<Done> purge(String persistenceId) {
+    LeadershipLostException.check(log.ownership);
+    return shared.purge().purge(persistenceId).toCompletableFuture();
   }
 
   private void purgeAgain(List<String> persistenceIds, Runnable purged, Throwable failure) {

@@ -148,7 +148,7 @@ final class NeededReader {
       MessageBatch batch, long from, long to, byte[] frames, Headers headers) {
     BatchMetadata.Publishers.Builder publishers = new BatchMetadata.Publishers.Builder();
     for (long offset = from; offset < to; offset++) {
-      publishers.add(batch.publisher(offset), 1);
+      publishers.add(batch.metadata().publishers().of((int) (offset - batch.baseOffset())), 1);
     }
     return new MessageBatch(
         from,

@@ -11,7 +11,6 @@ import io.herald.broker.channel.ChannelSpec;
 import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.keeper.LeaseLostException;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.ConfigChange;
@@ -24,10 +23,12 @@ import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
+import io.herald.cluster.leadership.LeadershipLostException;
+import io.herald.cluster.leadership.Ownership;
 import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
+import io.herald.config.OrderBy;
 import io.herald.config.TopicSettings;
-import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
@@ -55,7 +56,8 @@ import java.util.stream.Collectors;
 /**
  * Manages the channels of a partition and how far they may read. While the topic is paused or has
  * no channel, messages are held back; a new channel starts with the first held message or the next
- * published one. Part of the actor {@link TopicPartition}.
+ * published one. While the topic is still discovering its channels, all messages are kept, and a
+ * new durable channel starts with the oldest one. Part of the actor {@link TopicPartition}.
  */
 final class PartitionChannels {
   private static final long NOT_HELD = -1;
@@ -97,11 +99,13 @@ final class PartitionChannels {
     this.config = outline.config();
     log.configure(TopicSettings.of(config.topic().byName()));
     stats.paused(outline.paused());
+    stats.ordered(isOrdered);
   }
 
   /**
    * Starts the topic's channels after the log has been read, and removes channels that no longer
-   * exist.
+   * exist. An outline from a deposed leader of the topic may lack new channels and list deleted
+   * ones, so it is ignored.
    *
    * @param ready runs when the start of each channel has been stored; otherwise a channel could
    *     miss messages after a crash
@@ -112,23 +116,26 @@ final class PartitionChannels {
         manifest.heldFrom() == NOT_HELD
             ? NOT_HELD
             : Math.max(manifest.heldFrom(), manifest.droppedTo());
+    boolean isStale = ownership.epoch() != 0 && revision < manifest.revision();
+    revision = isStale ? manifest.revision() : revision;
     manifest
         .channels()
         .forEach(
             (name, startOffset) -> {
-              if (wanted.contains(name)) {
+              if (isStale || wanted.contains(name)) {
                 run(name, startOffset, 0);
               } else {
                 channels.put(name, new PartitionChannel(startOffset));
                 forget(name);
               }
             });
-    openAll(wanted.stream().filter(name -> !channels.containsKey(name)).toList(), ready);
+    openAll(
+        wanted.stream().filter(name -> !isStale && !channels.containsKey(name)).toList(), ready);
     hold();
   }
 
   private void openAll(List<ChannelName> names, Runnable ready) {
-    long startOffset = releasedTo();
+    long startOffset = isDiscovering() ? Math.min(log.firstKept(), releasedTo()) : releasedTo();
     names.forEach(name -> channels.put(name, new PartitionChannel(startOffset)));
     Runnable opened =
         () -> {
@@ -138,7 +145,7 @@ final class PartitionChannels {
     List<ManifestEvent> events = new ArrayList<>();
     names.stream()
         .filter(name -> !isVolatile(name))
-        .forEach(name -> events.add(new ManifestEvent.ChannelOpened(name, startOffset)));
+        .forEach(name -> events.add(new ManifestEvent.ChannelOpened(name, startOffset, revision)));
     if (events.isEmpty()) {
       opened.run();
     } else {
@@ -151,6 +158,18 @@ final class PartitionChannels {
     return isHeld() ? heldFrom : log.tail();
   }
 
+  /**
+   * The offset from which a channel that does not exist yet may need messages. Housekeeping asks
+   * for it even before the manifest is recovered.
+   */
+  private long keptForNewChannels() {
+    return isDiscovering() ? Math.min(log.firstOffset(), releasedTo()) : releasedTo();
+  }
+
+  private boolean isDiscovering() {
+    return !id.topic().isEphemeral() && TopicSettings.of(config.topic().byName()).discovering();
+  }
+
   private boolean isHeld() {
     return heldFrom != NOT_HELD;
   }
@@ -159,7 +178,7 @@ final class PartitionChannels {
    * The offset below which all channels have finished all messages and will not need them again.
    */
   long finishedTo() {
-    long lowest = releasedTo();
+    long lowest = keptForNewChannels();
     for (PartitionChannel channel : channels.values()) {
       lowest = Math.min(lowest, channel.finishedTo());
     }
@@ -169,7 +188,7 @@ final class PartitionChannels {
   /** The messages that the channels still need; fails if a channel cannot reply now. */
   CompletionStage<NeededMessages> needed() {
     CompletionStage<NeededMessages> needed =
-        CompletableFuture.completedFuture(NeededMessages.from(releasedTo()));
+        CompletableFuture.completedFuture(NeededMessages.from(keptForNewChannels()));
     for (PartitionChannel channel : channels.values()) {
       if (!channel.isRunning() || !channel.hasActor()) {
         return CompletableFuture.failedFuture(
@@ -224,7 +243,10 @@ final class PartitionChannels {
       known.afterwards(() -> open(name, from, next, done), () -> done.accept(there));
       return;
     }
-    long startOffset = PartitionOffset.of(id.index(), from).orElse(Math.max(next, log.firstKept()));
+    boolean isLate = isDiscovering() && !name.isEphemeral();
+    long startOffset =
+        PartitionOffset.of(id.index(), from)
+            .orElse(isLate ? log.firstKept() : Math.max(next, log.firstKept()));
     if (isInHistory && startOffset < log.firstKept()) {
       done.accept(StatusReply.error(log.positionDeleted()));
       return;
@@ -243,7 +265,7 @@ final class PartitionChannels {
     Runnable store =
         () ->
             log.persist(
-                List.of(new ManifestEvent.ChannelOpened(name, startOffset)),
+                List.of(new ManifestEvent.ChannelOpened(name, startOffset, revision)),
                 opened,
                 () -> {
                   channels.remove(name);
@@ -255,7 +277,7 @@ final class PartitionChannels {
                       StatusReply.error(
                           BrokerException.unknown("the store has not confirmed the channel")));
                 });
-    if (isInHistory) {
+    if (isInHistory || isLate) {
       // A deleted channel may have started at the same offset. If the node stopped before deleting
       // that channel's cursor, the new channel would resume from it and skip messages.
       log.cleaner().purge(persistenceIds(name, opening), store);
@@ -323,6 +345,7 @@ final class PartitionChannels {
     context.watchWith(actor, new TopicPartition.ChannelStopped(name));
     channel.running(actor);
     stats.open(name, id.index()); // listed before any caller is notified that it exists
+    stats.channel(name).orderBy(orderBy(name));
     actor.tell(readable());
     if (log.manifest().droppedTo() > 0) {
       actor.tell(new Channel.Drop(log.manifest().droppedTo()));
@@ -332,6 +355,11 @@ final class PartitionChannels {
 
   private boolean isVolatile(ChannelName name) {
     return name.isEphemeral() || id.topic().isEphemeral();
+  }
+
+  /** What a channel is ordered by: its own setting, or the default of an ordered topic. */
+  OrderBy orderBy(ChannelName name) {
+    return ChannelSettings.of(config.of(name).byName()).effectiveOrderBy(isOrdered);
   }
 
   private Channel.Configured configured(ChannelName name) {
@@ -359,6 +387,11 @@ final class PartitionChannels {
     PartitionChannel channel = channels.get(name);
     if (channel == null
         && name.isEphemeral()) { // an ephemeral channel does not move with the partition
+      String refusal = shared.heap().refusal(id.topic(), 0, 1);
+      if (refusal != null) {
+        refuse(consumer, refusal);
+        return;
+      }
       open(name, List.of(), ignored -> {});
       subscribe(name, consumer);
       return;
@@ -401,10 +434,9 @@ final class PartitionChannels {
    * since then, along with their messages.
    */
   void agree(TopicOutline outline) {
-    if (isEnding || outline.revision() < revision) {
+    if (isEnding || !advanceTo(outline.revision())) {
       return;
     }
-    revision = outline.revision();
     List.copyOf(channels.keySet()).stream()
         .filter(name -> !name.isEphemeral() && !outline.channels().contains(name))
         .forEach(name -> close(name, ignored -> {}));
@@ -416,6 +448,12 @@ final class PartitionChannels {
     if (isPaused() != outline.paused()) {
       pause(outline.paused());
     }
+  }
+
+  /** Notes the topic revision of a command; returns false if a later one has been seen. */
+  boolean advanceTo(long commandRevision) {
+    revision = Math.max(revision, commandRevision);
+    return revision == commandRevision;
   }
 
   boolean isPaused() {
@@ -431,6 +469,7 @@ final class PartitionChannels {
       config = changed;
       log.configure(TopicSettings.of(config.topic().byName()));
       channels.forEach((name, channel) -> channel.tell(configured(name)));
+      stats.channels().forEach((name, seen) -> seen.orderBy(orderBy(name)));
     }
   }
 
@@ -450,7 +489,7 @@ final class PartitionChannels {
       return;
     }
     log.persist(
-        List.of(new ManifestEvent.ChannelClosed(name)),
+        List.of(new ManifestEvent.ChannelClosed(name, revision)),
         () -> channel.tell(Channel.Close.INSTANCE),
         () -> channel.tell(Channel.Close.INSTANCE)); // the topic has stored the deletion
   }
@@ -520,11 +559,13 @@ final class PartitionChannels {
   private void forget(ChannelName name) {
     channels.get(name).closing(() -> {});
     log.persist(
-        List.of(new ManifestEvent.ChannelClosed(name)), () -> stopped(name), () -> stopped(name));
+        List.of(new ManifestEvent.ChannelClosed(name, revision)),
+        () -> stopped(name),
+        () -> stopped(name));
   }
 
   void pause(boolean paused) {
-    LeaseLostException.check(ownership); // the next owner may already have queried the topic
+    LeadershipLostException.check(ownership); // the next owner may already have queried the topic
     isPaused = paused;
     stats.paused(paused);
     hold();

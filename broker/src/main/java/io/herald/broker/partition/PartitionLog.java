@@ -20,15 +20,15 @@ import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
 import io.herald.broker.partition.TopicPartition.SegmentWritten;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.stats.LogLimit;
 import io.herald.broker.topic.TopicContext;
+import io.herald.cluster.leadership.Ownership;
 import io.herald.config.HeapBudget;
+import io.herald.config.LogLimit;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.journal.EventWriter;
-import io.herald.persistence.leadership.Ownership;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -98,6 +98,7 @@ final class PartitionLog {
   final ActorContext<TopicPartition.Command> context; // shared by the partition's components
   final TopicContext shared;
   final PartitionId id;
+  final Ownership ownership;
   private final boolean isEphemeral;
 
   /** Whether other nodes can write to the store. */
@@ -135,8 +136,7 @@ final class PartitionLog {
 
   /**
    * Whether the open segment is safe from late writes. The replicated store rejects writes from a
-   * former owner ({@code FencedLeases}), so only with Cassandra does each owner start a new
-   * segment.
+   * former leader, so only with Cassandra does each leader start a new segment.
    */
   private boolean isOpenSegmentOurs;
 
@@ -160,6 +160,7 @@ final class PartitionLog {
     this.context = context;
     this.shared = shared;
     this.id = id;
+    this.ownership = ownership;
     this.isEphemeral = id.topic().isEphemeral();
     this.isShared = !isEphemeral && shared.store().store().isShared();
     long messagesMax = isEphemeral ? shared.broker().memQueueSize() : Long.MAX_VALUE;
@@ -343,7 +344,8 @@ final class PartitionLog {
    */
   boolean isRestoring() {
     return !isEphemeral
-        && shared.restoredMillis() > Math.max(id.incarnation(), restores().lastMillis());
+        && shared.restoredMillis().getAsLong()
+            > Math.max(id.incarnation(), restores().lastMillis());
   }
 
   Restores restores() {
@@ -653,7 +655,7 @@ final class PartitionLog {
             tail, segmentState.bytes(), NodeClock.millis() - idleMillis(), segmentState.index()));
     long base = tail;
     if (isRestoring()) {
-      long now = Math.max(NodeClock.millis(), shared.restoredMillis());
+      long now = Math.max(NodeClock.millis(), shared.restoredMillis().getAsLong());
       base = FirstOffset.afterRestore(tail, now);
       events.add(new ManifestEvent.PartitionRestored(now, tail, base));
       cleaner.warnOfRestoredHistory(now);

@@ -23,7 +23,6 @@ import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper;
-import io.herald.broker.keeper.LeaseLostException;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelTask;
@@ -39,9 +38,11 @@ import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.UndeliveredResponder;
-import io.herald.broker.wire.NodeMessage;
+import io.herald.cluster.leadership.LeadershipLostException;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.node.NodeMessage;
 import io.herald.config.NodeClock;
-import io.herald.persistence.leadership.Ownership;
+import io.herald.config.OrderBy;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
@@ -93,7 +94,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       Deferrals deferrals,
       PublishMetadata metadata,
       ActorRef<AppendReply> replyTo)
-      implements Command, NodeMessage {
+      implements Command {
 
     /** Approximate memory usage. */
     public int sizeBytes() {
@@ -124,6 +125,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
   }
 
+  /** Appends that another node sends in one message. All have the same {@code replyTo}. */
+  public record Appends(List<Append> appends) implements Command, NodeMessage {}
+
   /**
    * Requests the batch that contains {@code offset}.
    *
@@ -140,8 +144,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   public record Subscribe(ChannelName channel, int partition, Subscriber consumer)
       implements Command, NodeMessage {}
 
-  /** Sends a request to the partition or one of its channels. */
-  public record Ask(PartitionRequest request, ActorRef<PartitionReply> replyTo)
+  /**
+   * Sends a request to the partition or one of its channels.
+   *
+   * @param revision of the topic when it sent the request, which may arrive after later ones
+   */
+  public record Ask(PartitionRequest request, long revision, ActorRef<PartitionReply> replyTo)
       implements Command, NodeMessage {}
 
   /** Carries the current state of the topic, which the partition applies. */
@@ -349,6 +357,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private void execute(Command command) {
     if (command instanceof Append append) {
       onAppend(append);
+    } else if (command instanceof Appends batch) {
+      batch.appends().forEach(this::onAppend);
     } else if (command == WriteCollected.INSTANCE) {
       isCollecting = false;
       writeNext();
@@ -507,7 +517,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   private void onWritten(SegmentState segment) {
-    LeaseLostException.check(
+    LeadershipLostException.check(
         ownership); // another node may have written in the meantime, so do not acknowledge
     MessageBatch batch = log.written(segment);
     if (phase == Phase.DELETING) {
@@ -703,16 +713,19 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
     /**
      * Replies only if this node owns the partition, because another node may receive the same
-     * request.
+     * request. A change that a later revision of the topic has overtaken could undo that revision.
+     * Requests overtake each other only while the topic or the partition starts or moves.
      */
     void handle(TopicPartition.Ask ask) {
       ReplyTarget replyTo = new ReplyTarget(id.index(), ask.replyTo());
       if (phase == Phase.DELETING) {
         replyTo.refuse(BrokerException.noTopic());
-      } else if (ownership.isValid()) {
-        ask.request().handle(this, replyTo);
-      } else {
+      } else if (!ownership.isValid()) {
         replyTo.refuse(Reason.NOT_AVAILABLE, "this node may no longer own partition " + id.index());
+      } else if (!channels.advanceTo(ask.revision()) && ask.request().isChange()) {
+        replyTo.refuse(Reason.NOT_AVAILABLE, "the topic has changed since the request was sent");
+      } else {
+        ask.request().handle(this, replyTo);
       }
     }
 
@@ -749,6 +762,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     @Override
     public boolean isPaused() {
       return channels.isPaused();
+    }
+
+    @Override
+    public OrderBy orderBy(ChannelName channel) {
+      return channels.orderBy(channel);
     }
 
     @Override

@@ -10,6 +10,7 @@ import io.herald.protocol.name.TopicName;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -26,7 +27,12 @@ public final class DeadLetterPath {
   /** After visiting this many topics, the search assumes that there is no cycle. */
   private static final int TOPICS_MAX = 100;
 
-  private record Step(TopicName topic, String route) {}
+  /** A channel and its dead-letter topic; {@code before} is null for the first one. */
+  private record Step(Step before, TopicName from, ChannelName channel, TopicName to) {
+    String route() {
+      return (before == null ? "" : before.route()) + from + "/" + channel + " to ";
+    }
+  }
 
   private final Broker broker;
   private final TopicName start;
@@ -42,40 +48,39 @@ public final class DeadLetterPath {
    * The path that takes a channel's dead letters back to its topic, such as {@code orders/billing
    * to failed/mail to orders}; empty if they do not return.
    *
-   * @param deadLetterTopic the proposed setting for the channel
+   * @param deadLetterTopics the proposed setting by channel; all share one search
    */
   public static CompletionStage<Optional<String>> findCycle(
-      Broker broker, TopicName topic, ChannelName channel, String deadLetterTopic) {
+      Broker broker, TopicName topic, Map<ChannelName, String> deadLetterTopics) {
     DeadLetterPath path = new DeadLetterPath(broker, topic);
-    path.add(topic, channel, deadLetterTopic, "");
+    deadLetterTopics.forEach((channel, to) -> path.add(null, topic, channel, to));
     return path.follow();
   }
 
-  private void add(TopicName topic, ChannelName channel, String deadLetterTopic, String route) {
+  private void add(Step before, TopicName topic, ChannelName channel, String deadLetterTopic) {
     TopicName next = DeadLetterTopic.of(topic, channel, deadLetterTopic);
-    ahead.add(new Step(next, route + topic + "/" + channel + " to "));
+    if ((seen.size() < TOPICS_MAX || next.equals(start)) && seen.add(next)) {
+      ahead.add(new Step(before, topic, channel, next));
+    }
   }
 
   private CompletionStage<Optional<String>> follow() {
-    while (!ahead.isEmpty() && seen.size() < TOPICS_MAX) {
-      Step step = ahead.remove();
-      if (step.topic().equals(start)) {
-        return CompletableFuture.completedFuture(Optional.of(step.route() + start));
-      } else if (seen.add(step.topic())) {
-        return broker
-            .ask(step.topic(), new ShowConfig())
-            .thenAccept(answers -> addAll(step, answers.as(ConfigShown.class).get(0)))
-            .exceptionally(notThere -> null) // most dead-letter topics do not exist yet
-            .thenCompose(done -> follow());
-      }
+    Step step = ahead.poll();
+    if (step == null || step.to().equals(start)) {
+      return CompletableFuture.completedFuture(
+          Optional.ofNullable(step).map(last -> last.route() + start));
     }
-    return CompletableFuture.completedFuture(Optional.empty());
+    return broker
+        .ask(step.to(), new ShowConfig())
+        .thenAccept(answers -> addAll(step, answers.as(ConfigShown.class).get(0)))
+        .exceptionally(notThere -> null) // most dead-letter topics do not exist yet
+        .thenCompose(done -> follow());
   }
 
   private void addAll(Step step, ConfigShown shown) {
     for (ChannelName channel : shown.channels()) {
       ChannelSettings settings = ChannelSettings.of(shown.config().of(channel).byName());
-      add(step.topic(), channel, settings.deadLetterTopic(), step.route());
+      add(step, step.to(), channel, settings.deadLetterTopic());
     }
   }
 }

@@ -10,26 +10,28 @@ import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.Arrays;
 import java.util.List;
 
 /**
- * Reads the next waiting dead letters of one partition; returns {@link DeadLettersRead}. Omits
- * those that are in flight or deferred.
+ * Reads the next dead letters of a partition; returns {@link DeadLettersRead}.
  *
  * @param channel a channel of the dead-letter topic
  * @param from first offset to read
- * @param max maximum number of messages, at least 1
+ * @param max maximum number of messages; 0 returns only the position and the total
+ * @param includesTaken whether to include those that a consumer has in flight or has deferred
  */
-public record ReadDeadLetters(int partition, ChannelName channel, long from, int max)
-    implements PartitionRequest {
+public record ReadDeadLetters(
+    int partition, ChannelName channel, long from, int max, boolean includesTaken)
+    implements PartitionRequest, Retryable {
   private static final long BYTES_MAX = 256 * 1024;
   private static final int OFFSETS_MAX = 10_000; // maximum number checked per request
 
   /** Offsets of waiting messages, and the next offset to read. */
-  private record Waiting(long[] offsets, long next, long end) {}
+  private record Waiting(long[] offsets, long next, long end, long total) {}
 
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
@@ -47,12 +49,20 @@ public record ReadDeadLetters(int partition, ChannelName channel, long from, int
     long[] offsets = new long[max];
     int count = 0;
     for (; at < stop && count < max; at++) {
-      Place place = view.at(at).place();
-      if (place == Place.UNREAD || place == Place.WAITING) {
+      if (isWanted(view.at(at).place())) {
         offsets[count++] = at;
       }
     }
-    return new Waiting(Arrays.copyOf(offsets, count), at, end);
+    long total = access.depth() + access.ledger().inFlightCount() + access.deferred();
+    return new Waiting(Arrays.copyOf(offsets, count), at, end, total);
+  }
+
+  private boolean isWanted(Place place) {
+    return switch (place) {
+      case UNREAD, WAITING, WAITING_FOR_KEY, BLOCKED -> true;
+      case FETCHING, IN_FLIGHT, DEFERRED -> includesTaken;
+      case DEAD_LETTERING, FINISHED, DEAD_LETTERED, EXPIRED -> false;
+    };
   }
 
   private static void read(PartitionAccess access, Waiting waiting, ReplyTarget replyTo) {
@@ -61,7 +71,12 @@ public record ReadDeadLetters(int partition, ChannelName channel, long from, int
             replyTo,
             read ->
                 replyTo.answer(
-                    new DeadLettersRead(read.messages(), next(waiting, read), waiting.end())));
+                    new DeadLettersRead(
+                        read.messages(),
+                        read.lost(),
+                        next(waiting, read),
+                        waiting.end(),
+                        waiting.total())));
   }
 
   private static long next(Waiting waiting, MessagesRead read) {
@@ -72,12 +87,15 @@ public record ReadDeadLetters(int partition, ChannelName channel, long from, int
   }
 
   /**
-   * Waiting dead letters.
+   * Some dead letters of a partition.
    *
    * @param messages the messages, with their full bodies
+   * @param lost offsets of the messages that are missing from the log
    * @param next offset at which to continue
    * @param end the first offset that cannot be read yet
+   * @param total number of unfinished messages in the partition
    */
-  public record DeadLettersRead(List<StoredMessage> messages, long next, long end)
+  public record DeadLettersRead(
+      List<StoredMessage> messages, List<Long> lost, long next, long end, long total)
       implements PartitionResult {}
 }

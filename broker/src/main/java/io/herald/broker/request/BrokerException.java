@@ -1,6 +1,6 @@
 package io.herald.broker.request;
 
-import io.herald.broker.wire.NodeMessage;
+import io.herald.cluster.node.NodeMessage;
 import io.herald.protocol.error.ErrorCode;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -29,12 +29,16 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     EXITING,
     /** The request is invalid. The message describes the valid input. */
     INVALID,
+    /** The request would write to a topic that the caller may not publish to. */
+    FORBIDDEN,
     CHANNEL_EXISTS,
     PARTITION_NOT_FOUND,
     /** The message never existed or is no longer stored. */
     MESSAGE_NOT_FOUND,
     /** The message is not deferred. The exception reports its actual state. */
     MESSAGE_NOT_DEFERRED,
+    /** The message does not block its key. The exception reports its actual state. */
+    MESSAGE_NOT_BLOCKED,
     /** A partition is unresponsive or temporarily unavailable. The message identifies it. */
     NOT_AVAILABLE
   }
@@ -57,6 +61,13 @@ public final class BrokerException extends RuntimeException implements NodeMessa
 
   public static BrokerException noTopic() {
     return new BrokerException(Reason.TOPIC_NOT_FOUND, "no such topic");
+  }
+
+  /** A topic with {@code count} partitions does not have this one. */
+  public static BrokerException noPartition(int partition, int count) {
+    return new BrokerException(
+        Reason.PARTITION_NOT_FOUND,
+        "partition %d: the topic has partitions 0 to %d".formatted(partition, count - 1));
   }
 
   public static BrokerException noChannel() {

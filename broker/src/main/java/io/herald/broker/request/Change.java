@@ -98,6 +98,7 @@ public interface Change extends TopicRequest {
       if (!topic.channels().contains(name)) {
         throw BrokerException.noChannel();
       }
+      OrderingRules.requireOnePartition(Map.of(name, given), topic.partitions());
       return List.of(new TopicEvent.ChannelConfigured(name, given));
     }
 
@@ -111,7 +112,8 @@ public interface Change extends TopicRequest {
    * Opens any channels that are missing from a partition, and applies all topic and channel
    * settings, because the partition may have missed an earlier change.
    */
-  record ApplyConfig(Set<ChannelName> channels, TopicConfig config) implements PartitionRequest {
+  record ApplyConfig(Set<ChannelName> channels, TopicConfig config)
+      implements PartitionRequest, Change {
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       partition.configure(config);
@@ -142,14 +144,11 @@ public interface Change extends TopicRequest {
 
     @Override
     public List<TopicEvent> events(TopicState topic) {
-      if (topic.spec().isOrdered() && partitions > topic.partitions()) {
-        // Adding partitions is safe only after the publishers have been stopped.
-        throw new BrokerException(
-            Reason.INVALID,
-            ("partitions: the topic has %d, and adding more would reorder waiting"
-                    + " messages; use herald topic expand to add them anyway")
-                .formatted(topic.partitions()));
-      }
+      Map<ChannelName, SettingValues> resulting = new TreeMap<>(topic.config().channels());
+      channels.forEach(
+          (channel, values) ->
+              resulting.put(channel, topic.config().of(channel).with(values.byName())));
+      OrderingRules.requireOnePartition(resulting, Math.max(partitions, topic.partitions()));
       List<TopicEvent> events = new ArrayList<>();
       TopicConfig config = topic.config();
       if (!config.topic().with(settings.byName()).equals(config.topic())) {
@@ -204,6 +203,48 @@ public interface Change extends TopicRequest {
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       partition.open(channel, from, replyTo::settle);
+    }
+  }
+
+  /**
+   * Creates and pauses channels as they are on other servers.
+   *
+   * @param channels durable channels, which may exist already
+   * @param paused those of them to pause
+   */
+  record AdoptChannels(Set<ChannelName> channels, Set<ChannelName> paused, boolean pausesTopic)
+      implements PartitionRequest, Change {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      List<TopicEvent> events = new ArrayList<>();
+      if (pausesTopic && !topic.paused()) {
+        events.add(new TopicEvent.TopicPaused(true));
+      }
+      channels.stream()
+          .filter(channel -> !topic.channels().contains(channel))
+          .forEach(channel -> events.add(new TopicEvent.ChannelCreated(channel)));
+      return events;
+    }
+
+    @Override
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+      if (pausesTopic) {
+        partition.pause(true);
+      }
+      List<CompletableFuture<StatusReply<Done>>> parts = new ArrayList<>();
+      CompletableFuture<StatusReply<Done>> opened = new CompletableFuture<>();
+      parts.add(opened);
+      partition.openAll(channels, opened::complete);
+      for (ChannelName name : paused) { // each waits until its channel is open
+        parts.add(
+            partition.visit(name, replyTo, (channel, done) -> channel.pause(true, done::complete)));
+      }
+      partition.when(
+          CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
+          replyTo,
+          all ->
+              replyTo.settle(
+                  EmptyTopic.worst(parts.stream().map(CompletableFuture::join).toList())));
     }
   }
 

@@ -17,6 +17,9 @@ import java.util.function.Consumer;
  * Gives a request access to a channel in one partition. It may only be used in the channel's actor.
  */
 public interface ChannelAccess {
+  /** The attempt at which go-nsq and pynsq discard a message by default; see {@link #gaveUp}. */
+  int GIVE_UP_ATTEMPT = 6;
+
   /** The state of every message; read-only here. */
   ChannelLedger ledger();
 
@@ -37,8 +40,16 @@ public interface ChannelAccess {
   /** Unread messages that are known to be deferred. The log may contain more of them. */
   List<DeferredSpan> unreadDeferred();
 
-  /** Unread messages, excluding any known to be deferred or intended for other channels. */
+  /**
+   * Unread messages, excluding any known to be cancelled, deferred or intended for other channels.
+   */
   OffsetRanges unreadReady();
+
+  /** Unread messages that are known to be intended for other channels. */
+  OffsetRanges unreadForeign();
+
+  /** The offsets of the latest messages that a client has probably discarded, ascending. */
+  long[] gaveUp();
 
   /** The channel's consumers, by connection ID. */
   Map<Long, ClientStats> clients();
@@ -78,6 +89,14 @@ public interface ChannelAccess {
   void drop(List<Long> offsets, Runnable done, Consumer<BrokerException> refused);
 
   /**
+   * Retries or dead-letters blocked messages.
+   *
+   * @param done runs once the change and the dead letters are persisted
+   */
+  void unblock(
+      List<Long> offsets, boolean isRetry, Runnable done, Consumer<BrokerException> refused);
+
+  /**
    * Settles a message.
    *
    * @param holder the connectionless client
@@ -85,6 +104,14 @@ public interface ChannelAccess {
    * @return false if the message is not in flight to that client
    */
   boolean settle(long holder, byte kind, long offset, long argument);
+
+  /**
+   * Reports that in-flight messages have failed.
+   *
+   * @param done receives the offsets of the affected messages, once their dead letters are stored
+   *     if the request asks for any
+   */
+  void fail(FailMessages request, Consumer<List<Long>> done, Consumer<BrokerException> refused);
 
   /**
    * Moves the channel to another offset.

@@ -5,6 +5,7 @@ import akka.pattern.StatusReply;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
+import io.herald.config.OrderBy;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.topic.TopicConfig;
@@ -39,6 +40,9 @@ public interface PartitionAccess {
   Set<ChannelName> channels();
 
   boolean isPaused();
+
+  /** What a channel is ordered by: its own setting, or the default of an ordered topic. */
+  OrderBy orderBy(ChannelName channel);
 
   LogExtent extent();
 

@@ -1,6 +1,6 @@
 package io.herald.broker.request;
 
-import io.herald.broker.wire.NodeMessage;
+import io.herald.cluster.node.NodeMessage;
 
 /** A message to a {@link ReplyCollector}. */
 public sealed interface PartitionReply extends NodeMessage {

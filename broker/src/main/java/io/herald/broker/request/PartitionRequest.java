@@ -23,8 +23,8 @@ public interface PartitionRequest extends TopicRequest {
     return this;
   }
 
-  /** Waits until all partitions are running. The reply is {@link Applied}. */
-  record AwaitPartitions() implements PartitionRequest {
+  /** Waits until a partition is running. The reply is {@link Applied}. */
+  record AwaitPartition(int partition) implements PartitionRequest {
     /** Replies immediately, because a partition accepts requests only after it has recovered. */
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {

@@ -1,6 +1,6 @@
 package io.herald.broker.request;
 
-import io.herald.broker.wire.NodeMessage;
+import io.herald.cluster.node.NodeMessage;
 
 /** One partition's result for a {@link PartitionRequest}. */
 public interface PartitionResult extends NodeMessage {}

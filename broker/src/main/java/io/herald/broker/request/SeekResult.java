@@ -21,12 +21,13 @@ public record SeekResult(long was, long offset, long end, long replayed, long sk
     SeekEffect effect = channel.ledger().seekEffect(offset);
     long read = channel.ledger().readOffset();
     OffsetRanges gaps = channel.restores().gaps();
+    OffsetRanges notForIt = gaps.union(channel.unreadForeign());
     return new SeekResult(
         channel.ledger().ackFloor(),
         offset,
         channel.readableTo(),
         effect.replayed() - gaps.within(offset, read).offsetCount(),
-        effect.skipped() - gaps.within(read, offset).offsetCount(),
+        effect.skipped() - notForIt.within(read, offset).offsetCount(),
         effect.dropped());
   }
 }

@@ -1,6 +1,6 @@
 package io.herald.broker.request;
 
-import io.herald.broker.wire.NodeMessage;
+import io.herald.cluster.node.NodeMessage;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicState;
 import java.util.List;

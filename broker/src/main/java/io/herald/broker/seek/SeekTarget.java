@@ -1,5 +1,6 @@
 package io.herald.broker.seek;
 
+import io.herald.protocol.message.MessageId;
 import java.time.Instant;
 
 /**
@@ -32,6 +33,41 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
   public static final SeekTarget BEGINNING = new SeekTarget(Kind.BEGINNING, 0, 0, 0);
 
   public static final SeekTarget END = new SeekTarget(Kind.END, 0, 0, 0);
+
+  /** The latest time that a target can have. */
+  public static final Instant LAST = Instant.parse("2262-01-01T00:00:00Z");
+
+  /**
+   * Reads a position in the form of Youzan's NSQ: {@code timestamp:SECONDS}, {@code msgcount:N},
+   * {@code special:-1} or {@code virtual_queue:OFFSET}.
+   *
+   * @throws IllegalArgumentException with a message for the client
+   */
+  public static SeekTarget ofYouzan(String text) {
+    String value = text.substring(text.indexOf(':') + 1);
+    return switch (text.substring(0, text.length() - value.length())) {
+      case "timestamp:" ->
+          time(Instant.ofEpochSecond(number("timestamp:SECONDS", value, LAST.getEpochSecond())));
+      case "msgcount:" -> count(number("msgcount:N", value, MessageId.OFFSET_MAX));
+      case "virtual_queue:" -> offset(number("virtual_queue:OFFSET", value, MessageId.OFFSET_MAX));
+      case "special:" -> {
+        if (!value.equals("-1")) {
+          throw new IllegalArgumentException("special: must be -1 (the end)");
+        }
+        yield END;
+      }
+      default ->
+          throw new IllegalArgumentException(
+              "position: must be timestamp:SECONDS, msgcount:N, virtual_queue:OFFSET or special:-1");
+    };
+  }
+
+  private static long number(String name, String text, long max) {
+    if (!text.matches("[0-9]{1,18}") || Long.parseLong(text) > max) {
+      throw new IllegalArgumentException(name + ": must be 0 to " + max);
+    }
+    return Long.parseLong(text);
+  }
 
   public static SeekTarget offset(long offset) {
     return new SeekTarget(Kind.OFFSET, offset, 0, 0);

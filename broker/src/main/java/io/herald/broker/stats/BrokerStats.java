@@ -1,6 +1,6 @@
 package io.herald.broker.stats;
 
-import io.herald.persistence.lease.LeaseMetrics;
+import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.Collection;
@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -23,19 +25,15 @@ public final class BrokerStats {
       new ConcurrentSkipListMap<>();
   private final Map<Long, ClientStats> connections = new ConcurrentHashMap<>();
   private final ConnectionCounters connectionCounters = new ConnectionCounters();
+  private final Set<CompletableFuture<Void>> loading = ConcurrentHashMap.newKeySet();
 
   private final DiskStats disk = new DiskStats();
   private final MetricsSampler sampler = new MetricsSampler(topics);
   private final MessageTimes times = new MessageTimes();
 
   private final int memQueueSize;
-  private volatile Supplier<Optional<Leases>> leases = Optional::empty;
+  private volatile Supplier<Optional<LeaseMetrics>> leases = Optional::empty;
   private volatile Optional<MetricsHistory> metricsHistory = Optional.empty();
-
-  /** Creates counters with nsqd's default for {@code memQueueSize}. */
-  public BrokerStats(Instant startedAt) {
-    this(startedAt, 10_000);
-  }
 
   /**
    * Creates counters.
@@ -63,6 +61,25 @@ public final class BrokerStats {
         .filter(TopicStats::hasUnfinished)
         .map(TopicStats::name)
         .toList();
+  }
+
+  /**
+   * Notes that a channel is loading its cursor, and reports a depth of zero until then.
+   *
+   * @return must be run when its counters are set, or loading has failed; may be run repeatedly
+   */
+  public Runnable channelIsLoading() {
+    CompletableFuture<Void> loaded = new CompletableFuture<>();
+    loading.add(loaded);
+    return () -> {
+      loading.remove(loaded);
+      loaded.complete(null);
+    };
+  }
+
+  /** Completes when the channels that are loading now have set their counters, or have failed. */
+  public CompletableFuture<Void> channelsLoaded() {
+    return CompletableFuture.allOf(loading.toArray(CompletableFuture<?>[]::new));
   }
 
   /** The stats of a topic, created on first use. */
@@ -107,29 +124,13 @@ public final class BrokerStats {
     return disk;
   }
 
-  /** The leases for the node's topics and partitions; empty if it does not use leases. */
-  public Optional<Leases> leases() {
+  /** The leases of the node's shards; empty if it does not use leases. */
+  public Optional<LeaseMetrics> leases() {
     return leases.get();
   }
 
   public void leases(Supplier<Optional<LeaseMetrics>> source) {
-    leases = () -> source.get().map(Leases::of);
-  }
-
-  /**
-   * The node's leases. Counts start at zero when the node starts.
-   *
-   * @param held topics and partitions that the node owns
-   * @param failedRenewals session renewals that got no response from the store
-   * @param lost topics and partitions that another node was able to claim
-   * @param secondsLeft time until the session expires; 0 if it has expired, in which case nothing
-   *     can be stored
-   */
-  public record Leases(long held, long failedRenewals, long lost, double secondsLeft) {
-    private static Leases of(LeaseMetrics metrics) {
-      return new Leases(
-          metrics.held(), metrics.failedRenewals(), metrics.lost(), metrics.secondsLeft());
-    }
+    leases = source;
   }
 
   /** Reads the counters for {@link #metricsHistory}. */

@@ -1,6 +1,7 @@
 package io.herald.broker.stats;
 
 import io.herald.config.BrokerSettings;
+import io.herald.config.OrderBy;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.Collection;
@@ -23,6 +24,7 @@ public final class ChannelStats extends PartitionedCounts {
   private final int memQueueSize;
   private final Map<Long, Client> clients = new ConcurrentHashMap<>();
   private volatile boolean paused;
+  private volatile OrderBy orderBy = OrderBy.NONE;
   private volatile Optional<LatencyWindow> latency = Optional.empty();
 
   final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
@@ -68,6 +70,15 @@ public final class ChannelStats extends PartitionedCounts {
 
   public void paused(boolean nowPaused) {
     paused = nowPaused;
+  }
+
+  /** What the channel is ordered by, either by its setting or because its topic is ordered. */
+  public OrderBy orderBy() {
+    return orderBy;
+  }
+
+  public void orderBy(OrderBy effective) {
+    orderBy = effective;
   }
 
   /**

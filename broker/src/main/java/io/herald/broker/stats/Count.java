@@ -42,6 +42,10 @@ public enum Count {
   DEAD_LETTERED("dead_lettered_count"),
   /** Expired before delivery, since the channel was created. */
   EXPIRED("expired_count"),
+  /** Finished at the attempt at which the consumer's client library gives up by default. */
+  GAVE_UP("gave_up_count"),
+  /** When {@link #GAVE_UP} last increased, in nanoseconds since the epoch; 0 = never. */
+  GAVE_UP_AT("gave_up_timestamp"),
   /**
    * The publish time of the oldest waiting or in-flight message, in nanoseconds since the epoch; 0
    * if there is none. Deferred messages use their due time. The value lags by at most one second.
@@ -52,6 +56,14 @@ public enum Count {
    * unless deletion is imminent.
    */
   EXPIRES("expires_timestamp"),
+  /** Keys of an ordered channel that have an unfinished message. */
+  ACTIVE_KEYS("active_key_count"),
+  /** The part of {@link #DEPTH} that waits for an earlier message with the same key. */
+  WAITING_FOR_KEY("waiting_for_key_count"),
+  /** Keys that wait for an operator to retry or skip their failed message. */
+  BLOCKED_KEYS("blocked_key_count"),
+  /** Partitions in which an ordered channel has stopped reading ahead to limit its memory use. */
+  ORDER_LIMIT("order_limit_count"),
   /** Messages in the topic's log; 0 for an ephemeral topic. */
   STORED("stored_count"),
   /** Size of the topic's log in the store. */
@@ -74,6 +86,10 @@ public enum Count {
    */
   public static final List<Count> CHANNEL_COUNTERS =
       Stream.of(values()).filter(count -> !count.label.isEmpty()).toList();
+
+  /** The gauges that {@code /stats} and statsd report only for ordered channels. */
+  public static final List<Count> OF_ORDERING =
+      List.of(ACTIVE_KEYS, WAITING_FOR_KEY, BLOCKED_KEYS, ORDER_LIMIT);
 
   private final String field;
   private final String label;
@@ -118,7 +134,9 @@ public enum Count {
 
   /** Combines the values of two partitions or nodes. */
   public long combine(long one, long other) {
-    if (this != OLDEST && this != EXPIRES) {
+    if (this == GAVE_UP_AT) {
+      return Math.max(one, other);
+    } else if (this != OLDEST && this != EXPIRES) {
       return one + other;
     }
     return one == 0 || (other != 0 && other < one) ? other : one;

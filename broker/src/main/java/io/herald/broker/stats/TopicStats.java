@@ -14,6 +14,7 @@ public final class TopicStats extends PartitionedCounts {
   private final ConcurrentNavigableMap<ChannelName, ChannelStats> channels =
       new ConcurrentSkipListMap<>();
   private volatile boolean paused;
+  private volatile boolean ordered;
 
   final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
 
@@ -68,6 +69,14 @@ public final class TopicStats extends PartitionedCounts {
 
   public void paused(boolean nowPaused) {
     paused = nowPaused;
+  }
+
+  public boolean ordered() {
+    return ordered;
+  }
+
+  public void ordered(boolean isOrdered) {
+    ordered = isOrdered;
   }
 
   /** The end-to-end latencies across all channels. */

@@ -87,6 +87,9 @@ final class StatsdLines {
     CHANNEL_COUNTERS.forEach(count -> counters(name, channel, count));
     gauge(name + "clients", channel.clients().size());
     latency(name, channel.latency());
+    if (channel.orderBy().isSet()) {
+      OF_ORDERING.forEach(count -> gauges(name, channel, count));
+    }
   }
 
   /** One gauge for each percentile, in ns; as in nsqd, 0.999 is rounded to 100. */

@@ -1,7 +1,7 @@
 package io.herald.broker.tls;
 
+import io.herald.config.DaemonThread;
 import io.herald.config.TlsSettings;
-import io.herald.persistence.journal.DaemonThread;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

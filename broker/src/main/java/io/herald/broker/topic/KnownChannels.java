@@ -1,9 +1,8 @@
 package io.herald.broker.topic;
 
-import io.herald.protocol.name.ChannelName;
+import io.herald.lookup.announce.Listing;
 import io.herald.protocol.name.TopicName;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
+import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -12,12 +11,19 @@ import java.util.concurrent.CompletionStage;
  */
 @FunctionalInterface
 public interface KnownChannels {
-  /** For a node that is not part of a cluster. */
-  KnownChannels NONE = topic -> CompletableFuture.completedFuture(Set.of());
-
   /**
-   * The topic's durable channels on other nodes. The topic accepts no messages until this
-   * completes, so it takes at most a few seconds and never fails.
+   * The topic's durable channels and paused state on other nodes. The topic accepts no messages
+   * until this completes, so it takes at most a few seconds and never fails.
    */
-  CompletionStage<Set<ChannelName>> of(TopicName topic);
+  CompletionStage<Listing> of(TopicName topic);
+
+  /** Like {@link #of}, for a topic that was created with an incomplete listing. */
+  default CompletionStage<Listing> retry(TopicName topic) {
+    return of(topic);
+  }
+
+  /** How long a topic retries after it has started. */
+  default Duration retryTimeout() {
+    return Duration.ZERO;
+  }
 }

@@ -5,9 +5,10 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.request.OrderingRules;
 import io.herald.broker.topic.Topic.Host;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
-import io.herald.persistence.leadership.SoleLeader;
+import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
@@ -15,22 +16,30 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Runs all partitions of a topic on this node, as children of the topic. */
-final class LocalHost implements Host {
+public final class LocalHost implements Host {
   private final ActorContext<Topic.Command> context;
   private final TopicContext shared;
   private final TopicName name;
   private final ActorRef<Topics.Command> topics;
+  private final Runnable passivate;
   private final List<PartitionRef> partitions = new ArrayList<>();
 
-  LocalHost(
+  /**
+   * Creates the host of one topic actor.
+   *
+   * @param passivate announces that the actor is about to stop, so that the next request for the
+   *     topic starts a new one
+   */
+  public LocalHost(
       ActorContext<Topic.Command> context,
       TopicContext shared,
       TopicName name,
-      ActorRef<Topics.Command> topics) {
+      Runnable passivate) {
     this.context = context;
     this.shared = shared;
     this.name = name;
-    this.topics = topics;
+    this.topics = shared.directory().topics();
+    this.passivate = passivate;
   }
 
   @Override
@@ -38,16 +47,13 @@ final class LocalHost implements Host {
     return true;
   }
 
-  /**
-   * Rejects the command, because the topic has failed. A new actor starts when the topic is next
-   * used.
-   */
+  /** Rejects the command, because the topic has failed or the node is stopping. */
   @Override
   public void forward(Topic.Command command) {
     UndeliveredResponder.failed(command);
   }
 
-  /** Starts the partitions. If one fails, the topic stops as well, and its next user reopens it. */
+  /** Starts the partitions. If one fails, the topic fails as well and is restarted. */
   @Override
   public void startPartitions(TopicState state) {
     for (int index = partitions.size(); index < state.partitions(); index++) {
@@ -79,7 +85,10 @@ final class LocalHost implements Host {
   @Override
   public void opened(TopicState state) {
     shared.listener().topicOpened(name);
-    topics.tell(new Topics.Opened(new TopicDirectory.OpenTopic(name, state.spec(), partitions)));
+    var topic =
+        new TopicDirectory.OpenTopic(
+            name, state.spec(), OrderingRules.ordersByKey(state), partitions);
+    topics.tell(new Topics.Opened(topic, context.getSelf()));
   }
 
   @Override
@@ -89,6 +98,7 @@ final class LocalHost implements Host {
 
   @Override
   public void notCreated(String reason) {
+    passivate.run();
     topics.tell(new Topics.NotCreated(name, reason));
   }
 
@@ -104,6 +114,8 @@ final class LocalHost implements Host {
 
   @Override
   public void closed(TopicState state) {
+    passivate.run();
+    shared.stats().remove(name);
     shared.listener().topicDeleted(name);
     topics.tell(new Topics.Closed(name));
   }

@@ -16,7 +16,7 @@ import io.herald.broker.request.Published;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
-import io.herald.lookup.actor.NodeActors;
+import io.herald.cluster.node.NodeActors;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;

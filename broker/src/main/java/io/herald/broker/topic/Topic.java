@@ -14,21 +14,28 @@ import akka.pattern.StatusReply;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
-import io.herald.broker.keeper.LeaseLostException;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Change.AdoptChannels;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.DeclareTopic;
+import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.request.OrderingRules;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
-import io.herald.broker.wire.NodeMessage;
+import io.herald.cluster.leadership.LeadershipLostException;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.node.NodeMessage;
 import io.herald.config.NodeClock;
-import io.herald.persistence.leadership.Ownership;
+import io.herald.config.TopicSettings;
+import io.herald.lookup.announce.Listing;
+import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
@@ -38,6 +45,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -78,8 +86,12 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     }
   }
 
-  /** Adds partitions, up to a total of {@code partitions}. */
-  public record Expand(int partitions, ActorRef<StatusReply<Done>> replyTo)
+  /**
+   * Adds partitions, up to a total of {@code partitions}.
+   *
+   * @param remapsKeys whether keys are spread over all partitions even if that can reorder them
+   */
+  public record Expand(int partitions, boolean remapsKeys, ActorRef<StatusReply<Expanded>> replyTo)
       implements Asked, NodeMessage {
     @Override
     public void refuse(BrokerException reason) {
@@ -91,8 +103,13 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   public record Subscribe(ChannelName channel, int partition, Subscriber consumer)
       implements Command {}
 
-  /** Deletes the topic with all its data; its users are notified afterwards. */
-  public record Delete() implements Command, NodeMessage {}
+  /**
+   * Deletes the topic with all its data; its users are notified afterwards.
+   *
+   * @param incarnation the one to delete, so that a late duplicate spares a re-created topic; 0 for
+   *     the current one
+   */
+  public record Delete(long incarnation) implements Command, NodeMessage {}
 
   /** Lets all channels store their progress; replies once they have done so. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
@@ -119,7 +136,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     INSTANCE
   }
 
-  /** Stops the actor, because the topic moves to another node. */
+  /** Stops the actor, because this node no longer leads the topic's shard or is stopping. */
   public enum Leave implements Command {
     INSTANCE
   }
@@ -131,10 +148,12 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
    * The topic can be used.
    *
    * @param incarnation distinguishes the topic from earlier ones of the same name
-   * @param spec the properties with which it was created
+   * @param revision orders the notices of one incarnation; see {@link TopicState#revision}
+   * @param ordersByKey see {@link OrderingRules#ordersByKey}
    * @param topic the actor, to be watched
    */
-  public record Attached(long incarnation, TopicSpec spec, ActorRef<Command> topic)
+  public record Attached(
+      long incarnation, long revision, TopicSpec spec, boolean ordersByKey, ActorRef<Command> topic)
       implements Notice {}
 
   /** The topic is temporarily unavailable. */
@@ -154,10 +173,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   /**
    * The description of the topic.
    *
-   * @param spec the properties with which it was created
    * @param isLive false if the topic is being deleted, together with the partition
    */
-  public record Described(long incarnation, TopicSpec spec, TopicOutline outline, boolean isLive)
+  public record Described(long incarnation, TopicOutline outline, boolean isLive)
       implements Description {}
 
   /** The topic does not exist, or the partition has been removed. */
@@ -167,7 +185,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   private record Kept(EventKeeper.Reply<TopicState> reply) implements Command {}
 
-  private record ChannelsKnown(TopicSpec spec, Set<ChannelName> channels) implements Command {}
+  private record ChannelsKnown(TopicSpec spec, Listing listing) implements Command {}
 
   private record PartitionDeleted(int partition) implements Command {}
 
@@ -201,8 +219,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private static final Duration DELETE_RETRY_INTERVAL = Duration.ofSeconds(5);
 
   /**
-   * Delays for re-announcing new partitions; a node that misses the announcement would not consume
-   * from them.
+   * Delays for repeating the announcement of a change. A node that misses it would not consume from
+   * new partitions, for example.
    */
   private static final List<Duration> REANNOUNCE_DELAYS =
       List.of(Duration.ofSeconds(1), Duration.ofSeconds(5), Duration.ofSeconds(30));
@@ -210,9 +228,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   /** Determines where a topic's partitions run and who uses the topic. */
   public interface Host {
     /**
-     * Whether the whole topic is on this node. If so, it is created on first use and available when
-     * its partitions are ready. Otherwise, nodes decide whether to create it and locate its
-     * partitions themselves.
+     * Whether the whole topic is on this node. If so, it is available when its partitions are
+     * ready. Otherwise, nodes locate its partitions themselves.
      */
     boolean isLocal();
 
@@ -231,9 +248,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     void tell(int partition, TopicPartition.Command command);
 
     /** A node starts to use the topic; it is notified when the topic is open. */
-    default void attached(ActorRef<Notice> user, TopicState state) {
-      throw new AssertionError("a local topic runs on its own node, which is its only user");
-    }
+    default void attached(ActorRef<Notice> user, TopicState state) {}
 
     void opened(TopicState state);
 
@@ -249,13 +264,12 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     /** The topic should be deleted, because it is ephemeral and no longer in use. */
     void deserted();
 
-    /** The topic has been deleted with all its data. */
+    /** The topic does not exist, or has been deleted with all its data. Its actor then stops. */
     void closed(TopicState state);
   }
 
   private final TopicContext shared;
   private final TopicName name;
-  private final TopicSpec defaultSpec;
   private final Ownership ownership;
   private final Host host;
   private final KeptState<TopicEvent, TopicState> kept;
@@ -266,13 +280,15 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private final BitSet deleted = new BitSet();
   private Phase phase = Phase.RECOVERING;
   private boolean isLeaving;
+  private boolean ordersByKey; // as last announced
+  private Optional<Listing> firstListing = Optional.empty(); // from creation until the topic opens
+  private Optional<ActorRef<ChannelDiscovery.Command>> discovery = Optional.empty();
 
   private Topic(
       ActorContext<Command> context,
       StashBuffer<Command> early,
       TopicContext shared,
       TopicName name,
-      TopicSpec defaultSpec,
       Ownership ownership,
       Host host) {
     super(context);
@@ -280,7 +296,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     this.early = early;
     this.shared = shared;
     this.name = name;
-    this.defaultSpec = defaultSpec;
     this.ownership = ownership;
     this.host = host;
     Consumer<EventKeeper.Reply<TopicState>> replies = EventKeeper.replies(context, Kept::new);
@@ -297,22 +312,19 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   /**
    * Creates the actor.
    *
-   * @param spec the topic's properties, if it does not exist yet
    * @param ownership stored events are accepted only while this is valid
    * @param host determines where its partitions run and who uses it
    */
   public static Behavior<Command> create(
       TopicContext shared,
       TopicName name,
-      TopicSpec spec,
       Ownership ownership,
       Function<ActorContext<Command>, Host> host) {
     return Behaviors.setup(
         context ->
             Behaviors.withStash(
                 STASH_MAX,
-                early ->
-                    new Topic(context, early, shared, name, spec, ownership, host.apply(context))));
+                early -> new Topic(context, early, shared, name, ownership, host.apply(context))));
   }
 
   private static String persistenceId(TopicName name) {
@@ -350,7 +362,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       }
       getContext().getLog().error("topic {}: failed to handle a request", name, failure);
     }
-    if (phase == Phase.GONE || (isLeaving && !kept.isWriting())) {
+    if (phase == Phase.GONE || (isLeaving && !kept.isWriting() && !isPurging())) {
       return Behaviors.stopped();
     }
     return phase == Phase.OPEN && before != Phase.OPEN ? early.unstashAll(this) : this;
@@ -362,9 +374,12 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         onRecovered();
       } else if (reply.reply() instanceof EventKeeper.Unreadable<TopicState> unreadable) {
         host.unreadable(unreadable.reason());
+      } else if (phase == Phase.OPEN && ordersByKey != OrderingRules.ordersByKey(kept.state())) {
+        announce();
+        announceAgainLater();
       }
     } else if (command instanceof ChannelsKnown known) {
-      createTopic(known.spec(), known.channels());
+      createTopic(known.spec(), known.listing());
     } else if (command instanceof PartitionReady partition) {
       ready.set(partition.partition());
       openWhenReady();
@@ -385,7 +400,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     } else if (command == Announce.INSTANCE || command == Wake.INSTANCE) {
       // Ignored unless the topic is open, because a starting topic does both anyway.
       if (phase == Phase.OPEN && command == Announce.INSTANCE) {
-        host.opened(kept.state());
+        announce();
       } else if (phase == Phase.OPEN) {
         host.startPartitions(kept.state());
       }
@@ -412,8 +427,10 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       onExpand(expand);
     } else if (command instanceof Drain drain) {
       onDrain(drain);
-    } else if (command instanceof Delete) {
-      onDelete();
+    } else if (command instanceof Delete delete) {
+      if (delete.incarnation() == 0 || delete.incarnation() == kept.state().incarnation()) {
+        onDelete();
+      }
     } else if (command instanceof ChannelsGone gone) {
       onChannelsGone(gone);
     } else {
@@ -453,14 +470,12 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       }
     } else if (state.isLive()) {
       start();
-    } else if (host.isLocal()) {
-      createTopic(defaultSpec);
     } else {
       createIfWanted();
     }
   }
 
-  /** In a cluster, creates the topic only if one of the waiting nodes requested its creation. */
+  /** Creates the topic only if one of the waiting nodes requested its creation. */
   private void createIfWanted() {
     phase = Phase.STARTING; // from now on, requests from nodes get a reply
     List<Command> waiting = new ArrayList<>();
@@ -469,6 +484,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     waiting.forEach(this::execute);
     if (phase == Phase.STARTING) {
       phase = Phase.GONE;
+      host.closed(kept.state());
     }
   }
 
@@ -480,10 +496,13 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     getContext()
         .pipeToSelf(
             shared.knownChannels().of(name),
-            (channels, failure) -> new ChannelsKnown(spec, channels == null ? Set.of() : channels));
+            (listing, failure) ->
+                new ChannelsKnown(
+                    spec, listing == null ? Listing.incomplete(failure.toString()) : listing));
   }
 
-  private void createTopic(TopicSpec spec, Set<ChannelName> channels) {
+  private void createTopic(TopicSpec spec, Listing listing) {
+    Set<ChannelName> channels = listing.channels();
     long partitions = name.isEphemeral() ? 1 : spec.partitions();
     long unreserved = host.isLocal() ? 0 : partitions; // see Topics.refusal
     String refusal = shared.heap().refusal(name, unreserved, partitions * channels.size());
@@ -497,6 +516,14 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         new TopicEvent.TopicCreated(
             NodeClock.millis(), name.isEphemeral() ? new TopicSpec(1, spec.isOrdered()) : spec));
     channels.stream().map(TopicEvent.ChannelCreated::new).forEach(events::add);
+    if (listing.isPaused()) {
+      events.add(new TopicEvent.TopicPaused(true));
+    }
+    // Only the partitions store that a channel is paused; discovery waits until they have.
+    if (!listing.isComplete() || !listing.pausedChannels().isEmpty()) {
+      events.add(new TopicEvent.TopicConfigured(SettingValues.of(TopicSettings.discovering(true))));
+      firstListing = Optional.of(listing);
+    }
     kept.persist(
         events,
         this::start,
@@ -520,12 +547,50 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     boolean areReady = !host.isLocal() || ready.cardinality() == kept.state().partitions();
     if (phase == Phase.STARTING && areReady) {
       phase = Phase.OPEN;
-      host.opened(kept.state());
-      expanding.forEach(each -> each.replyTo().tell(StatusReply.ack()));
+      discoverChannels();
+      announce();
+      expanding.forEach(this::confirm);
       expanding.clear();
     } else if (phase == Phase.DELETING && areReady) {
       deletePartitions();
     }
+  }
+
+  private void announce() {
+    ordersByKey = OrderingRules.ordersByKey(kept.state());
+    host.opened(kept.state());
+  }
+
+  private void announceAgainLater() {
+    if (!host.isLocal()) {
+      REANNOUNCE_DELAYS.forEach(after -> tellSelf(after, Announce.INSTANCE));
+    }
+  }
+
+  private boolean isDiscovering() {
+    return TopicSettings.of(kept.state().config().topic().byName()).discovering();
+  }
+
+  /** Starts or resumes the discovery of channels, if the topic needs it. */
+  private void discoverChannels() {
+    if (!isDiscovering() || discovery.isPresent()) {
+      return;
+    }
+    Set<ChannelName> paused = firstListing.map(Listing::pausedChannels).orElse(Set.of());
+    if (!paused.isEmpty()) { // must reach the partitions before the first consumer does
+      onAsk(
+          new Ask(new AdoptChannels(paused, paused, false), getContext().getSystem().ignoreRef()));
+    }
+    Behavior<ChannelDiscovery.Command> behavior =
+        ChannelDiscovery.create(
+            name,
+            getContext().getSelf(),
+            shared.knownChannels(),
+            firstListing,
+            Set.copyOf(kept.state().channels()));
+    discovery =
+        Optional.of(getContext().spawn(behavior, "discovery", DispatcherSelector.sameAsParent()));
+    firstListing = Optional.empty();
   }
 
   // ---- queries and changes
@@ -538,6 +603,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private void onAsk(Ask ask) {
     if (ask.request() instanceof CreateChannel || ask.request() instanceof DeclareTopic) {
       withoutChannels.clear();
+    }
+    if (ask.request() instanceof DeleteChannel delete && isDiscovering()) {
+      discovery.ifPresent(it -> it.tell(new ChannelDiscovery.ChannelDeleted(delete.channel())));
     }
     List<TopicEvent> events;
     try {
@@ -586,17 +654,14 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     int count = kept.state().partitions();
     int only = request.partition();
     if (only >= count) {
-      ask.refuse(
-          new BrokerException(
-              Reason.PARTITION_NOT_FOUND,
-              "partition %d: the topic has partitions 0 to %d".formatted(only, count - 1)));
+      ask.refuse(BrokerException.noPartition(only, count));
       return;
     }
     int from = only == PartitionRequest.ALL ? 0 : only;
     int to = only == PartitionRequest.ALL ? count : only + 1;
     ask.replyTo().tell(new PartitionReply.Expected(from, to, isStored));
     for (int index = from; index < to; index++) {
-      host.tell(index, new TopicPartition.Ask(request, ask.replyTo()));
+      host.tell(index, new TopicPartition.Ask(request, kept.state().revision(), ask.replyTo()));
     }
   }
 
@@ -609,22 +674,49 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       expand.refuse(
           new BrokerException(
               Reason.INVALID, "a topic cannot shrink: it has " + partitions + " partitions"));
-    } else if (expand.partitions() == partitions) {
-      expand.replyTo().tell(StatusReply.ack());
-    } else if (hasHeapFor(expand)) {
-      phase =
-          Phase.STARTING; // set now, or a deletion could reach partitions that are still starting
-      kept.persist(
-          List.of(new TopicEvent.PartitionsAdded(expand.partitions())),
+    } else if (expand.partitions() == partitions
+        && (!expand.remapsKeys() || kept.state().spec().keyPartitions() == partitions)) {
+      confirm(expand);
+    } else {
+      // Later requests wait: a deletion could reach partitions that are still starting, and an
+      // order-by setting must be checked against the new number of partitions.
+      phase = Phase.STARTING;
+      kept.persist( // completes when the outcome of all earlier changes is known
+          List.of(),
+          () -> expand(expand),
           () -> {
-            expanding.add(expand);
-            startAdded();
-          },
-          () -> {
-            expand.refuse(BrokerException.unknown(NOT_CONFIRMED));
-            startWhatIsStored();
+            expand.refuse(BrokerException.notStored("the topic cannot be read from the store"));
+            start();
           });
     }
+  }
+
+  private void expand(Expand expand) {
+    TopicState state = kept.state();
+    try {
+      OrderingRules.requireOnePartition(state.config().channels(), expand.partitions());
+      long more = (long) expand.partitions() - state.partitions();
+      requireHeap(more, more * Math.max(state.channels().size(), running().size()));
+    } catch (BrokerException refusal) {
+      expand.refuse(refusal);
+      start();
+      return;
+    }
+    boolean keepsKeys = !expand.remapsKeys() && OrderingRules.ordersByKey(state);
+    kept.persist(
+        List.of(new TopicEvent.PartitionsAdded(expand.partitions(), keepsKeys)),
+        () -> {
+          expanding.add(expand);
+          startAdded();
+        },
+        () -> {
+          expand.refuse(BrokerException.unknown(NOT_CONFIRMED));
+          startWhatIsStored();
+        });
+  }
+
+  private void confirm(Expand expand) {
+    expand.replyTo().tell(StatusReply.success(Expanded.of(kept.state())));
   }
 
   /**
@@ -637,23 +729,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   private void startAdded() {
     start();
-    if (!host.isLocal()) {
-      REANNOUNCE_DELAYS.forEach(after -> tellSelf(after, Announce.INSTANCE));
-    }
-  }
-
-  /**
-   * Rejects an expansion unless there is enough heap for the new partitions, each with all
-   * channels.
-   */
-  private boolean hasHeapFor(Expand expand) {
-    long more = (long) expand.partitions() - kept.state().partitions();
-    int channels = Math.max(kept.state().channels().size(), running().size());
-    String refusal = shared.heap().refusal(name, more, more * channels);
-    if (refusal != null) {
-      expand.refuse(BrokerException.notStored(refusal));
-    }
-    return refusal == null;
+    announceAgainLater();
   }
 
   private void onDrain(Drain drain) {
@@ -677,7 +753,11 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   // ---- other nodes
 
+  /** A deposed topic does not reply, because it may miss a re-creation. Gateways retry. */
   private void onAttach(Attach attach) {
+    if (!ownership.isValid()) {
+      return;
+    }
     TopicState state = kept.state();
     if (phase == Phase.CREATING) {
       host.attached(
@@ -698,10 +778,10 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   /**
    * Replies to a starting partition. A topic that is being deleted also replies, so that the
    * partition is removed. A topic that is still being created does not, because its creation may be
-   * retried with another incarnation. Partitions retry the request.
+   * retried with another incarnation, and neither does a deposed one. Partitions retry the request.
    */
   private void onDescribe(Describe describe) {
-    if (phase == Phase.CREATING) {
+    if (phase == Phase.CREATING || !ownership.isValid()) {
       return;
     }
     TopicState state = kept.state();
@@ -711,8 +791,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         .tell(
             isGone
                 ? NotDescribed.INSTANCE
-                : new Described(
-                    state.incarnation(), state.spec(), TopicOutline.of(state), state.isLive()));
+                : new Described(state.incarnation(), TopicOutline.of(state), state.isLive()));
   }
 
   // ---- deletion
@@ -744,11 +823,16 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         .spawnAnonymous(Countdown.one(done -> self.tell(new PartitionDeleted(partition))));
   }
 
+  /** A transfer waits for the purge, which could otherwise hit the next leader's new topic. */
+  private boolean isPurging() {
+    return phase == Phase.DELETING && deleted.cardinality() == kept.state().partitions();
+  }
+
   private void onPartitionDeleted(int partition) {
     boolean isNew = !deleted.get(partition);
     deleted.set(partition);
-    if (isNew && deleted.cardinality() == kept.state().partitions()) {
-      LeaseLostException.check(ownership); // the next leader may have re-created the topic
+    if (isNew && isPurging()) {
+      LeadershipLostException.check(ownership); // the next leader may have re-created the topic
       kept.stopKeeper();
       getContext()
           .pipeToSelf(

@@ -1,6 +1,9 @@
 package io.herald.broker.topic;
 
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Props;
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
+import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.config.BrokerSettings;
@@ -11,6 +14,7 @@ import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.protocol.name.TopicName;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 
 /**
  * Shared by all topics of a node.
@@ -42,10 +46,11 @@ public record TopicContext(
     TopicListener listener,
     KnownChannels knownChannels,
     int loops,
-    long restoredMillis) {
+    LongSupplier restoredMillis) {
 
-  /** The zero-based event loop on which a topic's actors run. */
-  public int loopOf(TopicName topic) {
-    return Math.floorMod(topic.hashCode(), Math.max(1, loops));
+  /** Selects the event loop on which a topic's actors run. */
+  public Props propsOf(TopicName topic) {
+    int loop = Math.floorMod(topic.hashCode(), Math.max(1, loops));
+    return DispatcherSelector.fromConfig(EventLoops.dispatcher(loop));
   }
 }

@@ -3,6 +3,7 @@ package io.herald.broker.topic;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
@@ -24,15 +25,26 @@ public final class TopicDirectory {
   /**
    * A topic that accepts publishes.
    *
-   * @param spec the properties with which it was created
+   * @param spec how publishes are routed to its partitions
+   * @param ordersByKey whether the topic or one of its channels is ordered by partition keys
    * @param partitions the available partitions by index; at least one
    * @param nearest the available partitions on this node or, if there are none, all available
    *     partitions
    */
   public record OpenTopic(
-      TopicName name, TopicSpec spec, List<PartitionRef> partitions, List<PartitionRef> nearest) {
+      TopicName name,
+      TopicSpec spec,
+      boolean ordersByKey,
+      List<PartitionRef> partitions,
+      List<PartitionRef> nearest) {
+    public OpenTopic(
+        TopicName name, TopicSpec spec, boolean ordersByKey, List<PartitionRef> partitions) {
+      this(name, spec, ordersByKey, List.copyOf(partitions), nearest(partitions));
+    }
+
+    /** A topic in which no channel sets {@code order-by}. */
     public OpenTopic(TopicName name, TopicSpec spec, List<PartitionRef> partitions) {
-      this(name, spec, List.copyOf(partitions), nearest(partitions));
+      this(name, spec, spec.isOrdered(), partitions);
     }
 
     private static List<PartitionRef> nearest(List<PartitionRef> partitions) {
@@ -141,6 +153,8 @@ public final class TopicDirectory {
    *
    * <p>A retried publish must reach the partition that holds its deduplication key, over any
    * connection. Only publishes without a deduplication key therefore depend on the connection.
+   *
+   * <p>Keys and the publishers of an ordered topic use only {@link TopicSpec#keyPartitions}.
    */
   public static final class PartitionChoice {
     /** Used in place of an index to mean any partition. */
@@ -152,7 +166,8 @@ public final class TopicDirectory {
     private PartitionChoice() {}
 
     /**
-     * The partition for a publish over a connection.
+     * The partition for a publish over a connection. A partition number in the command applies
+     * unless a key selects the partition.
      *
      * @param clientId the name from IDENTIFY, which clients may share; empty before IDENTIFY
      * @param connection the number of the connection
@@ -160,15 +175,20 @@ public final class TopicDirectory {
      */
     public static int forConnection(
         TopicSpec topic, PublishOptions options, String clientId, long connection) {
+      if (options.partition() != ClientCommand.NO_PARTITION
+          && options.partitionKey().isEmpty()
+          && !isByDedupKey(topic, options)) {
+        return options.partition();
+      }
       if (!options.partitionKey().isEmpty() || !topic.isOrdered()) {
         return byKeys(topic, options);
       }
       if (!clientId.isEmpty()) {
-        return byText(topic, clientId);
+        return topic.partitionOf(clientId);
       }
       return options.once().isPresent()
           ? PARTITION_OF_REQUESTS
-          : (int) Math.floorMod(connection, (long) topic.partitions());
+          : (int) Math.floorMod(connection, (long) topic.keyPartitions());
     }
 
     /**
@@ -197,13 +217,12 @@ public final class TopicDirectory {
 
     private static int byKeys(TopicSpec topic, PublishOptions options) {
       if (!options.partitionKey().isEmpty()) {
-        return byText(topic, options.partitionKey());
+        return topic.partitionOf(options.partitionKey());
+      }
+      if (topic.partitions() == 1) {
+        return 0; // not ANY, or a connection's messages with a key could overtake those without
       }
       return options.once().map(key -> key.partition(topic.partitions())).orElse(ANY);
-    }
-
-    private static int byText(TopicSpec topic, String text) {
-      return Math.floorMod(text.hashCode(), topic.partitions());
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
+import io.herald.persistence.topic.TopicSpec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -10,6 +11,7 @@ import java.util.function.Consumer;
  *
  * <pre>
  * OPENING ◄──► OPEN ──delete──► CLOSING ──► (removed; waiting callers retry)
+ *    ▲────────────failure──────────┘
  * </pre>
  */
 final class TopicEntry {
@@ -21,10 +23,10 @@ final class TopicEntry {
 
   private record Waiting(Runnable onOpen, Consumer<String> onRefused, Runnable onClosed) {}
 
-  private final ActorRef<Topic.Command> actor;
+  private ActorRef<Topic.Command> actor; // without a gateway, unknown until the topic is open
   private List<Waiting> waiting = new ArrayList<>();
   private Phase phase = Phase.OPENING;
-  private int partitions;
+  private TopicSpec spec = TopicSpec.UNSPECIFIED;
 
   /** Why the topic currently cannot be opened, or null. */
   private String unreadable;
@@ -64,7 +66,8 @@ final class TopicEntry {
    * Serves the waiting callers. Callers queued after one that deletes the topic wait for the
    * deletion to complete.
    */
-  void opened() {
+  void opened(ActorRef<Topic.Command> current) {
+    actor = current;
     if (phase == Phase.OPENING) {
       phase = Phase.OPEN;
       unreadable = null;
@@ -72,16 +75,21 @@ final class TopicEntry {
     }
   }
 
-  /** Records the number of partitions; returns whether it has increased. */
-  boolean hasGrownTo(int count) {
-    boolean hasGrown = partitions != 0 && count > partitions;
-    partitions = Math.max(partitions, count);
+  /** Records the topic's properties; returns whether the number of partitions has increased. */
+  boolean hasGrownTo(TopicSpec current) {
+    boolean hasGrown = partitions() != 0 && current.partitions() > partitions();
+    spec = current.partitions() >= partitions() ? current : spec;
     return hasGrown;
+  }
+
+  /** The topic's properties when it was last open. */
+  TopicSpec spec() {
+    return spec;
   }
 
   /** The number of partitions; 0 until the topic has been opened. */
   int partitions() {
-    return partitions;
+    return spec.partitions();
   }
 
   /** Marks the topic as temporarily unavailable; new callers wait. */
@@ -94,13 +102,14 @@ final class TopicEntry {
   /** Rejects waiting callers, except those waiting for a deletion to complete. */
   void refuse(String reason) {
     if (phase == Phase.OPENING) {
-      failed(reason);
+      takeWaiting().forEach(each -> each.onRefused().accept(reason));
     }
   }
 
   /** Rejects all waiting callers, because the topic's actor has terminated. */
   void failed(String reason) {
-    takeWaiting().forEach(each -> each.onRefused().accept(reason));
+    phase = Phase.OPENING;
+    refuse(reason);
   }
 
   /**

@@ -4,10 +4,10 @@ import static java.util.stream.Collectors.groupingBy;
 
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
-import io.herald.broker.stats.LogLimit;
 import io.herald.broker.stats.TopicStats;
 import io.herald.config.ByteSize;
 import io.herald.config.HeapBudget;
+import io.herald.config.LogLimit;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -95,7 +95,7 @@ public final class TopicHeap {
    * @param channels number of new channels, counted once per partition
    * @return the error for the client, with advice for the operator; null if there was enough heap
    */
-  String refusal(TopicName topic, long partitions, long channels) {
+  public String refusal(TopicName topic, long partitions, long channels) {
     long bytes = partitions * PARTITION_BYTES + channels * CHANNEL_BYTES;
     long now = System.nanoTime();
     if (bytes == 0 || take(topic, bytes, now)) {

@@ -11,9 +11,6 @@ import java.util.function.Supplier;
  * to other nodes.
  */
 public interface TopicListener {
-  /** Ignores everything, for topics that must not be announced. */
-  TopicListener NO_OP = new TopicListener() {};
-
   /** Called when a topic starts to accept publishes. */
   default void topicOpened(TopicName topic) {}
 

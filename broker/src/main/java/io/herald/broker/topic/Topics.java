@@ -3,7 +3,6 @@ package io.herald.broker.topic;
 import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
-import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -13,11 +12,11 @@ import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.connection.ConnectionMessage.OpenFailed;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.connection.ConnectionMessage.TopicOpened;
-import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionResults;
@@ -28,24 +27,24 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.Function;
+import java.util.function.IntPredicate;
 
 /**
- * Opens the topics of a node when they are first used. While a topic is being deleted, commands for
- * its name wait until the name is available again. Publishes to an open topic do not pass through
- * this actor; see {@link TopicDirectory}.
+ * Requests topics from a {@link Router} when they are first used on this node. While a topic is
+ * being deleted, commands for its name wait until the name is available again. Publishes to an open
+ * topic do not pass through this actor; see {@link TopicDirectory}.
  */
 public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
@@ -71,8 +70,37 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       ActorRef<StatusReply<Published>> replyTo)
       implements Command {}
 
-  /** Subscribes a connection; creates the topic and channel if necessary. */
-  public record Subscribe(TopicName topic, ChannelName channel, Subscriber consumer)
+  /**
+   * Subscribes a connection; creates the topic and channel if necessary.
+   *
+   * @param partition the only partition to consume, or {@link ClientCommand#NO_PARTITION} for all
+   * @param reserve reserves the consumer's memory for a number of partitions, which the sender
+   *     cannot know while the topic is opening or growing; false rejects the subscription. Must be
+   *     thread-safe
+   */
+  public record Subscribe(
+      TopicName topic,
+      ChannelName channel,
+      int partition,
+      Subscriber consumer,
+      IntPredicate reserve)
+      implements Command {
+    /** Subscribes to all partitions. */
+    public Subscribe(
+        TopicName topic, ChannelName channel, Subscriber consumer, IntPredicate reserve) {
+      this(topic, channel, ClientCommand.NO_PARTITION, consumer, reserve);
+    }
+
+    private boolean isForAll() {
+      return partition == ClientCommand.NO_PARTITION;
+    }
+  }
+
+  /**
+   * Asks for the properties of an existing topic. During a failover, the reply has the last known
+   * ones.
+   */
+  public record FindSpec(TopicName topic, ActorRef<StatusReply<TopicSpec>> replyTo)
       implements Command {}
 
   /** Resubscribes a connection to one partition after its channel in that partition has stopped. */
@@ -92,8 +120,9 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   public record DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo)
       implements Command {}
 
-  /** Adds partitions to an existing topic, up to this total. */
-  public record ExpandTopic(TopicName topic, int partitions, ActorRef<StatusReply<Done>> replyTo)
+  /** Adds partitions to an existing topic, up to this total; see {@link Topic.Expand}. */
+  public record ExpandTopic(
+      TopicName topic, int partitions, boolean remapsKeys, ActorRef<StatusReply<Expanded>> replyTo)
       implements Command {}
 
   /** Sends a request to an existing topic and its partitions. */
@@ -108,21 +137,23 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   private record ChannelOpened(Subscribe subscribe, int attemptsLeft, Throwable failure)
       implements Command {}
 
-  private record ChannelsLoaded(Runnable allOpened) implements Command {}
-
   private record OpenChannelAgain(ChannelOpened failed) implements Command {}
 
+  /** Registers the topics of the embedded store at startup; no others exist. */
+  public record Stored(List<TopicName> topics) implements Command {}
+
   /**
-   * Registers the stored topics. Each is opened when a client needs it, or otherwise in the
-   * background, so that it is listed and its deferred messages become due. Replies once all have
-   * been opened.
+   * Opens a stored topic, and waits until its channels have loaded the state that /stats reports.
+   *
+   * @param done runs on any thread, even if the topic or a channel cannot be read
    */
-  public record OpenAll(List<TopicName> topics, ActorRef<Done> replyTo) implements Command {}
+  public record Load(TopicName topic, Runnable done) implements Command {}
 
   /** Stops opening and creating topics; replies once all channels have stored their progress. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
-  public record Opened(OpenTopic topic) implements Command {}
+  /** A topic is available; {@code actor} is the topic itself or its gateway. */
+  public record Opened(OpenTopic topic, ActorRef<Topic.Command> actor) implements Command {}
 
   /** A topic is temporarily unavailable. */
   public record Unavailable(TopicName topic) implements Command {}
@@ -130,7 +161,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /** A topic could not be opened. */
   public record OpenRefused(TopicName topic, String reason) implements Command {}
 
-  /** A topic does not exist, and there is no memory for it. Its actor has stopped. */
+  /** There is no memory for a new topic, or the node is starting. The topic's actor has stopped. */
   public record NotCreated(TopicName topic, String reason) implements Command {}
 
   /**
@@ -142,19 +173,23 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /** A topic has been deleted with all its data. */
   public record Closed(TopicName topic) implements Command {}
 
-  private record Ended(TopicName topic, ActorRef<Topic.Command> actor) implements Command {}
+  /** A topic without a gateway has failed. It restarts, and is then {@link Opened} or closed. */
+  public record Failed(TopicName topic) implements Command {}
 
-  /** The topics of a cluster with a shared store, which can run on any node. */
+  private record GatewayEnded(TopicName topic, ActorRef<Topic.Command> actor) implements Command {}
+
+  /** Connects this node to topics, which are started and stopped by the leader of their shard. */
   @FunctionalInterface
-  public interface ClusterTopics {
+  public interface Router {
     /**
-     * Creates a proxy for a topic on this node, which notifies {@code topics} when the topic is
-     * available.
+     * Requests a topic, and notifies {@code topics} when it is available.
      *
      * @param mayCreate whether the topic is created if it does not exist
      * @param newSpec its properties in that case
+     * @return the gateway that represents the topic on this node, which the caller must spawn;
+     *     empty if the request is rejected, and with the embedded store, which needs none
      */
-    Behavior<Topic.Command> gateway(
+    Optional<Behavior<Topic.Command>> open(
         TopicName name, boolean mayCreate, TopicSpec newSpec, ActorRef<Command> topics);
   }
 
@@ -176,27 +211,22 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /** The timeout if the partitions already have the channel and therefore do not need the topic. */
   private static final Duration KNOWN_CHANNEL_TIMEOUT = Duration.ofSeconds(1);
 
-  /** Number of stored topics that are opened concurrently in the background. */
-  private static final int OPENING_MAX = 4;
-
   private static final String EXITING = "exiting";
+  private static final String FAILED = "the topic has failed; see the log of this node";
 
   private static final int CHANNEL_ATTEMPTS = 6;
   private static final Duration CHANNEL_FAST_RETRY_DELAY = Duration.ofMillis(100);
   private static final Duration CHANNEL_RETRY_DELAY = Duration.ofSeconds(1);
 
   private final TopicContext shared;
-  private final ClusterTopics running;
+  private final Router router;
   private final boolean isShared; // the topics can run on any node
   private final int defaultPartitions;
   private final Map<TopicName, TopicEntry> entries = new HashMap<>();
   private final Consumer<ConnectionMessage> connections;
 
   /** Stored topics that have not been opened since startup. */
-  private final Set<TopicName> unopened = new LinkedHashSet<>();
-
-  private int opening; // stored topics that are being opened
-  private int loading; // open topics whose channels are not known yet
+  private final Set<TopicName> unopened = new HashSet<>();
 
   /** The number of publishes without an NSQ connection. */
   private long publishes;
@@ -206,18 +236,17 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   private Topics(
       ActorContext<Command> context,
       TopicContext shared,
-      ClusterTopics running,
+      Router router,
       boolean isShared,
       int defaultPartitions,
       Consumer<ConnectionMessage> connections) {
     super(context);
     context.setLoggerName(Topics.class);
     this.shared = shared;
-    this.running = running;
+    this.router = router;
     this.isShared = isShared;
     this.defaultPartitions = defaultPartitions;
     this.connections = connections;
-    shared.directory().openedBy(context.getSelf());
   }
 
   /** Whether a persistence ID belongs to a topic. */
@@ -232,41 +261,18 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   /**
    * Creates the actor.
    *
-   * @param cluster empty with the embedded store, where all topics run on this node
+   * @param isShared whether the topics can run on any node
    * @param defaultPartitions number of partitions if the creator of a topic does not specify one
    * @param connections sends a message to every connection of the node
    */
   public static Behavior<Command> create(
       TopicContext shared,
-      Optional<ClusterTopics> cluster,
-      int defaultPartitions,
-      Consumer<ConnectionMessage> connections) {
-    return create(
-        shared,
-        cluster.orElseGet(() -> (name, may, spec, topics) -> local(shared, name, spec, topics)),
-        cluster.isPresent(),
-        defaultPartitions,
-        connections);
-  }
-
-  static Behavior<Command> create(
-      TopicContext shared,
-      ClusterTopics running,
+      Router router,
       boolean isShared,
       int defaultPartitions,
       Consumer<ConnectionMessage> connections) {
     return Behaviors.setup(
-        context -> new Topics(context, shared, running, isShared, defaultPartitions, connections));
-  }
-
-  private static Behavior<Topic.Command> local(
-      TopicContext shared, TopicName name, TopicSpec spec, ActorRef<Command> topics) {
-    return Topic.create(
-        shared,
-        name,
-        spec,
-        SoleLeader.INSTANCE,
-        context -> new LocalHost(context, shared, name, topics));
+        context -> new Topics(context, shared, router, isShared, defaultPartitions, connections));
   }
 
   @Override
@@ -280,7 +286,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     } else if (command instanceof Publish publish) {
       onPublish(publish);
     } else if (command instanceof Opened opened) {
-      onOpened(opened.topic());
+      onOpened(opened.topic(), opened.actor());
     } else if (command instanceof Unavailable unavailable) {
       onUnavailable(unavailable.topic());
     } else if (command instanceof OpenRefused refused) {
@@ -292,10 +298,10 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       onUnreadable(unreadable);
     } else if (command instanceof Closed closed) {
       onClosed(closed.topic());
-    } else if (command instanceof Ended ended) {
-      onEnded(ended);
-    } else if (command instanceof OpenAll openAll) {
-      onOpenAll(openAll);
+    } else if (command instanceof Failed failed) {
+      onFailed(failed.topic());
+    } else if (command instanceof GatewayEnded ended) {
+      onGatewayEnded(ended);
     } else if (command instanceof Drain drain) {
       onDrain(drain);
     } else {
@@ -310,16 +316,21 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     } else if (command instanceof DeleteTopic delete) {
       onDelete(delete);
     } else if (command instanceof ExpandTopic expand) {
-      toTopic(expand.topic(), new Topic.Expand(expand.partitions(), expand.replyTo()));
+      toTopic(
+          expand.topic(),
+          new Topic.Expand(expand.partitions(), expand.remapsKeys(), expand.replyTo()));
     } else if (command instanceof Ask ask) {
       toTopic(ask.topic(), new Topic.Ask(ask.request(), collector(ask)));
+    } else if (command instanceof FindSpec find) {
+      onFindSpec(find);
     } else if (command instanceof AskAgain again) {
       toTopic(again.topic(), new Topic.Ask(again.request(), again.replyTo()));
     } else if (command instanceof ChannelOpened opened) {
       onChannelOpened(opened);
-    } else if (command instanceof ChannelsLoaded loaded) {
-      loading--;
-      openNext(loaded.allOpened());
+    } else if (command instanceof Stored stored) {
+      onStored(stored.topics());
+    } else if (command instanceof Load load) {
+      onLoad(load.topic(), load.done());
     } else if (command instanceof OpenChannelAgain again) {
       subscribe(again.failed().subscribe(), again.failed().attemptsLeft());
     } else {
@@ -397,14 +408,17 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
   private TopicEntry start(TopicName name, boolean mayCreate, TopicSpec spec) {
     unopened.remove(name);
     shared.heap().unopened(unopened.size());
-    Behavior<Topic.Command> topic =
-        running.gateway(name, mayCreate, spec.orDefault(defaultPartitions), getContext().getSelf());
-    ActorRef<Topic.Command> actor =
-        getContext()
-            .spawnAnonymous(
-                topic, DispatcherSelector.fromConfig(EventLoops.dispatcher(shared.loopOf(name))));
-    getContext().watchWith(actor, new Ended(name, actor));
-    return new TopicEntry(actor);
+    return new TopicEntry(
+        router
+            .open(name, mayCreate, spec.orDefault(defaultPartitions), getContext().getSelf())
+            .map(gateway -> spawn(name, gateway))
+            .orElse(getContext().getSystem().deadLetters()));
+  }
+
+  private ActorRef<Topic.Command> spawn(TopicName name, Behavior<Topic.Command> gateway) {
+    ActorRef<Topic.Command> actor = getContext().spawnAnonymous(gateway, shared.propsOf(name));
+    getContext().watchWith(actor, new GatewayEnded(name, actor));
+    return actor;
   }
 
   /** Why the topic cannot be used now, or null. A new topic needs memory and free disk space. */
@@ -445,31 +459,75 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     use(
         subscribe.topic(),
         TopicSpec.UNSPECIFIED,
-        () -> openChannel(subscribe, attempts),
+        () -> {
+          if (hasPartition(subscribe) && hasMemory(subscribe)) {
+            openChannel(subscribe, attempts);
+          }
+        },
         reason -> subscribe.consumer().connection().tell(new SubscribeFailed(reason)));
+  }
+
+  /** Rejects a subscriber that names a partition that the open topic does not have. */
+  private boolean hasPartition(Subscribe subscribe) {
+    int count = entries.get(subscribe.topic()).partitions();
+    if (subscribe.partition() >= count) {
+      BrokerException missing = BrokerException.noPartition(subscribe.partition(), count);
+      subscribe.consumer().connection().tell(new ConnectionMessage.Refused(missing));
+    }
+    return subscribe.partition() < count;
+  }
+
+  private void onFindSpec(FindSpec find) {
+    Consumer<TopicEntry> reply = entry -> find.replyTo().tell(StatusReply.success(entry.spec()));
+    TopicEntry known = entries.get(find.topic());
+    if (known != null && known.partitions() > 0 && !known.isClosing()) {
+      reply.accept(known);
+    } else {
+      useExisting(
+          find.topic(),
+          reply,
+          reason -> find.replyTo().tell(notOpen(reason)),
+          () -> find.replyTo().tell(StatusReply.error(BrokerException.noTopic())));
+    }
+  }
+
+  /** Rejects a subscriber that has no memory for all partitions of an open topic. */
+  private boolean hasMemory(Subscribe subscribe) {
+    int partitions = subscribe.isForAll() ? entries.get(subscribe.topic()).partitions() : 1;
+    boolean fits = subscribe.reserve().test(partitions);
+    if (!fits) {
+      subscribe
+          .consumer()
+          .connection()
+          .tell(new SubscribeFailed("because this node is low on memory for consumers"));
+    }
+    return fits;
   }
 
   /** Creates the subscriber's channel unless it exists. */
   private void openChannel(Subscribe subscribe, int attempts) {
+    ActorRef<Command> self = getContext().getSelf();
+    if (subscribe.channel().isEphemeral()
+        && !subscribe.isForAll()
+        && !subscribe.topic().isEphemeral()) {
+      // The partition creates it. In the others, no consumer would ever leave and delete it.
+      self.tell(new ChannelOpened(subscribe, attempts - 1, null));
+      return;
+    }
     ask(
         subscribe.topic(),
         new CreateChannel(subscribe.channel(), List.of()),
         isKnown(subscribe) ? KNOWN_CHANNEL_TIMEOUT : CHANNEL_TIMEOUT,
-        failure -> new ChannelOpened(subscribe, attempts - 1, failure));
+        failure -> self.tell(new ChannelOpened(subscribe, attempts - 1, failure)));
   }
 
-  /**
-   * Sends a request to a topic, and then sends this actor a command with the failure, or with null
-   * on success.
-   */
+  /** Sends a request to a topic; {@code next} gets the failure or null, outside this actor. */
   private void ask(
-      TopicName topic, TopicRequest request, Duration timeout, Function<Throwable, Command> next) {
-    ActorRef<Command> self = getContext().getSelf();
+      TopicName topic, TopicRequest request, Duration timeout, Consumer<Throwable> next) {
     ActorRef<StatusReply<PartitionResults>> answered =
         getContext()
             .spawnAnonymous(
-                Countdown.one(
-                    reply -> self.tell(next.apply(reply.isError() ? reply.getError() : null))));
+                Countdown.one(reply -> next.accept(reply.isError() ? reply.getError() : null)));
     toTopic(
         topic,
         new Topic.Ask(
@@ -523,9 +581,11 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       subscribe.consumer().connection().tell(new SubscribeFailed(reason));
     } else if (entry == null || entry.partitions() == 0) { // deleted in the meantime
       subscribe(subscribe, opened.attemptsLeft());
-    } else {
+    } else if (hasPartition(subscribe) && hasMemory(subscribe)) {
       for (int index = 0; index < entry.partitions(); index++) {
-        entry.tell(new Topic.Subscribe(subscribe.channel(), index, subscribe.consumer()));
+        if (subscribe.isForAll() || index == subscribe.partition()) {
+          entry.tell(new Topic.Subscribe(subscribe.channel(), index, subscribe.consumer()));
+        }
       }
     }
   }
@@ -589,17 +649,17 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     }
   }
 
-  private void onOpened(OpenTopic topic) {
+  private void onOpened(OpenTopic topic, ActorRef<Topic.Command> actor) {
     TopicEntry entry = entries.get(topic.name());
     if (entry == null || entry.isClosing()) {
       return;
     }
     shared.directory().add(topic);
-    entry.opened();
     int partitions = topic.spec().partitions();
-    if (entry.hasGrownTo(partitions)) {
+    if (entry.hasGrownTo(topic.spec())) {
       connections.accept(new ConnectionMessage.TopicExpanded(topic.name(), partitions));
     }
+    entry.opened(actor);
   }
 
   private void onDelete(DeleteTopic delete) {
@@ -611,7 +671,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
           entry.closing(
               reason -> replyTo.tell(StatusReply.error(BrokerException.unknown(reason))),
               () -> replyTo.tell(StatusReply.ack()));
-          entry.tell(new Topic.Delete());
+          entry.tell(new Topic.Delete(0));
         },
         reason -> replyTo.tell(StatusReply.error(BrokerException.notStored(reason))),
         () -> replyTo.tell(StatusReply.error(BrokerException.noTopic())));
@@ -619,20 +679,24 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   private void onClosed(TopicName name) {
     shared.directory().remove(name);
-    if (!isShared) { // otherwise this node may already have partitions of the next incarnation
-      shared.stats().remove(name);
-    }
     TopicEntry entry = entries.remove(name);
     if (entry != null) {
       entry.closed();
     }
   }
 
+  /** Rejects the waiting callers, because the topic may fail again. New ones wait for it. */
+  private void onFailed(TopicName name) {
+    getContext().getLog().error("topic {} failed; it restarts from the store", name);
+    shared.directory().remove(name);
+    ifKnown(name, entry -> entry.failed(FAILED));
+  }
+
   /**
-   * Handles a failed topic, which stopped without being deleted; its next user reopens it. Waiting
-   * callers are rejected, because a topic that always fails would keep the node busy.
+   * Handles a gateway that stopped although its topic was not deleted; the topic's next user starts
+   * another. Waiting callers are rejected, because one that always fails would keep the node busy.
    */
-  private void onEnded(Ended ended) {
+  private void onGatewayEnded(GatewayEnded ended) {
     TopicEntry entry = entries.get(ended.topic());
     if (entry == null || !entry.isRunBy(ended.actor())) {
       return;
@@ -647,7 +711,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       shared.directory().remove(ended.topic());
       entries.remove(ended.topic());
     }
-    entry.failed(isDraining ? EXITING : "the topic has failed; see the log of this node");
+    entry.failed(isDraining ? EXITING : FAILED);
   }
 
   private ActorRef<PartitionReply> collector(Ask ask) {
@@ -679,41 +743,20 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
             : BrokerException.notStored(reason));
   }
 
-  private void onOpenAll(OpenAll openAll) {
-    openAll.topics().stream().filter(name -> !entries.containsKey(name)).forEach(unopened::add);
+  private void onStored(List<TopicName> names) {
+    names.stream().filter(name -> !entries.containsKey(name)).forEach(unopened::add);
     shared.heap().unopened(unopened.size());
     unopened.forEach(shared.listener()::topicOpened); // clients may look them up immediately
-    openNext(() -> openAll.replyTo().tell(Done.getInstance()));
   }
 
-  private void openNext(Runnable allOpened) {
-    while (opening < OPENING_MAX && !unopened.isEmpty() && !isDraining) {
-      opening++;
-      Runnable opened =
-          () -> {
-            opening--;
-            openNext(allOpened);
-          };
-      TopicName name = unopened.iterator().next();
-      useExisting(name, entry -> load(name, opened, allOpened), reason -> opened.run(), opened);
+  private void onLoad(TopicName name, Runnable done) {
+    if (!isDraining) {
+      useExisting(
+          name,
+          entry -> ask(name, new AwaitChannels(), REPLY_TIMEOUT, failure -> done.run()),
+          reason -> done.run(),
+          done);
     }
-    if (opening == 0 && loading == 0 && unopened.isEmpty()) {
-      allOpened.run();
-    }
-  }
-
-  /**
-   * Makes the channels of an open topic load the state that /stats reports, such as whether they
-   * are paused.
-   */
-  private void load(TopicName name, Runnable opened, Runnable allOpened) {
-    loading++;
-    ask(
-        name,
-        new AwaitChannels(),
-        REPLY_TIMEOUT,
-        failure -> new ChannelsLoaded(allOpened)); // even if a channel cannot be read
-    opened.run();
   }
 
   private void onDrain(Drain drain) {
@@ -724,12 +767,10 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     ActorRef<Done> counter =
         getContext().spawnAnonymous(Countdown.create(open.size(), drain.replyTo()));
     open.forEach(entry -> entry.tell(new Topic.Drain(counter)));
-    if (isShared) {
-      // Gateways would keep requesting partitions that are no longer hosted on any node.
-      ActorRef<Done> ignored = getContext().getSystem().ignoreRef();
-      entries.values().stream()
-          .filter(entry -> !entry.isOpen())
-          .forEach(entry -> entry.tell(new Topic.Drain(ignored)));
-    }
+    // Gateways would keep requesting partitions that are no longer hosted on any node.
+    ActorRef<Done> ignored = getContext().getSystem().ignoreRef();
+    entries.values().stream()
+        .filter(entry -> !entry.isOpen())
+        .forEach(entry -> entry.tell(new Topic.Drain(ignored)));
   }
 }

@@ -42,6 +42,8 @@ public final class UndeliveredResponder {
   private static void lost(Object message) {
     if (message instanceof TopicPartition.Append append) {
       append.redirect();
+    } else if (message instanceof TopicPartition.Appends batch) {
+      batch.appends().forEach(TopicPartition.Append::redirect);
     } else if (message instanceof Channel.Check check) {
       check.replyTo().tell(new Channel.Checked(0, false));
     } else {
@@ -73,6 +75,8 @@ public final class UndeliveredResponder {
     boolean isQuery = isQuery(message);
     if (message instanceof TopicPartition.Append append) {
       append.failWithUnknownOutcome(reason);
+    } else if (message instanceof TopicPartition.Appends batch) {
+      batch.appends().forEach(append -> append.failWithUnknownOutcome(reason));
     } else {
       refuse(
           message,

@@ -3,8 +3,7 @@
  * io.herald.broker.topic.Topic} manages the properties of each. Messages bypass both and go
  * directly to partitions.
  *
- * <p>Stored topics that are not requested are opened in the background, four at a time. If a topic
- * cannot be read, its clients are rejected with the reason, and the node retries with a backoff of
- * up to 10 s.
+ * <p>Stored topics that are not requested are opened in the background. If a topic cannot be read,
+ * its clients are rejected with the reason, and the node retries with a backoff of up to 10 s.
  */
 package io.herald.broker.topic;

@@ -1,5 +1,6 @@
 package io.herald.broker.wire;
 
+import io.herald.protocol.message.CloudEvents;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageFrame;
 import java.util.Arrays;
@@ -27,10 +28,18 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
 
   /** The frames in the layout that a consumer requested; usually this slice itself. */
   public FrameSlice withHeaders(long firstOffset, Headers headers, Headers.Layout layout) {
-    if (layout == Headers.Layout.NONE || (layout == Headers.Layout.IF_ANY && headers.isEmpty())) {
+    if (layout == Headers.Layout.NONE
+        || (layout == Headers.Layout.WITH_KEY && headers.isEmpty())
+        || (layout == Headers.Layout.IF_ANY && headers.jsonByOffset().isEmpty())) {
       return this;
     }
     byte[] frames = MessageFrame.withHeaders(array, from, count, firstOffset, headers, layout);
+    return new FrameSlice(frames, 0, frames.length, count);
+  }
+
+  /** A copy of the frames in which each body is an event. */
+  public FrameSlice wrapped(long firstOffset, Headers headers, CloudEvents envelope) {
+    byte[] frames = envelope.wrap(array, from, count, firstOffset, headers);
     return new FrameSlice(frames, 0, frames.length, count);
   }
 

@@ -41,14 +41,6 @@ public final class WireReader extends VarintReader {
     return Math.toIntExact(unsigned());
   }
 
-  public boolean flag() {
-    long value = unsigned();
-    if (value > 1) {
-      throw new IllegalArgumentException(value + " is not a valid boolean");
-    }
-    return value == 1;
-  }
-
   /** Reads a reference to an actor on any node. */
   public <T> ActorRef<T> ref() {
     return refs.resolveActorRef(text());

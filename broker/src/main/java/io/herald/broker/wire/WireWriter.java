@@ -61,10 +61,6 @@ public final class WireWriter extends VarintWriter {
     this.refs = refs;
   }
 
-  public void flag(boolean value) {
-    unsigned(value ? 1 : 0);
-  }
-
   public void ref(ActorRef<?> actor) {
     text(refs.toSerializationFormat(actor));
   }

@@ -20,15 +20,16 @@ import io.herald.broker.delivery.Proximity;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.request.StoredCursor;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.persistence.leadership.Ownership;
-import io.herald.persistence.leadership.SoleLeader;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
@@ -55,7 +56,7 @@ class ChannelCursorTest {
   private static final PersistenceTestKit JOURNAL = PersistenceTestKit.create(KIT.system());
   private static final AtomicInteger TESTS = new AtomicInteger();
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
-  private static final Limits LIMITS = new Limits(1000, 60_000, 60_000, false);
+  private static final Limits LIMITS = new Limits(1000, 60_000, 60_000);
 
   private final String id = "cursor|orders|0|billing" + TESTS.incrementAndGet();
 
@@ -204,6 +205,28 @@ class ChannelCursorTest {
   }
 
   @Test
+  void aLargeFlushIsSplitAndRetriedIfAnyPartFails() {
+    int count = 120_000;
+    Life life = start(0, count);
+    life.state();
+    JOURNAL.failNextPersisted(id);
+    life.actor.tell(
+        new Run(
+            own -> {
+              own.ledger.addConsumer(1, 60_000, 0, Proximity.ZONE);
+              own.ledger.ready(1, count);
+              own.ledger.offer(0, count, Deferrals.NONE, 1, 1, (consumer, offset, length) -> {});
+              for (int offset = 1; offset < count; offset += 2) {
+                own.ledger.finish(1, offset);
+              }
+            }));
+    life.finishTo(count);
+    assertThat(life.stored().cursor().orElseThrow().acked().rangeCount()).isEqualTo(count / 2);
+    assertThat(JOURNAL.persistedInStorage(id)).as("the opening and three parts").hasSize(4);
+    life.stop();
+  }
+
+  @Test
   void pausingTwiceWritesOnce() {
     Life life = start(0, 100);
     life.state();
@@ -248,7 +271,7 @@ class ChannelCursorTest {
     StatusReply<?> sought =
         first.change(life -> life.cursor.seek(life.ledger, 200, life.answers.ref()::tell));
     assertThat(sought).isEqualTo(StatusReply.ack());
-    CursorState replaying = CursorState.START.apply(new CursorSeeked(200, 500));
+    CursorState replaying = CursorState.startingAt(0).apply(new CursorSeeked(200, 500));
     assertThat(first.stored().cursor()).contains(replaying);
     assertThat(first.progress.get()).isEqualTo(200);
     first.stop();
@@ -274,7 +297,7 @@ class ChannelCursorTest {
     first.state();
     first.stop();
     Life second = start(0, 80);
-    assertThat(second.state()).isEqualTo(CursorState.START);
+    assertThat(second.state()).isEqualTo(CursorState.startingAt(0));
     assertThat(JOURNAL.persistedInStorage(id)).hasSize(1);
     second.stop();
   }
@@ -285,7 +308,7 @@ class ChannelCursorTest {
     life.state();
     JOURNAL.failNextPersisted(id);
     assertThat(life.change(Life::pause).isError()).isTrue();
-    assertThat(life.stored().cursor()).contains(CursorState.START);
+    assertThat(life.stored().cursor()).contains(CursorState.startingAt(0));
     assertThat(life.change(Life::pause)).isEqualTo(StatusReply.ack());
     life.stop();
   }
@@ -363,10 +386,10 @@ class ChannelCursorTest {
     for (int offset = 1; offset <= 3500; offset++) {
       first.finishTo(offset);
     }
+    Await.until("old events are deleted", () -> JOURNAL.persistedInStorage(id).size() < 1600);
     first.stop();
     Life second = start(0, 10_000);
     assertThat(second.state()).isEqualTo(CursorState.startingAt(3500));
-    assertThat(JOURNAL.persistedInStorage(id)).hasSizeLessThan(2600);
     second.stop();
   }
 }

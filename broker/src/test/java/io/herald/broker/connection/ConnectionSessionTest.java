@@ -8,7 +8,10 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import io.herald.broker.connection.ConnectionMessage.TopicExpanded;
+import io.herald.broker.topic.Topics;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.name.TopicName;
 import java.util.Optional;
@@ -16,10 +19,12 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.slf4j.LoggerFactory;
 
 /** Connection setup, which starts with the four-byte magic that identifies the protocol. */
 @Timeout(120)
+@Isolated // reads the JVM-wide memory budget for connections
 class ConnectionSessionTest {
   private static ActorTestKit kit;
 
@@ -91,6 +96,23 @@ class ConnectionSessionTest {
   }
 
   @Test
+  void aConsumerWithoutAFilterAlsoNeedsMemoryForNewPartitions() {
+    SessionFixture client = beginningWith("  V2");
+    client.send("SUB orders ch\n");
+    int tooMany =
+        Math.toIntExact(HeapBudget.CONNECTIONS.limitBytes() / ConnectionMemory.PARTITION_BYTES + 1);
+    var subscribe =
+        client.topics.expectMessageClass(Topics.Subscribe.class, SessionFixture.TIMEOUT);
+    assertThat(subscribe.reserve().test(2)).isTrue();
+    assertThat(subscribe.reserve().test(tooMany)).isFalse();
+    client.session.received(new TopicExpanded(new TopicName("orders"), tooMany));
+    assertThat(client.frames()).last().asString().startsWith("E_SUB_FAILED");
+    client.session.ended();
+    client.session.release();
+    assertThat(subscribe.reserve().test(1)).as("after the release").isFalse();
+  }
+
+  @Test
   void theMagicIsAcceptedOnlyOnce() {
     SessionFixture client = beginningWith("  V2");
     client.send("  V2\n");
@@ -111,6 +133,21 @@ class ConnectionSessionTest {
     SessionFixture client = beginningWith("  V1" + pub("orders", "1"));
     assertThat(client.session.isClosing()).isTrue();
     client.partition.expectNoMessage();
+  }
+
+  @Test
+  void aPublisherThatEndsWithClsIsNotLogged() {
+    Logger logger = (Logger) LoggerFactory.getLogger(ClientErrorLog.class);
+    ListAppender<ILoggingEvent> log = new ListAppender<>();
+    log.start();
+    logger.setLevel(Level.DEBUG); // each failure has its own line
+    logger.addAppender(log);
+    SessionFixture client = beginningWith("  V2");
+    client.send("CLS\n");
+    logger.detachAppender(log);
+    logger.setLevel(null);
+    assertThat(client.session.isClosing()).isTrue();
+    assertThat(log.list).noneMatch(line -> line.getFormattedMessage().contains("CLS"));
   }
 
   @Test

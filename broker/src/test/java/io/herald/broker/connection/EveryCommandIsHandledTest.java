@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
+import io.herald.broker.connection.ConnectionMessage.AppendReply.AllAppended;
 import io.herald.broker.connection.ConnectionMessage.AppendReply.Failed;
 import io.herald.protocol.command.ClientCommand;
 import java.util.Arrays;
@@ -47,6 +48,7 @@ class EveryCommandIsHandledTest {
     assertThat(usedBy(ConnectionSession.class, Publishing.class, Subscription.class))
         .containsAll(
             kinds(ConnectionMessage.class)
+                .filter(type -> type != AllAppended.class) // only the proxy of a partition gets it
                 .map(type -> Failed.class.isAssignableFrom(type) ? Failed.class : type)
                 .map(Class::getName)
                 .toList());

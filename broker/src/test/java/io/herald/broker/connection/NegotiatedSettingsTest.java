@@ -128,6 +128,9 @@ class NegotiatedSettingsTest {
     refuses(
         "{\"type\":1,\"filter_ext_key\":\"a\"}",
         "filter_ext_key and filter_data must have 1 to 1024 characters");
+    refuses(
+        "{\"type\":4,\"filter_ext_key\":\"any\",\"filter_data_list\":[null]}",
+        "filter_ext_key and filter_data must have 1 to 1024 characters");
     refuses("{\"type\":4}", "filter_data_list must have 1 to 16 conditions");
     String list = "\"filter_data_list\":[{\"filter_ext_key\":\"a\",\"filter_data\":\"1\"}]";
     refuses("{\"type\":4," + list + "}", "filter_ext_key must be any or all");

@@ -9,7 +9,6 @@ import io.herald.broker.connection.ConnectionMessage.TopicOpened;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
-import io.herald.protocol.command.ClientCommand.BodyPrefix;
 import io.herald.protocol.command.ClientCommand.Publish.Kind;
 import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.name.TopicName;
@@ -96,7 +95,7 @@ class PublishReservationTest {
   void moreMessagesThanTheHeapCanReadBackAreRejected() {
     int count = Math.toIntExact(ClientMemory.PUBLISH_MESSAGES_MAX + 1);
     Unfinished publish =
-        new Unfinished("MPUB", Kind.MPUB, new TopicName("orders"), BodyPrefix.NOTHING, LONG, count);
+        new Unfinished("MPUB", Kind.MPUB, new TopicName("orders"), false, LONG, count);
     assertThatThrownBy(() -> new PublishReservation(client.memory).expect(publish, false))
         .hasMessageContaining("messages in one publish");
     assertThat(client.memory.bytes()).isZero();

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.testkit.typed.javadsl.TestProbe;
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
 import io.herald.broker.connection.ConnectionMessage.AppendReply.TopicGone;
 import io.herald.broker.connection.ConnectionMessage.AppendReply.Unconfirmed;
@@ -34,6 +35,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * One connection that publishes to a topic whose partition moves. The test acts as the partition.
@@ -255,8 +258,8 @@ class PublishingTest {
     String trace = "\0\0\0\0\0\0\0\5";
     client.send(
         pub("orders", "1"),
-        withBody("PUB_TRACE orders 0", trace + "22"),
-        withBody("PUB_EXT orders 0", "\0\22{\"##trace_id\":\"6\"}333"),
+        withBody("PUB_TRACE orders", trace + "22"),
+        withBody("PUB_EXT orders", "\0\22{\"##trace_id\":\"6\"}333"),
         pub("orders", "4"));
     Append append = client.append();
     assertThat(append.count()).isEqualTo(4);
@@ -264,9 +267,20 @@ class PublishingTest {
     assertThat(client.frames())
         .containsExactly(
             "OK",
-            "OK\0\3\0\0\0\0\0\21" + trace + "\0\0\0\0\0\0\0\21\0\0\0\2",
-            "OK\0\3\0\0\0\0\0\22\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0\22\0\0\0\3",
+            "OK\0\3\0\0\0\0\0\21" + trace + "\0\0\0\0\0\0\0\21\0\0\0\1",
+            "OK\0\3\0\0\0\0\0\22\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0\22\0\0\0\1",
             "OK");
+  }
+
+  /** Youzan's clients look up the topic again only after this error. */
+  @Test
+  void aFailedPublishToANumberedPartitionHasYouzansErrorCode() {
+    client.send(pub("orders 0", "1"));
+    says(new AppendReply.Rejected(client.append().token(), "no quorum"));
+    assertThat(client.frames())
+        .singleElement()
+        .asString()
+        .contains("E_FAILED_ON_NOT_WRITABLE no quorum");
   }
 
   @Test
@@ -292,7 +306,7 @@ class PublishingTest {
     client.send(
         pub("orders", "1"),
         withBody("MPUB orders", "\0\0\0\2\0\0\0\0012\0\0\0\0013"),
-        withBody("PUB_TRACE orders 0", "\0\0\0\0\0\0\0\0054"),
+        withBody("PUB_TRACE orders", "\0\0\0\0\0\0\0\0054"),
         withBody("DPUB orders 100", "5"),
         pub("orders once=a", "6"),
         pub("orders once=a", "6"),
@@ -311,6 +325,27 @@ class PublishingTest {
             "OK 0003000000000014",
             "OK 0003000000000014 duplicate",
             "OK 0003000000000015 not ordered");
+  }
+
+  @Test
+  void messagesWithAndWithoutKeysKeepTheirOrderInATopicWithOnePartition() {
+    client.send(pub("orders key=a", "1"), pub("orders", "2"), pub("orders key=a", "3"));
+    Append first = client.append();
+    assertThat(first.count()).isEqualTo(1);
+    assertThat(client.append().count()).as("2 and 3").isEqualTo(2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void aPublishIsNotResentToAPartitionThatItsKeyHasLeft(int partitions) {
+    client.openOrdered("orders", 2, new PartitionRef(1, client.partition.ref(), true));
+    client.send(pub("orders key=c", "1")); // "c" is 99
+    Append append = client.append();
+    client.openOrdered("orders", partitions, new PartitionRef(partitions / 2, next.ref(), true));
+    says(new TopicGone(append.token()));
+    says(new TopicOpened(ORDERS));
+    next.expectNoMessage();
+    assertThat(client.frames()).singleElement().asString().contains("partitions have changed");
   }
 
   @Test
@@ -369,6 +404,62 @@ class PublishingTest {
     next.expectNoMessage();
     assertThat(client.frames())
         .containsExactly("E_PUB_FAILED it is unknown whether this is stored: the disk failed");
+    assertThat(client.session.isClosing()).isTrue();
+  }
+
+  /** The error waits for the reply from the other topic, so the connection is still open. */
+  @Test
+  void nothingOvertakesTheRetryOfAFailedPublishWhileItsErrorIsQueued() {
+    client.send(pub("other", "0"));
+    client.send(pub("orders", "1"));
+    client.send(pub("orders", "2"));
+    Append slow = client.append();
+    Append failed = client.append();
+    Append returned = client.append();
+    move();
+    says(new Unconfirmed(failed.token(), "it moved"));
+    says(new TopicGone(returned.token()));
+    says(new TopicOpened(ORDERS));
+    client.send(pub("orders", "3"));
+    next.expectNoMessage();
+    says(new Appended(slow.token(), 0, false));
+    assertThat(client.frames())
+        .containsExactly("OK", "E_PUB_FAILED it is unknown whether this is stored: it moved");
+    assertThat(client.session.isClosing()).isTrue();
+  }
+
+  @Test
+  void aPublishBeforeAFailedOneIsResentAsOftenAsNecessary() {
+    client.send(pub("orders", "1"));
+    client.send(pub("other", "2"));
+    client.send(pub("orders", "3"));
+    Append earlier = client.append();
+    Append failed = client.append();
+    Append later = client.append();
+    says(new Unconfirmed(failed.token(), "it moved"));
+    says(new TopicGone(earlier.token()));
+    says(new TopicGone(later.token()));
+    says(new TopicOpened(ORDERS)); // at the old location
+    client.session.tick();
+    assertThat(client.append()).isSameAs(earlier);
+    move();
+    says(new TopicGone(earlier.token()));
+    says(new TopicOpened(ORDERS));
+    assertThat(appendAt(next)).isSameAs(earlier);
+    says(new Appended(earlier.token(), 0, false));
+    assertThat(client.frames())
+        .containsExactly("OK", "E_PUB_FAILED it is unknown whether this is stored: it moved");
+  }
+
+  @Test
+  void aPublishThatIsRejectedOnATickGetsItsError() {
+    client.openOrdered("orders", 2, new PartitionRef(1, client.partition.ref(), true));
+    client.send(pub("orders key=c", "1")); // "c" is 99
+    says(new TopicGone(client.append().token()));
+    says(new TopicOpened(ORDERS)); // at the old location
+    client.openOrdered("orders", 1, new PartitionRef(0, next.ref(), true));
+    client.session.tick();
+    assertThat(client.frames()).singleElement().asString().contains("partitions have changed");
     assertThat(client.session.isClosing()).isTrue();
   }
 

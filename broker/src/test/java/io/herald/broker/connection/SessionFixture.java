@@ -29,6 +29,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * One connection's session without a socket. The test acts as the client, the topics and their
@@ -63,11 +64,12 @@ final class SessionFixture {
             "1.3.0",
             directory,
             topics.ref(),
-            new BrokerStats(Instant.EPOCH),
+            new BrokerStats(Instant.EPOCH, 10_000),
             new Connections(memory),
             false,
             Optional.empty(),
-            authServers);
+            authServers,
+            command -> new CompletableFuture<>());
     session =
         new ConnectionSession(
             context, 1, "10.1.2.3", stats, self.ref(), watched::add, heartbeatIntervals::add);

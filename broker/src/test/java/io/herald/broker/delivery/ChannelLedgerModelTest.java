@@ -24,9 +24,9 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Checks random sequences of ledger operations against {@link NaiveChannel}: publishing, parking,
- * delivering, settling, time, consumers, flushes, crashes and power failures. A failure prints its
- * seed; {@code -Dherald.model.seed=N} replays it, {@code -Dfaults.profile=long} runs a million
- * steps.
+ * delivering, settling, time, consumers, flushes, crashes and power failures. Ordered channels are
+ * checked by {@link KeyedChannel}. A failure prints its seed; {@code -Dherald.model.seed=N} replays
+ * it, {@code -Dfaults.profile=long} runs a million steps.
  */
 @Tag("fast")
 class ChannelLedgerModelTest {
@@ -63,6 +63,19 @@ class ChannelLedgerModelTest {
     }
   }
 
+  @Test
+  void eachKeyIsDeliveredInOrder() {
+    Long replayed = Long.getLong("herald.model.seed");
+    long seed = replayed != null ? replayed : System.nanoTime();
+    for (int done = 0; done < STEPS; done += KeyedChannel.STEPS, seed++) {
+      try {
+        new KeyedChannel(seed).run();
+      } catch (RuntimeException | AssertionError e) {
+        throw new AssertionError("replay with -Dherald.model.seed=" + seed, e);
+      }
+    }
+  }
+
   private void run(long seed) {
     random =
         new Random(
@@ -72,7 +85,7 @@ class ChannelLedgerModelTest {
     var parking =
         new Limits.Parking(
             1 + random.nextInt(8), 10 + random.nextInt(200), 1 + random.nextInt(400));
-    limits = new Limits(300, 20_000, 600_000, random.nextInt(4) == 0, parking);
+    limits = new Limits(300, 20_000, 600_000, parking);
     model = new NaiveChannel(limits, 1_000_000);
     cursor = new StoredCursor();
     sampling = random.nextInt(4) == 0;
@@ -188,8 +201,8 @@ class ChannelLedgerModelTest {
       return;
     }
     boolean mustWait = taken < count && model.log.get((int) base + taken) > model.now;
-    newAreStuck = taken < count && !limits.isOrdered() && model.capacity() > 0;
-    if (taken < count && !sampling && !model.isHeldByOrder()) {
+    newAreStuck = taken < count && model.capacity() > 0;
+    if (taken < count && !sampling) {
       assertThat(mustWait).as("deferred message %d holds up others", base + taken).isFalse();
       assertThat(model.capacity()).as("why offset %d was not taken", base + taken).isZero();
     }
@@ -279,13 +292,10 @@ class ChannelLedgerModelTest {
     int max = random.nextInt(100);
     long[] taken = ledger.takeRedeliveries(max, newWait, model.now);
     int waiting = model.queue.size();
-    boolean isFirstWaiting = model.queue.contains(model.floor());
     model.fetch(taken);
     boolean isShared = newWait && !newAreStuck;
     assertThat(taken.length).isLessThanOrEqualTo(capacity);
-    if (limits.isOrdered()) {
-      assertThat(taken).hasSize(isFirstWaiting ? Math.min(max, capacity) : 0);
-    } else if (!isShared && !sampling) {
+    if (!isShared && !sampling) {
       assertThat(taken).hasSize(Math.min(Math.min(max, capacity), waiting));
     }
     for (long offset : taken) {
@@ -652,7 +662,7 @@ class ChannelLedgerModelTest {
     sampling = false;
     addConsumer(1000);
     for (int i = 0; ledger.ackFloor() < model.tail(); i++) {
-      assertThat(i).as("rounds of draining").isLessThan(limits.isOrdered() ? 1_000_000 : 10_000);
+      assertThat(i).as("rounds of draining").isLessThan(10_000);
       offer();
       scan();
       takeRedeliveries();

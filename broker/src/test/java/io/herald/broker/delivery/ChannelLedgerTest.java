@@ -154,7 +154,7 @@ class ChannelLedgerTest extends LedgerFixture {
     assertThat(ledger.readOffset()).isEqualTo(1000);
     offer(1);
     assertThat(delivered).containsExactly("1:0+2", "1:1000+1");
-    CursorState cursor = flushed(CursorState.START);
+    CursorState cursor = flushed(CursorState.startingAt(0));
     assertThat(cursor.unfinished()).isEqualTo(OffsetRanges.of(0, 2, 1000, 1001));
   }
 

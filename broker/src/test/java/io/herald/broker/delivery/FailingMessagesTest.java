@@ -26,7 +26,7 @@ class FailingMessagesTest {
   private static final long START = 1_000_000;
   private static final long TIMEOUT = 2_000;
   private static final Limits.Parking NEVER = new Limits.Parking(1_000_000, 1_000_000, 1);
-  private static final Limits LIMITS = new Limits(1_000_000, 900_000, 3_600_000, false, NEVER);
+  private static final Limits LIMITS = new Limits(1_000_000, 900_000, 3_600_000, NEVER);
 
   /** A consumer, with or without go-nsq's backoff. */
   private static final class Client {
@@ -93,7 +93,7 @@ class FailingMessagesTest {
 
   private void run(long seed) {
     random = new Random(seed * 0x9E3779B97F4A7C15L);
-    ledger = new ChannelLedger(LIMITS, CursorState.START, random);
+    ledger = new ChannelLedger(LIMITS, CursorState.startingAt(0), random);
     clients = IntStream.rangeClosed(0, random.nextInt(4)).mapToObj(this::client).toList();
     inFlightMax = clients.stream().mapToInt(client -> client.maxInFlight).sum();
     now = START;

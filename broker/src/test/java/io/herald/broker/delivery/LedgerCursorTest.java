@@ -50,11 +50,11 @@ class LedgerCursorTest extends LedgerFixture {
     var never = new Limits.Parking(count, count, count);
     ledger =
         new ChannelLedger(
-            new Limits(count, 900_000, 3_600_000, false, never), CursorState.START, new Random(1));
+            new Limits(count, 900_000, 3_600_000, never), CursorState.startingAt(0), new Random(1));
     long[] offsets = LongStream.range(0, count).toArray();
     long[] dues = LongStream.range(NOW + 1, NOW + 1 + count).toArray();
     ledger.offer(0, count, new Deferrals(offsets, dues), NOW, NOW, sink);
-    CursorState cursor = flushed(CursorState.START);
+    CursorState cursor = flushed(CursorState.startingAt(0));
     assertThat(cursor.pending().size()).isEqualTo(CursorChanges.CHANGED_MAX);
     assertThat(cursor.readTo()).isZero();
     assertThat(ledger.hasChanges()).isTrue();
@@ -67,15 +67,16 @@ class LedgerCursorTest extends LedgerFixture {
   /** With Cassandra, a write that seemed to fail may arrive after a later one. */
   @Test
   void aLateFlushLosesNoParkedMessage() {
-    Limits limits = new Limits(3, 900_000, 3_600_000, false, new Limits.Parking(1, 10, 100));
-    ledger = new ChannelLedger(limits, CursorState.START, new Random(1));
+    Limits limits = new Limits(3, 900_000, 3_600_000, new Limits.Parking(1, 10, 100));
+    ledger = new ChannelLedger(limits, CursorState.startingAt(0), new Random(1));
     long[] offsets = LongStream.range(0, 20).toArray();
     Deferrals all = new Deferrals(offsets, LongStream.of(offsets).map(n -> NOW + 9).toArray());
     ledger.offer(0, 10, all, NOW, NOW, sink);
     CursorAdvanced late = ledger.delta();
     ledger.deltaFailed();
     ledger.offer(10, 10, all, NOW, NOW, sink);
-    ledger = new ChannelLedger(limits, flushed(CursorState.START).apply(late), new Random(1));
+    ledger =
+        new ChannelLedger(limits, flushed(CursorState.startingAt(0)).apply(late), new Random(1));
     assertThat(ledger.deferredCount()).isEqualTo(1);
     assertThat(LongStream.range(1, 20)).allMatch(at -> ledger.parked().contains(at, NOW + 9));
   }
@@ -101,7 +102,7 @@ class LedgerCursorTest extends LedgerFixture {
     offer(6, 5, NOW + 700);
     ledger.finish(1, 1);
     ledger.requeue(1, 2, 300, NOW);
-    CursorState cursor = flushed(CursorState.START);
+    CursorState cursor = flushed(CursorState.startingAt(0));
     ledger.finish(1, 0); // never flushed, so it is redelivered
     ledger = ledgerFrom(cursor);
     delivered.clear();
@@ -122,17 +123,30 @@ class LedgerCursorTest extends LedgerFixture {
       ledger.requeue(1, 0, 0, NOW);
       redeliverAll(NOW);
     }
-    ledger = ledgerFrom(flushed(CursorState.START));
+    ledger = ledgerFrom(flushed(CursorState.startingAt(0)));
     consumer(1, 1);
     redeliverAll(NOW);
     assertThat(delivered).endsWith("1:0 x5", "1:0 x6");
   }
 
   @Test
+  void aMessageWhoseCancellationIsLostIsNotDeliveredEarly() {
+    consumer(1, 10);
+    assertThat(ledger.cancel(1, NOW + 700, NOW)).isTrue();
+    flushed(CursorState.startingAt(0)); // lost in a power failure
+    offer(3, 1, NOW + 700);
+    ledger = ledgerFrom(flushed(CursorState.startingAt(0)));
+    consumer(2, 10);
+    assertThat(ledger.takeRedeliveries(9, false, NOW)).contains(1);
+    assertThat(ledger.admit(1, true, NOW + 700, NOW)).isFalse();
+    assertThat(ledger.nextWakeMillis()).isEqualTo(NOW + 700);
+  }
+
+  @Test
   void messagesReadInALostFlushAreDeferredAgainOrSkipped() {
     consumer(1, 10);
     offer(1);
-    CursorState cursor = flushed(CursorState.START);
+    CursorState cursor = flushed(CursorState.startingAt(0));
     offer(3, 2, NOW + 700);
     flushed(cursor); // lost in a power failure
     offer(1);

@@ -40,11 +40,69 @@ class LedgerDeadLetterTest extends LedgerFixture {
   }
 
   @Test
+  void aReportedReasonAppliesToTheRequeueOfThatDeliveryOnly() {
+    consumer(1, 1);
+    offer(1);
+    ledger.reportFailure(0, 2, "first");
+    ledger.requeue(1, 0, 0, NOW);
+    deliverAndRequeue(1);
+    assertThat(ledger.hasDeadLetters()).as("the second failure has no reason").isFalse();
+    redeliverAll(NOW);
+    ledger.reportFailure(0, 2, "third");
+    assertThat(ledger.holds(1, 0)).isTrue();
+    ledger.requeue(1, 0, MINUTE, NOW);
+    assertThat(ledger.deadLetters().why(0)).isEqualTo("third");
+  }
+
+  @Test
+  void aReportedReasonAppliesToATimeoutButNotToAFin() {
+    consumer(1, 2);
+    offer(2);
+    ledger.reportFailure(0, 1, "slow");
+    ledger.reportFailure(1, 1, "recovered");
+    assertThat(ledger.finish(1, 1)).isTrue();
+    ledger.expire(NOW + 60 * MINUTE);
+    assertThat(ledger.deadLetters().take(9)).containsExactly(0);
+    assertThat(ledger.deadLetters().why(0)).isEqualTo("slow");
+  }
+
+  @Test
+  void aBurstOfDeadLettersKeepsItsReasons() {
+    int count = 100_000;
+    consumer(1, count);
+    offer(count);
+    for (int offset = 0; offset < count; offset++) {
+      ledger.reportFailure(offset, 1, "no such customer: " + offset);
+      ledger.requeue(1, offset, 0, NOW);
+    }
+    for (long offset : ledger.deadLetters().take(count)) {
+      assertThat(ledger.deadLetters().why(offset)).isEqualTo("no such customer: " + offset);
+      ledger.deadLetters().published(offset);
+    }
+    assertThat(ledger.ackFloor()).isEqualTo(count);
+  }
+
+  @Test
+  void reportedReasonsAreBoundedAndReleased() {
+    consumer(1, 15_000);
+    offer(15_000);
+    for (int offset = 0; offset < 15_000; offset++) {
+      ledger.reportFailure(offset, 9, "x".repeat(5000));
+    }
+    assertThat(ledger.deadLetters().heapBytes()).isBetween(20_000_000L, 21_000_000L);
+    for (int offset = 0; offset < 15_000; offset++) {
+      ledger.finish(1, offset);
+    }
+    ledger.delta();
+    assertThat(ledger.deadLetters().heapBytes()).isLessThan(1000);
+  }
+
+  @Test
   void deliveriesThatAFailoverInterruptsDoNotCountTowardsTheLimit() {
     ledger.limitAttempts(2);
     consumer(1, 1);
     offer(1);
-    CursorState stored = CursorState.START;
+    CursorState stored = CursorState.startingAt(0);
     for (int failover = 0; failover < 2; failover++) {
       stored = flushed(stored);
       ledger = ledgerFrom(stored);
@@ -65,7 +123,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
   void aFailureThatWasStoredCountsAfterACrash() {
     consumer(1, 1);
     offer(1);
-    CursorState stored = flushed(CursorState.START);
+    CursorState stored = flushed(CursorState.startingAt(0));
     ledger.removeConsumer(1);
     ledger = ledgerFrom(flushed(stored));
     ledger.limitAttempts(1);
@@ -79,7 +137,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     offer(1);
     ledger.requeue(1, 0, 0, NOW);
     deliverAndRequeue(1);
-    CursorState stored = flushed(CursorState.START);
+    CursorState stored = flushed(CursorState.startingAt(0));
     ledger.deadLetters().published(ledger.deadLetters().take(1)[0]);
     ledger = ledgerFrom(stored);
     ledger.limitAttempts(2);
@@ -149,7 +207,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     consumer(1, 1);
     assertThat(ledger.cancel(1, NOW + MINUTE, NOW)).isTrue();
     assertThat(ledger.cancel(0, 0, NOW)).as("due at once").isFalse();
-    CursorState stored = flushed(CursorState.START);
+    CursorState stored = flushed(CursorState.startingAt(0));
     ledger = ledgerFrom(stored);
     consumer(1, 9);
     assertThat(offer(3, 1, NOW + MINUTE)).isEqualTo(3);

@@ -28,8 +28,7 @@ class LedgerDeferralTest extends LedgerFixture {
   /** With Herald's clients, the first delay would be 90 s. */
   @Test
   void aFailedMessageDoesNotHoldUpAnOrderedTopicForLong() {
-    Limits ordered = new Limits(3, 900_000, 3_600_000, true);
-    ledger = new ChannelLedger(ordered, CursorState.START, new Random(1));
+    ledger = new ChannelLedger(LIMITS, CursorState.startingAt(0), new Random(1), Order.PARTITION);
     consumer(1, 1);
     offer(1);
     long now = NOW;
@@ -92,15 +91,15 @@ class LedgerDeferralTest extends LedgerFixture {
   @Test
   void dueTimesFromAnIncorrectClockAreIgnored() {
     long wrong = NOW + 31_536_000_000L;
-    Limits limits = new Limits(3, 900_000, 3_600_000, false, new Limits.Parking(1, 10, 100));
-    ledger = new ChannelLedger(limits, CursorState.START, new Random(1));
+    Limits limits = new Limits(3, 900_000, 3_600_000, new Limits.Parking(1, 10, 100));
+    ledger = new ChannelLedger(limits, CursorState.startingAt(0), new Random(1));
     long[] dues = {wrong + 9, wrong + 9, wrong + 9, NOW + 9, wrong + 9};
     Deferrals all = new Deferrals(new long[] {1, 2, 3, 4, 5}, dues);
     consumer(1, 10);
     ledger.offer(0, 4, all, wrong, wrong, sink);
     ledger.requeue(1, 0, 9, wrong);
 
-    ledger = new ChannelLedger(limits, flushed(CursorState.START), new Random(1));
+    ledger = new ChannelLedger(limits, flushed(CursorState.startingAt(0)), new Random(1));
     ledger.limitDelays(3_600_000, NOW);
     consumer(1, 10);
     delivered.clear();

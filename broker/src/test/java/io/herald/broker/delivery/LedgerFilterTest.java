@@ -73,8 +73,7 @@ class LedgerFilterTest extends LedgerFixture {
   /** Otherwise it would be fetched repeatedly. */
   @Test
   void aWaitingMessageInAnOrderedTopicIsNotFetchedForANonMatchingConsumer() {
-    Limits ordered = new Limits(3, 900_000, 3_600_000, true);
-    ledger = new ChannelLedger(ordered, CursorState.START, new Random(1));
+    ledger = new ChannelLedger(LIMITS, CursorState.startingAt(0), new Random(1), Order.PARTITION);
     ledger.filter(LedgerFilterTest::passed, false);
     consumer(1, 1, EVEN);
     offer(2);
@@ -108,7 +107,7 @@ class LedgerFilterTest extends LedgerFixture {
     offer(4);
     ledger.finish(1, 0);
     ledger.finish(1, 2);
-    ledger = ledgerFrom(flushed(CursorState.START));
+    ledger = ledgerFrom(flushed(CursorState.startingAt(0)));
     consumer(2, 100);
     redeliverAll(NOW);
     assertThat(delivered).endsWith("2:1 x1", "2:3 x1").hasSize(4);
@@ -130,7 +129,7 @@ class LedgerFilterTest extends LedgerFixture {
   }
 
   private void play(Random random) {
-    ledger = ledgerFrom(CursorState.START);
+    ledger = ledgerFrom(CursorState.startingAt(0));
     int kinds = 1 + random.nextInt(5);
     ledger.filter(offset -> 1L << (1 + offset % kinds), false);
     Map<Long, Integer> wishes = new HashMap<>();

@@ -16,7 +16,7 @@ import java.util.Random;
 abstract class LedgerFixture {
   static final long NOW = 1_000_000;
   static final long TIMEOUT = 60_000;
-  static final Limits LIMITS = new Limits(3, 900_000, 3_600_000, false);
+  static final Limits LIMITS = new Limits(3, 900_000, 3_600_000);
 
   final List<String> delivered = new ArrayList<>();
   final DeliverySink sink =
@@ -24,7 +24,7 @@ abstract class LedgerFixture {
   final RedeliverySink again =
       (consumer, offset, attempts) -> delivered.add(consumer + ":" + offset + " x" + attempts);
 
-  ChannelLedger ledger = ledgerFrom(CursorState.START);
+  ChannelLedger ledger = ledgerFrom(CursorState.startingAt(0));
 
   static ChannelLedger ledgerFrom(CursorState cursor) {
     return new ChannelLedger(LIMITS, cursor, new Random(1));

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class LedgerMemoryTest extends LedgerFixture {
   private static final int COUNT = 60_000;
   private static final long DELAY = 600_000;
-  private static final Limits WIDE = new Limits(1_000_000, 900_000, 3_600_000, false);
+  private static final Limits WIDE = new Limits(1_000_000, 900_000, 3_600_000);
 
   /** The delay of each message, by its offset; 0 = not deferred. */
   enum Delays {
@@ -47,7 +47,7 @@ class LedgerMemoryTest extends LedgerFixture {
 
   private final BitSet received = new BitSet();
   private final List<Long> held = new ArrayList<>();
-  private CursorState cursor = CursorState.START;
+  private CursorState cursor = CursorState.startingAt(0);
   private Delays delays = Delays.EQUAL;
   private MessageBatch log;
   private long now = NOW;

@@ -222,15 +222,7 @@ final class NaiveChannel {
       spare += consumer.held ? 0 : Math.max(0, consumer.readyCount - consumer.inFlight);
     }
     int free = spare - count(Where.FETCHING);
-    if (limits.isOrdered()) {
-      free = Math.min(free, 1 - count(Where.IN_FLIGHT) - count(Where.FETCHING));
-    }
     return paused ? 0 : Math.max(0, free);
-  }
-
-  /** Whether ordering prevents further reading. */
-  boolean isHeldByOrder() {
-    return limits.isOrdered() && !unfinished.isEmpty();
   }
 
   boolean everyConsumerSamples() {
@@ -274,10 +266,6 @@ final class NaiveChannel {
       throw new AssertionError(offset + " is not to be delivered any more");
     }
     Message message = unfinished.get(offset);
-    boolean isNext = message == null ? unfinished.isEmpty() : offset == floor();
-    if (limits.isOrdered() && (!isNext || count(Where.IN_FLIGHT) > 0)) {
-      throw new AssertionError(offset + " delivered before " + floor() + " is finished");
-    }
     if (message == null) {
       if (offset < read || isForeign(offset) || log.get((int) offset) > now) {
         throw new AssertionError(offset + " is not new, or new but not yet due, or foreign");
@@ -324,7 +312,6 @@ final class NaiveChannel {
       }
       long due = log.get((int) offset);
       if (due > now || parked.contains(offset, due)) {
-        assertThat(isHeldByOrder()).as("%d is deferred behind another", offset).isFalse();
         Message message = new Message(offset);
         message.due = due;
         move(message, parked.contains(offset, due) ? Where.PARKED : Where.DEFERRED);
@@ -366,7 +353,7 @@ final class NaiveChannel {
     return true;
   }
 
-  /** A REQ for a failed delivery, which initially blocks an ordered topic for a second. */
+  /** A REQ for a failed delivery. */
   boolean requeue(long consumer, long offset, long delay, int attemptsMaxNow) {
     if (!holds(consumer, offset)) {
       return false;
@@ -386,8 +373,7 @@ final class NaiveChannel {
       message.failures--;
       return false;
     }
-    long longest = limits.isOrdered() ? (long) (1_000 * Math.pow(2, message.attempts - 1)) : delay;
-    message.due = now + Math.min(Math.min(delay, longest), limits.maxReqTimeoutMillis());
+    message.due = now + Math.min(delay, limits.maxReqTimeoutMillis());
     move(message, Where.DEFERRED);
     return true;
   }
@@ -548,16 +534,10 @@ final class NaiveChannel {
 
   void fetch(long[] offsets) {
     for (long offset : offsets) {
-      if (limits.isOrdered()) {
-        assertThat(offset).as("first of the unfinished").isEqualTo(floor());
-        assertThat(queue.remove(offset)).as("%d waits", offset).isTrue();
-      } else {
-        boolean isUntried = isUntried(offset);
-        long first =
-            queue.stream().filter(at -> isUntried(at) == isUntried).findFirst().orElse(-1L);
-        assertThat(first).as("first of those that wait like it").isEqualTo(offset);
-        queue.remove(offset);
-      }
+      boolean isUntried = isUntried(offset);
+      long first = queue.stream().filter(at -> isUntried(at) == isUntried).findFirst().orElse(-1L);
+      assertThat(first).as("first of those that wait like it").isEqualTo(offset);
+      queue.remove(offset);
       move(unfinished.get(offset), Where.FETCHING);
     }
   }
@@ -612,8 +592,9 @@ final class NaiveChannel {
   SeekEffect seekEffect(long offset) {
     long replayed = 0;
     long skipped = 0;
-    for (long at = 0; at < Math.max(read, offset); at++) {
-      boolean isFinished = at < read && !unfinished.containsKey(at);
+    for (long at = 0; at < Math.max(tail(), offset); at++) {
+      boolean isFinished =
+          at < read ? !unfinished.containsKey(at) : remembered.cancelled.contains(at);
       replayed += isFinished && at >= offset ? 1 : 0;
       skipped += !isFinished && at < offset ? 1 : 0;
     }

@@ -17,8 +17,8 @@ public final class StoredCursor {
 
   private final RecordSerializer serializer = new RecordSerializer();
   private final List<CursorEvent> unsynced = new ArrayList<>();
-  private CursorState synced = CursorState.START;
-  private CursorState state = CursorState.START;
+  private CursorState synced = CursorState.startingAt(0);
+  private CursorState state = CursorState.startingAt(0);
 
   /** The stored state. */
   public CursorState state() {

@@ -41,6 +41,7 @@ final class ViewCheck {
               retired.dropped(),
               retired.skipped().count());
     }
+    assertThat(ledger.cancelledUnread()).containsExactlyElementsOf(model.remembered.cancelled);
     LedgerCounts ledgerCounts = view.counts();
     assertThat(ledgerCounts.against(stored, isFlushed)).isEmpty();
     assertThat(ledgerCounts.inFlight()).isEqualTo(model.count(Where.IN_FLIGHT));

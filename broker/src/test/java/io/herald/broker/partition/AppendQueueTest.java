@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 class AppendQueueTest {
   private static final int FRAME = MessageFrame.HEADER_BYTES + 6;
 
-  private final AppendQueue queue = new AppendQueue(1, 5 * FRAME, new DedupWindow(1000, 3));
+  private final AppendQueue queue =
+      new AppendQueue(1, 5 * FRAME, new DedupWindow(1000, 3, age -> true));
   private final TestInbox<AppendReply> publisher = TestInbox.create();
   private long lastToken;
 

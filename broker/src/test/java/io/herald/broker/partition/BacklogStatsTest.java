@@ -1,19 +1,32 @@
 package io.herald.broker.partition;
 
 import static io.herald.broker.stats.Count.DEFERRED;
+import static io.herald.broker.stats.Count.DEPTH;
 import static io.herald.broker.stats.Count.FINISHED;
 import static io.herald.broker.stats.Count.OLDEST;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.herald.broker.inspect.CancelMessage;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.redrive.FinishDeadLetters;
+import io.herald.broker.request.Applied;
+import io.herald.broker.request.ChannelAccess;
+import io.herald.broker.request.ChannelRequest;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.SeekResult;
 import io.herald.broker.stats.TopicStats;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -23,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 class BacklogStatsTest {
   private static final long LONG = 60_000;
   private static final long MILLI = 1_000_000;
+  private static final ChannelName C = new ChannelName("c");
 
   @TempDir private Path directory;
   private PartitionWorld world;
@@ -86,6 +100,65 @@ class BacklogStatsTest {
     world.expectAppended(world.append(due, List.of("later")));
     assertThat(oldest()).isZero();
     awaitOldest(due * MILLI, Long.MAX_VALUE);
+  }
+
+  /** There are more deferred messages than the channel tracks individually. */
+  @Test
+  void messagesThatAreFinishedBeforeTheyAreReadAreNotCounted() {
+    world.open("c");
+    world.publish("stays", "redriven", "stays");
+    world.expectAppended(
+        world.append(System.currentTimeMillis() + 10 * LONG, Collections.nCopies(1100, "later")));
+    awaitBacklog(3, 1100);
+    long first = seek(0).was();
+    world.apply(new FinishDeadLetters(0, C, List.of(first + 1)));
+    for (long offset : new long[] {first + 3, first + 1090, first + 1090}) {
+      world.apply(new CancelMessage(MessageId.of(0, offset), C));
+    }
+    awaitBacklog(2, 1098);
+    world.drain();
+    close();
+    start(true);
+    awaitBacklog(1100, 0); // unread deferred messages count as depth after a restart
+    assertThat(seek(first + 1103).skipped()).isEqualTo(1100);
+  }
+
+  @Test
+  void messagesForOtherChannelsAreNeitherTheOldestNorSkippedByASeek() {
+    world.open("c");
+    PublishMetadata redriven = PublishMetadata.UNKNOWN.to(new ChannelName("other"));
+    world.expectAppended(world.append(0, List.of("one", "two"), redriven));
+    long between = now() + MILLI;
+    Await.until("a millisecond has passed", () -> now(), now -> now > between);
+    world.publish("three");
+    awaitOldest(between, Long.MAX_VALUE);
+    assertThat(seek(seek(0).end()).skipped()).isOne();
+  }
+
+  /** The result of a seek, without moving the channel. */
+  private SeekResult seek(long offset) {
+    CompletableFuture<SeekResult> result = new CompletableFuture<>();
+    world.apply(
+        new ChannelRequest() {
+          @Override
+          public ChannelName channel() {
+            return C;
+          }
+
+          @Override
+          public void handle(ChannelAccess access, ReplyTarget replyTo) {
+            result.complete(SeekResult.from(access, offset));
+            replyTo.answer(Applied.INSTANCE);
+          }
+        });
+    return result.join();
+  }
+
+  private void awaitBacklog(long depth, long deferred) {
+    Await.until(
+        "depth and deferred are " + depth + " and " + deferred,
+        () -> List.of(world.stats("c").value(DEPTH), world.stats("c").value(DEFERRED)),
+        List.of(depth, deferred)::equals);
   }
 
   @Test

@@ -3,17 +3,21 @@ package io.herald.broker.partition;
 import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
 import io.herald.broker.connection.ConnectionMessage.Disconnect;
 import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.PartitionReply;
+import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -56,6 +60,54 @@ class ChannelLeaseTest {
       ownership.valid(false);
       world.append(0, List.of("late"));
       stays.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
+    }
+  }
+
+  @Test
+  void aDeposedTopicLeaderCannotMakeAStartingPartitionDeleteANewerChannel() {
+    try (PartitionWorld world = world()) {
+      world.start(false);
+      world.askAt(2, new CreateChannel(CHANNEL, List.of()));
+      world.publish("kept");
+      world.stop();
+      world.start(false);
+      world.tell(
+          new TopicPartition.Agree(new TopicOutline(1, Set.of(), false, false, TopicConfig.NONE)));
+      assertThat(world.subscribe("c", LONG).ready(5).consume(1)).containsExactly("kept");
+    }
+  }
+
+  @Test
+  void aDeposedTopicLeaderCannotMakeAStartingPartitionReopenADeletedChannel() {
+    try (PartitionWorld world = world()) {
+      world.start(false, "d");
+      world.askAt(1, new DeleteChannel(new ChannelName("d")));
+      world.publish("held");
+      assertThat(world.askedOfTopic()).isEmpty(); // skips the notice that no channel is left
+      world.stop();
+      world.start(false, "d");
+      world.askAt(2, new CreateChannel(CHANNEL, List.of()));
+      assertThat(world.subscribe("c", LONG).ready(5).consume(1)).containsExactly("held");
+    }
+  }
+
+  /** The next leader may have rewound a channel to these messages. */
+  @Test
+  void noSegmentIsDeletedWhenTheLeaseMayHaveExpired() throws Exception {
+    try (PartitionWorld world = world("--store=cassandra")) {
+      world.start(false, "c");
+      world.publish("one");
+      world.apply(new EmptyChannel(CHANNEL));
+      world.drain();
+      world.stop();
+      world.start(false, "c"); // seals the first segment
+      world.publish("two");
+      world.subscribe("c", LONG);
+      ownership.valid(false);
+      TestProbe<DiskKeeper.Command> keeper = world.kit.createTestProbe();
+      world.tell(new TopicPartition.DeleteFinished(1, Long.MAX_VALUE, keeper.ref()));
+      keeper.expectTerminated(world.partition(), TIMEOUT);
+      assertThat(world.storedLogs()).contains(world.id.segmentPersistenceId(1));
     }
   }
 

@@ -393,7 +393,7 @@ class ChannelSeekTest {
     Runnable backToBack =
         () -> {
           world.tell(new TopicPartition.CompactUnfinished(1, Long.MAX_VALUE, diskKeeper.ref()));
-          world.tell(new TopicPartition.Ask(seek, replyTo.ref()));
+          world.tell(new TopicPartition.Ask(seek, 0, replyTo.ref()));
         };
     world.tell(new TopicPartition.Resumed(backToBack));
     replyTo.expectMessageClass(PartitionReply.Answered.class);

@@ -10,10 +10,14 @@ import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
+import io.herald.broker.inspect.MessageFilter;
+import io.herald.broker.inspect.SearchMessages;
+import io.herald.broker.inspect.SearchMessages.SearchFound;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.Count;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -82,7 +86,15 @@ class CompactionTest {
       world.stop();
       world.start(false, "c");
       assertThat(world.subscribe("c", NO_TIMEOUT).ready(1).next().body()).isEqualTo(oldest);
+      assertThat(search(world, "ooo").hits()).hasSize(1);
     }
+  }
+
+  private static SearchFound search(PartitionWorld world, String text) {
+    MessageFilter filter = new MessageFilter(text, "", "", "");
+    var search =
+        new SearchMessages(0, SeekTarget.BEGINNING, Long.MAX_VALUE, filter, 10, 1 << 30, 10);
+    return (SearchFound) ((PartitionReply.Answered) world.ask(search)).answer();
   }
 
   /** The space can be freed, so no publish is rejected. */

@@ -7,21 +7,32 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.pattern.StatusReply;
 import io.herald.broker.channel.Channel;
+import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.Change.SettleMessages.Settled;
+import io.herald.broker.request.FailMessages;
+import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.topic.Topics;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Await;
+import java.lang.ref.WeakReference;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -57,6 +68,77 @@ class DeadLetterPublisherTest {
           TIMEOUT, () -> assertThat(world.stats("c").value(DEAD_LETTERED)).isEqualTo(1));
       c.expectNothing();
     }
+  }
+
+  /** Otherwise, the consumer's FIN could finish a redelivery after a failover. */
+  @Test
+  void deadLetteringByIdIsAnsweredOnlyWhenTheDeadLetterIsStored() {
+    try (PartitionWorld world =
+        PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
+      TestProbe<Topics.Command> topics = world.kit.createTestProbe();
+      world.shared.directory().openedBy(topics.ref());
+      world.start(false, "c");
+      TestConsumer c = world.subscribe("c", 60_000).ready(1);
+      world.publish("poison");
+      List<Long> ids = List.of(MessageId.of(0, c.next().offset()));
+      TestProbe<PartitionReply> caller = world.kit.createTestProbe();
+      FailMessages request =
+          new FailMessages(
+              new ChannelName("c"),
+              ids,
+              FailMessages.TCP_CONSUMER,
+              0,
+              Settlement.NEVER,
+              "no",
+              false);
+      c.channel().tell(new Channel.Ask(request, new ReplyTarget(0, caller.ref())));
+
+      expectLetter(topics).replyTo().tell(StatusReply.error("the disk is full"));
+      Topics.Publish retry = expectLetter(topics);
+      assertThat(letter(retry).reason()).isEqualTo("no");
+      caller.expectNoMessage(Duration.ofMillis(1));
+
+      retry.replyTo().tell(StatusReply.success(new Published(1, false)));
+      caller.expectMessage(TIMEOUT, new PartitionReply.Answered(0, new Settled(List.of())));
+    }
+  }
+
+  /** A full dead-letter topic can keep a request waiting indefinitely. */
+  @Test
+  void aWaitingRequestRetainsNoLaterOnesAndItsIdsAreLimited() throws Exception {
+    try (PartitionWorld world =
+        PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
+      world.shared.directory().openedBy(world.kit.<Topics.Command>createTestProbe().ref());
+      world.start(false, "c");
+      TestConsumer c = world.subscribe("c", 60_000).ready(1);
+      world.publish("poison");
+      long held = MessageId.of(0, c.next().offset());
+      TestProbe<PartitionReply> caller = world.kit.createTestProbe();
+      List<Long> ids = LongStream.range(held, held + 10_000).boxed().toList();
+      report(c, ids, Settlement.NEVER, caller);
+
+      WeakReference<FailMessages> answered = report(c, List.of(held), 0, caller);
+      caller.expectMessageClass(PartitionReply.Answered.class, TIMEOUT);
+      report(c, List.of(held), Settlement.NEVER, caller);
+      PartitionReply last = caller.receiveMessage(TIMEOUT);
+      Await.until(
+          "the answered request is garbage",
+          () -> {
+            System.gc();
+            return answered.get() == null;
+          },
+          isCollected -> isCollected);
+      assertThat(last).isInstanceOf(PartitionReply.Refused.class);
+    }
+  }
+
+  private static WeakReference<FailMessages> report(
+      TestConsumer holder, List<Long> ids, long delay, TestProbe<PartitionReply> caller) {
+    FailMessages request =
+        new FailMessages(
+            new ChannelName("c"), ids, FailMessages.TCP_CONSUMER, 0, delay, "no", false);
+    holder.channel().tell(new Channel.Ask(request, new ReplyTarget(0, caller.ref())));
+    return new WeakReference<>(request);
   }
 
   @Test

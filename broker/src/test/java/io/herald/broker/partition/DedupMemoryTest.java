@@ -20,7 +20,7 @@ class DedupMemoryTest {
   private final HeapBudget budget = new HeapBudget("keys", (long) KEYS * KEY_BYTES);
 
   private final class Partition {
-    final DedupWindow window = new DedupWindow(1000, KEYS);
+    final DedupWindow window = new DedupWindow(1000, KEYS, age -> true);
     final DedupMemory memory =
         new DedupMemory(new PartitionId(new TopicName("orders"), 1, 0), window, budget);
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.DiskReserve.Room;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.lease.PeerDisks;
+import io.herald.persistence.replicated.status.PeerDisks;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -26,8 +26,10 @@ import io.herald.broker.keeper.EventKeeper.Recovered;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.stats.Count;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.topic.TopicEvent;
@@ -47,6 +49,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
@@ -98,6 +101,51 @@ class FailingJournalTest {
   void anAppendThatIsNotStoredIsRejectedAndTheNextSucceeds() {
     PartitionWorld world = world(Limits.WIDE);
     refusesOneAppend(world, () -> journal.failNextPersisted(world.id.segmentPersistenceId(1)));
+  }
+
+  @Test
+  void statisticsWaitForAChannelThatIsLoadingItsCursor() throws Exception {
+    PartitionWorld world = world(Limits.WIDE);
+    world.start(false);
+    world.publish("held");
+    CompletableFuture<Done> started = new CompletableFuture<>();
+    CompletableFuture<Done> allowed = new CompletableFuture<>();
+    journal.withPolicy(
+        (id, operation) -> {
+          if (id.startsWith("cursor|")) {
+            started.complete(Done.getInstance());
+            allowed.join();
+          }
+          return ProcessingSuccess.getInstance();
+        });
+    CompletableFuture<Long> depth;
+    try {
+      world.tell(
+          new TopicPartition.Ask(
+              new CreateChannel(new ChannelName("c"), List.of()), 0, kit.system().ignoreRef()));
+      started.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+      depth =
+          world
+              .shared
+              .stats()
+              .channelsLoaded()
+              .thenApply(loaded -> world.stats("c").value(Count.DEPTH));
+    } finally {
+      allowed.complete(Done.getInstance());
+    }
+    assertThat(depth).succeedsWithin(TIMEOUT).isEqualTo(1L);
+  }
+
+  @Test
+  void statisticsDoNotWaitForACursorThatCannotBeRead() {
+    PartitionWorld world = world(Limits.WIDE);
+    journal.withPolicy(
+        (id, operation) ->
+            id.startsWith("cursor|") ? StorageFailure.create() : ProcessingSuccess.getInstance());
+    world.start(false, "c");
+    assertThat(world.ask(new PauseChannel(new ChannelName("c"), true)))
+        .isInstanceOf(PartitionReply.Refused.class);
+    assertThat(world.shared.stats().channelsLoaded()).isDone();
   }
 
   @Test

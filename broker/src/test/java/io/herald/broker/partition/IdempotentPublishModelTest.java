@@ -230,7 +230,7 @@ class IdempotentPublishModelTest {
   /** Recovers a fresh partition from the stored state. */
   private void recover() {
     store.recover();
-    DedupWindow window = new DedupWindow(windowMillis, keysMax);
+    DedupWindow window = new DedupWindow(windowMillis, keysMax, age -> true);
     queue = new AppendQueue(0, 20 * (MessageFrame.HEADER_BYTES + 1), window);
     queue.recovered(store.keys(now), now);
   }

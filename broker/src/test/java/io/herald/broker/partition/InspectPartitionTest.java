@@ -344,22 +344,22 @@ class InspectPartitionTest {
   void aListContinuesAfterTheMessagesAlreadySeen() {
     start(Limits.WIDE);
     world.open("c");
-    world.publish("0", "1", "2", "3", "4");
+    world.publish("in flight", "0", "1", "2", "3", "4");
     world.subscribe("c", LONG).ready(1).next();
 
-    ChannelPeek first = peek(PeekState.UNFINISHED, 3);
+    ChannelPeek first = peek(PeekState.READY, 3);
     assertThat(first.entries())
         .extracting(entry -> text(entry.message()))
         .containsExactly("0", "1", "2");
     assertThat(first.hasMore()).isTrue();
     assertThat(first.total()).isEqualTo(5);
-    ChannelPeek second = peek(PeekState.UNFINISHED, 3, first.seen());
+    ChannelPeek second = peek(PeekState.READY, 3, first.seen());
     assertThat(second.entries())
         .extracting(entry -> text(entry.message()))
         .containsExactly("3", "4");
     assertThat(second.entries()).extracting(Entry::before).containsExactly(3, 4);
     assertThat(second.hasMore()).isFalse();
-    assertThat(peek(PeekState.UNFINISHED, 3, 9).entries()).isEmpty();
+    assertThat(peek(PeekState.READY, 3, 9).entries()).isEmpty();
   }
 
   @Test

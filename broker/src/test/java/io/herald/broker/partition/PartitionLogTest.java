@@ -7,8 +7,8 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.keeper.EventKeeper;
+import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.cursor.DeferredSpan;
-import io.herald.persistence.leadership.SoleLeader;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -63,7 +63,7 @@ class PartitionLogTest {
         world.shared,
         world.id,
         SoleLeader.INSTANCE,
-        new DedupWindow(0, 0),
+        new DedupWindow(0, 0, age -> true),
         EventKeeper.replies(context, ManifestReplied::new));
   }
 

@@ -239,7 +239,7 @@ class PartitionModelTest {
   }
 
   private void recoverQueue() {
-    queue = new AppendQueue(0, 20 * FRAME, new DedupWindow(windowMillis, KEYS_MAX));
+    queue = new AppendQueue(0, 20 * FRAME, new DedupWindow(windowMillis, KEYS_MAX, age -> true));
     queue.recovered(store.keys(now), now);
   }
 

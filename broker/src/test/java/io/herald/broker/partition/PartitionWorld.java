@@ -21,27 +21,27 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
-import io.herald.broker.topic.KnownChannels;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.SoleLeader;
 import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.config.Settings;
 import io.herald.config.StoreSettings;
+import io.herald.lookup.announce.Listing;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
-import io.herald.persistence.leadership.Ownership;
-import io.herald.persistence.leadership.SoleLeader;
-import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -78,6 +78,7 @@ public final class PartitionWorld implements AutoCloseable {
   public final TestProbe<StatusReply<Done>> admin;
   private final TestProbe<Topic.Command> topic;
   private ActorRef<TopicPartition.Command> partition;
+  private long latestRevision;
   private Ownership ownership = SoleLeader.INSTANCE;
   private long lastToken;
   private boolean isOrdered;
@@ -162,9 +163,9 @@ public final class PartitionWorld implements AutoCloseable {
             writer.map(FailingOnce::new),
             log -> purgesFrom.thenCompose(go -> purge.purge(log)),
             new TopicDirectory(),
-            new BrokerStats(Instant.EPOCH),
+            new BrokerStats(Instant.EPOCH, 10_000),
             new TopicHeap(
-                new BrokerStats(Instant.EPOCH), new HeapBudget("topics", Long.MAX_VALUE), false),
+                new BrokerStats(Instant.EPOCH, 10_000), new HeapBudget("topics", 4L << 30), false),
             new HeapBudget("cache", limits.cacheBytes()),
             new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
             (log, from, to) -> {
@@ -175,10 +176,10 @@ public final class PartitionWorld implements AutoCloseable {
                       event ->
                           isLost.test(((MessagesAppended) event.event()).batch().baseOffset()));
             },
-            TopicListener.NO_OP,
-            KnownChannels.NONE,
+            new TopicListener() {},
+            anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
             1,
-            0);
+            () -> 0);
     this.publisher = kit.createTestProbe();
     this.admin = kit.createTestProbe();
     this.topic = kit.createTestProbe();
@@ -208,7 +209,7 @@ public final class PartitionWorld implements AutoCloseable {
             shared.listener(),
             shared.knownChannels(),
             shared.loops(),
-            millis);
+            () -> millis);
   }
 
   public PartitionWorld ownedBy(Ownership owner) {
@@ -235,6 +236,11 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   public void tell(TopicPartition.Command command) {
+    if (command instanceof TopicPartition.Agree agree) {
+      latestRevision = Math.max(latestRevision, agree.outline().revision());
+    } else if (command instanceof TopicPartition.Ask ask) {
+      latestRevision = Math.max(latestRevision, ask.revision());
+    }
     partition.tell(command);
   }
 
@@ -253,7 +259,7 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   /** Delays the deletion of logs until this completes. */
-  void purgeAfter(CompletableFuture<Done> start) {
+  public void purgeAfter(CompletableFuture<Done> start) {
     purgesFrom = start;
   }
 
@@ -304,8 +310,13 @@ public final class PartitionWorld implements AutoCloseable {
 
   /** Sends a request and returns the partition's reply. */
   public PartitionReply ask(PartitionRequest request) {
+    return askAt(latestRevision, request);
+  }
+
+  /** Sends a request as the topic did at a revision. It starts the partition at revision 0. */
+  PartitionReply askAt(long revision, PartitionRequest request) {
     TestProbe<PartitionReply> replyTo = kit.createTestProbe();
-    tell(new TopicPartition.Ask(request, replyTo.ref()));
+    tell(new TopicPartition.Ask(request, revision, replyTo.ref()));
     return replyTo.receiveMessage(TIMEOUT);
   }
 

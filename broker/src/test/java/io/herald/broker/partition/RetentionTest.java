@@ -32,7 +32,8 @@ class RetentionTest {
           0,
           List.of(),
           0,
-          Restores.NONE);
+          Restores.NONE,
+          0);
 
   private static Retention retention(long ageMillis, long bytesMax, long limitBytes) {
     Retention.Limit limit = new Retention.Limit("limit-bytes", limitBytes, false);

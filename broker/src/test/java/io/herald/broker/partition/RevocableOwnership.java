@@ -1,12 +1,10 @@
 package io.herald.broker.partition;
 
-import io.herald.persistence.leadership.Ownership;
-import java.util.concurrent.CompletableFuture;
+import io.herald.cluster.leadership.Ownership;
 
 /** An ownership that a test can revoke. */
 public final class RevocableOwnership implements Ownership {
   private final long epoch;
-  private final CompletableFuture<Void> loss = new CompletableFuture<>();
   private volatile boolean isValid = true;
 
   public RevocableOwnership(long epoch) {
@@ -20,7 +18,6 @@ public final class RevocableOwnership implements Ownership {
   /** Revokes the ownership permanently. */
   public void lose() {
     isValid = false;
-    loss.complete(null);
   }
 
   @Override
@@ -31,10 +28,5 @@ public final class RevocableOwnership implements Ownership {
   @Override
   public boolean isValid() {
     return isValid;
-  }
-
-  @Override
-  public void whenLost(Runnable task) {
-    var unused = loss.thenRun(task);
   }
 }

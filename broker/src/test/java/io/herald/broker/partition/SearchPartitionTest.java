@@ -149,7 +149,7 @@ class SearchPartitionTest {
   }
 
   private HistoryPart read(SeekTarget from) {
-    PartitionReply reply = world.ask(new ReadHistory(0, from));
+    PartitionReply reply = world.ask(new ReadHistory(0, from, false));
     return (HistoryPart) ((PartitionReply.Answered) reply).answer();
   }
 

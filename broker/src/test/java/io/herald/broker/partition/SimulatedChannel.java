@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.MemoryPressure;
+import io.herald.broker.delivery.Order;
 import io.herald.broker.delivery.ParkedMessages.Scan;
 import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.delivery.Proximity;
@@ -18,6 +19,7 @@ import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
@@ -83,7 +85,7 @@ final class SimulatedChannel {
     this.settings = settings;
     var parking =
         new Limits.Parking(1 + random.nextInt(3), 4 + random.nextInt(20), 1 + random.nextInt(100));
-    this.limits = new Limits(200, MAX_MSG_TIMEOUT, 600_000, settings.isOrdered(), parking);
+    this.limits = new Limits(200, MAX_MSG_TIMEOUT, 600_000, parking);
     this.log = log;
     this.random = random;
     open();
@@ -91,7 +93,9 @@ final class SimulatedChannel {
 
   private void open() {
     restarts++;
-    ledger = new ChannelLedger(limits, cursor.state(), new java.util.Random(random.nextLong()));
+    Order order = settings.isOrdered() ? Order.PARTITION : Order.NONE;
+    ledger =
+        new ChannelLedger(limits, cursor.state(), new java.util.Random(random.nextLong()), order);
     ledger.limitAttempts(settings.attemptsMax());
     ledger.ttl(settings.ttlMillis());
     storedFloor = ledger.ackFloor();
@@ -156,7 +160,16 @@ final class SimulatedChannel {
 
   // ---- new messages
 
+  /** Tells an ordered channel the keys of the messages that it has recovered. */
+  private void learn() {
+    long[] unknown = ledger.order().unknown(1 + random.nextInt(100));
+    long[] hashes = new long[unknown.length];
+    Arrays.fill(hashes, 1);
+    ledger.order().learn(unknown, hashes, unknown.length);
+  }
+
   private void read() {
+    learn();
     long at = ledger.readOffset();
     if (at == log.tail()) {
       return;

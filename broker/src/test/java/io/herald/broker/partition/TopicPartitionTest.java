@@ -15,6 +15,7 @@ import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
@@ -24,8 +25,12 @@ import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.stats.ChannelStats;
+import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
@@ -33,6 +38,7 @@ import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -293,6 +299,47 @@ class TopicPartitionTest {
     assertThat(c.ready(9).consume(2)).containsExactly("one", "two");
   }
 
+  /** The requests were held on another node during a failover. */
+  @Test
+  void lateRequestsDoNotUndoLaterChanges() {
+    world.askAt(5, new CreateChannel(C, List.of()));
+    world.publish("one");
+    world.tell(
+        new TopicPartition.Agree(new TopicOutline(4, Set.of(), false, false, TopicConfig.NONE)));
+    world.askAt(4, new DeleteChannel(C));
+    world.askAt(3, new PauseTopic(true));
+    var config = new TopicConfig(SettingValues.of(Map.of("ttl", "1ms")), Map.of());
+    world.askAt(2, new ApplyConfig(Set.of(), config));
+    assertThat(world.ask(new ShowConfig()))
+        .isEqualTo(
+            new PartitionReply.Answered(
+                0, new ConfigShown(Set.of(C), TopicConfig.NONE, TopicSpec.UNSPECIFIED)));
+    world.publish("two");
+    assertThat(world.subscribe("c", LONG).ready(9).consume(2)).containsExactly("one", "two");
+  }
+
+  @Test
+  void lateRequestsNeitherReopenADeletedChannelNorDropNewerMessages() {
+    ChannelName deleted = new ChannelName("d");
+    world.askAt(5, new CreateChannel(deleted, List.of()));
+    world.askAt(6, new DeleteChannel(deleted));
+    world.publish("held");
+    expectSuperseded(world.askAt(5, new CreateChannel(deleted, List.of())));
+    expectSuperseded(world.askAt(5, new ApplyConfig(Set.of(deleted), TopicConfig.NONE)));
+    expectSuperseded(world.askAt(5, new EmptyTopic()));
+    world.askAt(7, new CreateChannel(C, List.of()));
+    expectSuperseded(world.askAt(4, new EmptyChannel(C)));
+    assertThat(world.askAt(4, new ShowConfig())).isInstanceOf(PartitionReply.Answered.class);
+    assertThat(world.subscribe("c", LONG).ready(9).consume(1)).containsExactly("held");
+  }
+
+  private static void expectSuperseded(PartitionReply reply) {
+    assertThat(reply)
+        .isInstanceOfSatisfying(
+            PartitionReply.Refused.class,
+            refused -> assertThat(refused.reason()).hasMessageContaining("the topic has changed"));
+  }
+
   @Test
   void aChannelRecreatedDuringItsDeletionOpensFresh() {
     world.open("c");
@@ -368,9 +415,9 @@ class TopicPartitionTest {
   void aTopicCanBeDeletedWhileAChannelIsBeingCreated() {
     TestProbe<PartitionReply> creator = world.kit.createTestProbe();
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new CreateChannel(C, List.of()), creator.ref()));
+    world.tell(new TopicPartition.Ask(new CreateChannel(C, List.of()), 0, creator.ref()));
     world.tell(new TopicPartition.Delete(deleted.ref()));
-    world.tell(new TopicPartition.Ask(new PauseTopic(true), creator.ref()));
+    world.tell(new TopicPartition.Ask(new PauseTopic(true), 0, creator.ref()));
     assertThat(List.of(creator.receiveMessage(TIMEOUT), creator.receiveMessage(TIMEOUT)))
         .hasAtLeastOneElementOfType(PartitionReply.Refused.class)
         .contains(new PartitionReply.Answered(0, Applied.INSTANCE));
@@ -383,8 +430,8 @@ class TopicPartitionTest {
     world.open("c");
     TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new EmptyChannel(C), replyTo.ref()));
-    world.tell(new TopicPartition.Ask(new EmptyTopic(), replyTo.ref()));
+    world.tell(new TopicPartition.Ask(new EmptyChannel(C), 0, replyTo.ref()));
+    world.tell(new TopicPartition.Ask(new EmptyTopic(), 0, replyTo.ref()));
     world.tell(new TopicPartition.Delete(deleted.ref()));
     for (int n = 0; n < 2; n++) { // either may have been quicker than the deletion
       assertThat(replyTo.receiveMessage(TIMEOUT))
@@ -417,7 +464,7 @@ class TopicPartitionTest {
     long failures = StoreErrorLog.count();
     world.purgeAfter(CompletableFuture.failedFuture(new IOException("the store is away")));
     TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new DeleteChannel(C), replyTo.ref()));
+    world.tell(new TopicPartition.Ask(new DeleteChannel(C), 0, replyTo.ref()));
     Await.until("a deletion has failed", () -> StoreErrorLog.count() > failures);
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
     replyTo.receiveMessage(TIMEOUT);
@@ -435,7 +482,7 @@ class TopicPartitionTest {
     world.drain();
     world.purgeAfter(new CompletableFuture<>()); // the node stops before the cursor is deleted
     TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new DeleteChannel(C), replyTo.ref()));
+    world.tell(new TopicPartition.Ask(new DeleteChannel(C), 0, replyTo.ref()));
     assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     world.stop();
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));

@@ -11,6 +11,8 @@ import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
+import io.herald.broker.inspect.StoredMessage;
+import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException.Reason;
@@ -22,6 +24,8 @@ import io.herald.broker.seek.SeekChannel;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.error.ErrorCode;
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.io.IOException;
@@ -32,6 +36,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -189,6 +194,42 @@ class TopicRetentionTest {
     TestConsumer next = world.subscribe("c", LONG).ready(100);
     assertThat(next.consume(unfinished.size())).containsExactlyInAnyOrderElementsOf(unfinished);
     next.expectNothing();
+  }
+
+  @Test
+  void aCompactedMessageKeepsItsKeyAndHeaders() {
+    world.open("c");
+    TestConsumer consumer = world.subscribe("c", LONG).ready(2500);
+    Headers headers = Headers.ofAll("{\"a\":\"1\"}", 3).withKey("José", 3);
+    List<String> batch = List.of("before", "kept", "after");
+    long first =
+        world
+            .expectAppended(world.append(0, batch, PublishMetadata.UNKNOWN.with(headers)))
+            .firstId();
+    publish(0, 100);
+    for (int n = 0; n < 103; n++) {
+      Received message = consumer.next();
+      if (!message.body().equals("kept")) {
+        consumer.finish(message);
+      }
+    }
+    Await.until(
+        "every FIN is stored",
+        () -> countsOfC(),
+        seen -> seen.finished() == 102 && seen.cursor() == ChannelMessageCounts.Cursor.CURRENT);
+    configure("retention-age", "1ms");
+    Await.until("the message before it is gone", () -> traced(first).isEmpty());
+
+    world.stop();
+    world.start(false, "c");
+    assertThat(traced(first + 1).map(message -> message.key() + " " + message.headers()))
+        .contains("José {\"a\":\"1\"}");
+  }
+
+  private Optional<StoredMessage> traced(long id) {
+    return world.ask(new TraceMessage(id, 10)) instanceof PartitionReply.Answered answered
+        ? Optional.of(((TraceMessage.MessageTrace) answered.answer()).message())
+        : Optional.empty();
   }
 
   @Test

@@ -48,7 +48,7 @@ class MetricsHistoryTest {
 
   @Test
   void counterIncreasesBecomeRatesEvenIfSampledLate() {
-    BrokerStats stats = new BrokerStats(Instant.EPOCH);
+    BrokerStats stats = new BrokerStats(Instant.EPOCH, 10_000);
     TopicStats topic = stats.topic(new TopicName("t"));
     ChannelStats channel = topic.channel(new ChannelName("c"));
     MetricsHistory history = MetricsHistory.open(directory);

@@ -14,7 +14,7 @@ class PartitionedStatsTest {
   private static final TopicName ORDERS = new TopicName("orders");
   private static final ChannelName BILLING = new ChannelName("billing");
 
-  private final BrokerStats stats = new BrokerStats(Instant.EPOCH);
+  private final BrokerStats stats = new BrokerStats(Instant.EPOCH, 10_000);
 
   private static ClientStats client(String address) {
     return new ClientStats(address, ClientIdentity.unknown("a"), Instant.EPOCH);

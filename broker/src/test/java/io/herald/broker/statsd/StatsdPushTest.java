@@ -33,7 +33,7 @@ class StatsdPushTest {
   private static final Duration SHORT = Duration.ofMillis(100);
   private static final int DEADLINE_MILLIS = 20_000;
 
-  private final BrokerStats stats = new BrokerStats(Instant.now());
+  private final BrokerStats stats = new BrokerStats(Instant.now(), 10_000);
   private final BlockingQueue<String> warnings = new LinkedBlockingQueue<>();
   private final Logger logger = (Logger) LoggerFactory.getLogger(StatsdPush.class);
   private final AppenderBase<ILoggingEvent> appender =

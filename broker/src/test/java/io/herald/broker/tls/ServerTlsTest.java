@@ -6,19 +6,28 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.herald.broker.transport.TlsLayer;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOutboundHandlerAdapter;
+import io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.handler.ssl.SslHandler;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -26,6 +35,8 @@ import javax.net.ssl.SSLSession;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
 /** nsqd's TLS settings as a client sees them. The test generates its certificates. */
@@ -54,6 +65,61 @@ class ServerTlsTest {
       assertThat(connect(tls, CA.clientContext(), "TLSv1.3").getProtocol()).isEqualTo("TLSv1.3");
       assertThatThrownBy(() -> connect(tls, CA.clientContext(), "TLSv1.2"))
           .isInstanceOf(SSLException.class);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aClientThatRequestsKeyUpdatesMustReadTheReplies(boolean isReading) throws Exception {
+    try (ServerTls tls = start()) {
+      AtomicBoolean isStalled = new AtomicBoolean();
+      EmbeddedChannel server =
+          new EmbeddedChannel(
+              new ChannelOutboundHandlerAdapter() {
+                @Override
+                public void flush(ChannelHandlerContext context) {
+                  if (!isStalled.get()) {
+                    context.flush();
+                  }
+                }
+              },
+              new TlsLayer(tls.newEngine(), Runnable::run, LIMIT, any -> {}, any -> {}).handler());
+      var engine = CA.clientContext().createSSLEngine("127.0.0.1", 4150);
+      engine.setUseClientMode(true);
+      EmbeddedChannel client = new EmbeddedChannel(new SslHandler(engine));
+      for (int step = 0; step < 5; step++) {
+        transfer(client, server);
+        transfer(server, client);
+      }
+      assertThat(engine.getSession().getProtocol()).isEqualTo("TLSv1.3");
+      isStalled.set(!isReading);
+      for (int n = 0; n < 200; n++) {
+        engine.beginHandshake(); // with TLS 1.3, this requests a key update
+        client.writeOutbound(Unpooled.wrappedBuffer(new byte[1]));
+        transfer(client, server);
+        transfer(server, client);
+      }
+      assertThat(server.isOpen()).isEqualTo(isReading);
+      server.finishAndReleaseAll();
+      client.finishAndReleaseAll();
+    }
+  }
+
+  @Test
+  void aHandshakeInTinyFragmentsIsAborted() throws Exception {
+    try (ServerTls tls = start()) {
+      var layer = new TlsLayer(tls.newEngine(), Runnable::run, LIMIT, any -> {}, any -> {});
+      EmbeddedChannel server = new EmbeddedChannel(layer.handler());
+      String longHello = "160303000401007ff0";
+      server.writeInbound(
+          Unpooled.wrappedBuffer(HexFormat.of().parseHex(longHello + "160303000103".repeat(200))));
+      assertThat(server.isOpen()).isFalse();
+    }
+  }
+
+  private static void transfer(EmbeddedChannel from, EmbeddedChannel to) {
+    while (to.isOpen() && !from.outboundMessages().isEmpty()) {
+      to.writeInbound(from.<ByteBuf>readOutbound());
     }
   }
 

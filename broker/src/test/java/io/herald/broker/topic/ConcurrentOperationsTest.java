@@ -16,6 +16,7 @@ import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.TopicRequest;
@@ -35,6 +36,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -53,6 +55,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class ConcurrentOperationsTest {
   private static final int BURSTS = Volume.of(150, 5_000);
+  private static final String NO_ROOM = "cannot create more topics or channels";
   private static final TopicName TOPIC = new TopicName("orders");
   private static final List<ChannelName> CHANNELS =
       List.of(new ChannelName("a"), new ChannelName("b"), new ChannelName("c#ephemeral"));
@@ -88,7 +91,7 @@ class ConcurrentOperationsTest {
         PartitionWorld.embedded(
             directory, "unused", new Limits(64, 1 << 20, Duration.ofDays(1), 0));
     world.kit.spawn(UndeliveredResponder.create());
-    topics = world.kit.spawn(Topics.create(world.shared, Optional.empty(), 1, message -> {}));
+    topics = TopicFixtures.embedded(world);
   }
 
   @AfterEach
@@ -99,9 +102,10 @@ class ConcurrentOperationsTest {
   @Test
   void aTopicIsDeletedWhileItIsExpanded() {
     create();
-    var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 8, to.narrow()));
+    var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 8, false, to.narrow()));
     var deleted = send(to -> new Topics.DeleteTopic(TOPIC, to.narrow()));
-    assertThat(expanded.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
+    assertThat(expanded.receiveMessage(TIMEOUT))
+        .isEqualTo(StatusReply.success(new Expanded(8, 8, List.of())));
     assertThat(deleted.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
     assertThat(check()).hasSize(1);
   }
@@ -109,11 +113,77 @@ class ConcurrentOperationsTest {
   @Test
   void aSmallerExpansionDoesNotUndoALargerOne() {
     create();
-    var larger = send(to -> new Topics.ExpandTopic(TOPIC, 4, to.narrow()));
-    var smaller = send(to -> new Topics.ExpandTopic(TOPIC, 2, to.narrow()));
-    assertThat(larger.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
+    var larger = send(to -> new Topics.ExpandTopic(TOPIC, 4, false, to.narrow()));
+    var smaller = send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    assertThat(larger.receiveMessage(TIMEOUT))
+        .isEqualTo(StatusReply.success(new Expanded(4, 4, List.of())));
     assertThat(smaller.receiveMessage(TIMEOUT).toString()).contains("cannot shrink");
     assertThat(check()).hasSize(4);
+  }
+
+  @Test
+  void anExpansionSeesAnOrderThatIsStillBeingStored() {
+    create();
+    send(to -> new Topics.Ask(TOPIC, orderedBy("key"), to.narrow()));
+    var pinned = send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    assertThat(pinned.receiveMessage(TIMEOUT).toString()).contains("keyPartitions=1");
+  }
+
+  @Test
+  void ofAnExpansionAndAnOrderThatNeedsOnePartitionTheLaterIsRejected() {
+    create();
+    send(to -> new Topics.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
+    var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains("one partition, not 2");
+    send(to -> new Topics.Ask(TOPIC, orderedBy(""), to.narrow()));
+    send(to -> new Topics.ExpandTopic(TOPIC, 3, false, to.narrow()));
+    var ordered = send(to -> new Topics.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
+    assertThat(ordered.receiveMessage(TIMEOUT).toString()).contains("one partition, not 3");
+    assertThat(check()).hasSize(3);
+  }
+
+  private static TopicRequest orderedBy(String key) {
+    return Change.DeclareTopic.of(1, Map.of(), Map.of(CHANNELS.get(0), Map.of("order-by", key)));
+  }
+
+  @Test
+  void anExpansionNeedsMemoryForChannelsThatAreStillBeingStored() {
+    create();
+    Map<ChannelName, Map<String, String>> channels = new HashMap<>();
+    for (int n = 0; n < 300; n++) { // 4.4 GiB in 1,024 partitions
+      channels.put(new ChannelName("c" + n), Map.of());
+    }
+    var declaration = Change.DeclareTopic.of(1, Map.of(), channels);
+    send(to -> new Topics.Ask(TOPIC, declaration, to.narrow()));
+    var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 1024, false, to.narrow()));
+    assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains(NO_ROOM);
+  }
+
+  @Test
+  void aPartitionOpensAnEphemeralChannelOnlyIfThereIsMemory() {
+    create();
+    Await.until(
+        "a subscription is rejected",
+        () -> {
+          for (long channels = 1 << 20; channels > 0; ) { // fills the budget for a few seconds
+            channels /= world.shared.heap().refusal(TOPIC, 0, channels) == null ? 1 : 2;
+          }
+          var channel = new ChannelName("c" + consumers + "#ephemeral");
+          return send(to -> new Topics.Resubscribe(TOPIC, channel, 0, subscriber(to)))
+              .receiveMessage(TIMEOUT)
+              .toString()
+              .contains(NO_ROOM);
+        });
+  }
+
+  @Test
+  void aSubscriberNeedsMemoryForThePartitionsThatTheTopicOpensWith() {
+    send(to -> new Topics.CreateTopic(TOPIC, TopicSpec.of(4), to.narrow()));
+    var subscribed =
+        send(
+            to -> new Topics.Subscribe(TOPIC, CHANNELS.get(0), subscriber(to), count -> count < 4));
+    assertThat(subscribed.receiveMessage(TIMEOUT).toString()).contains("low on memory");
+    assertThat(check()).containsOnly(List.of());
   }
 
   @Test
@@ -165,7 +235,7 @@ class ConcurrentOperationsTest {
     return switch (operation) {
       case CREATE -> new Topics.CreateTopic(TOPIC, TopicSpec.of(2), to.narrow());
       case DELETE -> new Topics.DeleteTopic(TOPIC, to.narrow());
-      case EXPAND -> new Topics.ExpandTopic(TOPIC, random.nextInt(2, 5), to.narrow());
+      case EXPAND -> new Topics.ExpandTopic(TOPIC, random.nextInt(2, 5), false, to.narrow());
       case DECLARE -> ask.apply(Change.DeclareTopic.of(1, ttl, Map.of(CHANNELS.get(0), rate)));
       case PAUSE -> ask.apply(new Change.PauseTopic(random.nextBoolean()));
       case EMPTY -> ask.apply(new Change.EmptyTopic());
@@ -182,7 +252,7 @@ class ConcurrentOperationsTest {
       case EMPTY_CHANNEL -> ask.apply(new Change.EmptyChannel(channel));
       case CONFIGURE_CHANNEL -> ask.apply(new Change.ConfigChange(Optional.of(channel), rate));
       case SEEK -> ask.apply(new SeekChannel(channel, -1, ends, false));
-      case SUBSCRIBE -> new Topics.Subscribe(TOPIC, channel, subscriber(to));
+      case SUBSCRIBE -> new Topics.Subscribe(TOPIC, channel, subscriber(to), any -> true);
     };
   }
 

@@ -6,15 +6,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.herald.broker.keeper.LeaseLostException;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.partition.TopicPartition;
+import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
+import io.herald.testkit.Await;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,16 +30,8 @@ class DeposedTopicTest {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       var ownership = new RevocableOwnership(7);
       TestProbe<TopicPartition.Command> partition = world.kit.createTestProbe();
-      ActorRef<Topic.Command> topic =
-          world.kit.spawn(
-              LeaseLostException.expectedBy(
-                  Topic.create(
-                      world.shared,
-                      world.id.topic(),
-                      TopicSpec.of(1),
-                      ownership,
-                      context -> new ProbeHost(context.getSelf(), partition.ref()))));
-      topic.tell(new Topic.Delete());
+      ActorRef<Topic.Command> topic = spawn(world, ownership, partition);
+      topic.tell(new Topic.Delete(0));
       var delete = partition.expectMessageClass(TopicPartition.Delete.class, TIMEOUT);
 
       ownership.lose();
@@ -44,6 +40,68 @@ class DeposedTopicTest {
       assertThat(EmbeddedStore.of(world.kit.system()).highestSequenceNr("topic|orders").join())
           .isPositive();
     }
+  }
+
+  /** The gateway would resend the appends that a re-created topic has already stored. */
+  @Test
+  void aGatewayIsNotToldThatTheTopicIsGoneAfterTheLeaseHasExpired(@TempDir Path directory) {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
+      var ownership = new RevocableOwnership(7);
+      TestProbe<TopicPartition.Command> partition = world.kit.createTestProbe();
+      ActorRef<Topic.Command> topic = spawn(world, ownership, partition);
+      topic.tell(new Topic.Delete(0));
+      partition.expectMessageClass(TopicPartition.Delete.class, TIMEOUT);
+
+      ownership.lose();
+      TestProbe<Topic.Notice> gateway = world.kit.createTestProbe();
+      topic.tell(new Topic.Attach(false, TopicSpec.of(1), gateway.ref()));
+      topic.tell(Topic.Leave.INSTANCE);
+      partition.expectTerminated(topic, TIMEOUT);
+      gateway.ref().tell(new Topic.Refused("the first notice"));
+      gateway.expectMessageClass(Topic.Refused.class, TIMEOUT);
+    }
+  }
+
+  @Test
+  void aTransferWaitsForThePurge(@TempDir Path directory) {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
+      var slowPurge = new CompletableFuture<Done>();
+      world.purgeAfter(slowPurge);
+      TestProbe<TopicPartition.Command> partition = world.kit.createTestProbe();
+      ActorRef<Topic.Command> topic = spawn(world, new RevocableOwnership(7), partition);
+      topic.tell(new Topic.Delete(0));
+      var delete = partition.expectMessageClass(TopicPartition.Delete.class, TIMEOUT);
+      delete.replyTo().tell(Done.getInstance());
+      Await.until("the purge has begun", () -> slowPurge.getNumberOfDependents() > 0);
+
+      topic.tell(Topic.Leave.INSTANCE);
+      slowPurge.complete(Done.getInstance());
+      partition.expectMessage(TIMEOUT, Closed.INSTANCE);
+    }
+  }
+
+  private enum Closed implements TopicPartition.Command {
+    INSTANCE
+  }
+
+  private static ActorRef<Topic.Command> spawn(
+      PartitionWorld world,
+      RevocableOwnership ownership,
+      TestProbe<TopicPartition.Command> partition) {
+    Behavior<Topic.Command> topic =
+        LeadershipLostException.expectedBy(
+            Topic.create(
+                world.shared,
+                world.id.topic(),
+                ownership,
+                context -> new ProbeHost(context.getSelf(), partition.ref())));
+    var create = new Topic.Attach(true, TopicSpec.of(1), world.kit.system().ignoreRef());
+    return world.kit.spawn(
+        Behaviors.setup(
+            context -> {
+              context.getSelf().tell(create); // before the recovery can complete
+              return topic;
+            }));
   }
 
   private record ProbeHost(ActorRef<Topic.Command> topic, ActorRef<TopicPartition.Command> probe)
@@ -82,6 +140,8 @@ class DeposedTopicTest {
     public void deserted() {}
 
     @Override
-    public void closed(TopicState state) {}
+    public void closed(TopicState state) {
+      probe.tell(Closed.INSTANCE);
+    }
   }
 }

@@ -28,7 +28,6 @@ import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -78,7 +77,7 @@ class FailingRequestTest {
   void start() {
     world = PartitionWorld.embedded(directory, "unused", PartitionWorld.Limits.WIDE);
     world.kit.spawn(UndeliveredResponder.create());
-    topics = world.kit.spawn(Topics.create(world.shared, Optional.empty(), 1, message -> {}));
+    topics = TopicFixtures.embedded(world);
   }
 
   @AfterEach
@@ -102,6 +101,17 @@ class FailingRequestTest {
     StatusReply<PartitionResults> reply = ask(to -> new Topics.Ask(ORDERS, broken, to));
     assertThat(reply.getError()).hasMessageContaining("see the log");
     return ((BrokerException) reply.getError()).reason();
+  }
+
+  @Test
+  void aFailedTopicRestartsWithoutClientsAndIsNeverReportedMissing() {
+    publish(ORDERS);
+    Object before = world.shared.directory().find(ORDERS);
+    assertThat(refusal(new InPartition(true))).isEqualTo(Reason.OUTCOME_UNKNOWN);
+    Await.until("the topic has stopped", () -> world.shared.directory().find(ORDERS) != before);
+    StatusReply<PartitionResults> reply =
+        ask(to -> new Topics.Ask(ORDERS, new PartitionRequest.AwaitPartition(0), to));
+    assertThat(reply.isSuccess()).as("%s", reply).isTrue();
   }
 
   @Test

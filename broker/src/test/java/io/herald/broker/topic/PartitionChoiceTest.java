@@ -52,6 +52,16 @@ class PartitionChoiceTest {
   }
 
   @ParameterizedTest
+  @CsvSource({"a, , 4", "f, , 4", ", f, 4", ", , 4", ", , 5"})
+  void keysAndPublishersStayOnTheirPartitions(String key, String clientId, long connection) {
+    PublishOptions options = options(key, null);
+    String client = clientId == null ? "" : clientId;
+    TopicSpec larger = ORDERED.expanded(5, true).expanded(7, true);
+    assertThat(PartitionChoice.forConnection(larger, options, client, connection))
+        .isEqualTo(PartitionChoice.forConnection(ORDERED, options, client, connection));
+  }
+
+  @ParameterizedTest
   @CsvSource({
     // partition, key=, once=, of a plain topic, of an ordered topic
     " -1,  ,  , -1, 0",

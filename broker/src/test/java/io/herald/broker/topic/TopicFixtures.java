@@ -1,16 +1,31 @@
 package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
+import akka.stream.javadsl.Source;
+import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.shard.Shards;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
+import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
+import java.util.Optional;
 
-/** Opens topics whose partitions are simulated by a test. */
+/** Opens topics for tests, with real or simulated partitions. */
 public final class TopicFixtures {
   private TopicFixtures() {}
+
+  /** Runs real topics, as a node with an empty embedded store does. */
+  static ActorRef<Topics.Command> embedded(PartitionWorld world) {
+    var shards = new Shards(world.kit.system(), world.shared, SoleLeader.INSTANCE, Optional::empty);
+    shards.start(Source::empty).toCompletableFuture().join();
+    ActorRef<Topics.Command> topics =
+        world.kit.spawn(Topics.create(world.shared, shards, false, 1, message -> {}));
+    world.shared.directory().openedBy(topics);
+    return topics;
+  }
 
   /** Adds the topic to {@code directory}. */
   public static void open(

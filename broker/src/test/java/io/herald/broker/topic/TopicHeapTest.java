@@ -22,7 +22,7 @@ class TopicHeapTest {
   private static final long LATER = Duration.ofSeconds(11).toNanos();
   private static final TopicName ANY = new TopicName("any");
 
-  private final BrokerStats stats = new BrokerStats(Instant.EPOCH);
+  private final BrokerStats stats = new BrokerStats(Instant.EPOCH, 10_000);
   private final HeapBudget budget = new HeapBudget("topics", 100 * PARTITION_BYTES);
   private long now;
 

@@ -33,8 +33,9 @@ import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
+import io.herald.lookup.announce.Listing;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.lease.PeerDisks;
+import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
@@ -55,6 +56,7 @@ import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterAll;
@@ -201,7 +203,10 @@ class TopicsModelTest {
       }
       case 5 -> {
         ChannelName channel = new ChannelName("c");
-        ask("subscribe", name, to -> new Topics.Subscribe(name, channel, subscriber(to.narrow())));
+        ask(
+            "subscribe",
+            name,
+            to -> new Topics.Subscribe(name, channel, subscriber(to.narrow()), any -> true));
       }
       default -> {
         if (random.nextBoolean()) {
@@ -253,16 +258,26 @@ class TopicsModelTest {
 
   // ---- topics
 
-  private Behavior<Topic.Command> topic(
+  private Optional<Behavior<Topic.Command>> topic(
       TopicName name, boolean mayCreate, TopicSpec spec, ActorRef<Topics.Command> user) {
     if (random.nextInt(50) == 0) {
       steps.append(" bug at the start of ").append(name).append(',');
       hasBug = true;
       throw new IllegalStateException("a bug at the start of topic " + name);
     }
+    return start(name, mayCreate);
+  }
+
+  /** Returns a gateway, or starts the topic as the ShardHost does. */
+  private Optional<Behavior<Topic.Command>> start(TopicName name, boolean mayCreate) {
     SimulatedTopic played = new SimulatedTopic(name, mayCreate);
     running.add(played);
-    return Behaviors.<Object>setup(played::start).narrow();
+    Behavior<Topic.Command> behavior = Behaviors.<Object>setup(played::start).narrow();
+    if (isShared) {
+      return Optional.of(behavior);
+    }
+    played.behavior = behavior;
+    return Optional.empty();
   }
 
   /** A simulated topic with its partition. It acts only when the test tells it to. */
@@ -273,6 +288,7 @@ class TopicsModelTest {
     private final boolean mayCreate;
     private final Deque<Object> commands = new ArrayDeque<>();
     private ActorRef<Object> actor;
+    private Behavior<Topic.Command> behavior; // null for a gateway, and once it is spawned
     boolean isOpen;
     boolean isDeleting;
 
@@ -294,10 +310,18 @@ class TopicsModelTest {
     }
 
     void act(boolean isWell) {
+      if (behavior != null) {
+        kit.spawn(behavior);
+        behavior = null;
+      }
       int dice = isWell ? 99 : random.nextInt(100);
       Stored stored = store.getOrDefault(name, Stored.NO);
       if (dice < 4) {
         end("fails");
+        if (!isShared) {
+          topics.tell(new Topics.Failed(name));
+          var unused = TopicsModelTest.this.start(name, false);
+        }
       } else if (isDeleting
           || stored == Stored.HALF_DELETED
           || (stored == Stored.NO && !mayCreate && !isOpen)) {
@@ -325,7 +349,9 @@ class TopicsModelTest {
         opened.add(name);
         PartitionRef partition = new PartitionRef(0, actor.narrow(), true);
         tell(
-            "is open", new Topics.Opened(new OpenTopic(name, TopicSpec.of(1), List.of(partition))));
+            "is open",
+            new Topics.Opened(
+                new OpenTopic(name, TopicSpec.of(1), List.of(partition)), actor.narrow()));
       }
     }
 
@@ -382,16 +408,18 @@ class TopicsModelTest {
         Optional.empty(),
         null,
         directory,
-        new BrokerStats(Instant.EPOCH),
+        new BrokerStats(Instant.EPOCH, 10_000),
         new TopicHeap(
-            new BrokerStats(Instant.EPOCH), new HeapBudget("topics", Long.MAX_VALUE), false),
+            new BrokerStats(Instant.EPOCH, 10_000),
+            new HeapBudget("topics", Long.MAX_VALUE),
+            false),
         new HeapBudget("cache", 1 << 20),
         new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
         null,
-        TopicListener.NO_OP,
-        KnownChannels.NONE,
+        new TopicListener() {},
+        anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
         1,
-        0);
+        () -> 0);
   }
 
   /**

@@ -4,6 +4,7 @@ import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
+import io.herald.protocol.message.DedupKey;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,7 +56,7 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
    * An event as published. Events with equal content are interchangeable when tracking which were
    * stored.
    */
-  private record Content(String topic, Map<String, String> headers, ByteBuffer body) {}
+  private record Content(String topic, String key, Map<String, String> headers, ByteBuffer body) {}
 
   private record Sent(Content content, CompletableFuture<?> answer) {}
 
@@ -142,7 +143,8 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
     for (Event event : events) {
       byte[] body = event.getBody();
       Content content =
-          new Content(topicOf(event), published(event.getHeaders()), ByteBuffer.wrap(body));
+          new Content(
+              topicOf(event), keyOf(event), published(event.getHeaders()), ByteBuffer.wrap(body));
       batch.add(new Sent(content, stored.remove(content) ? DONE : send(content, body)));
     }
     stored = new ArrayList<>();
@@ -169,6 +171,12 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
     return BucketPath.escapeString(topic, headers, null, false, 0, 0, !hasTime);
   }
 
+  /** Other sources may set keys that Herald would reject, which must not block the sink. */
+  private static String keyOf(Event event) {
+    String key = event.getHeaders().get(NsqSource.KEY);
+    return key != null && DedupKey.isValid(key) ? key : "";
+  }
+
   private static Map<String, String> published(Map<String, String> headers) {
     String added = headers.get(NsqSource.ADDED);
     if (added == null) {
@@ -182,7 +190,10 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
 
   private CompletableFuture<?> send(Content content, byte[] body) {
     try {
-      return producer.send(Publication.of(content.topic, body).withHeaders(content.headers));
+      return producer.send(
+          Publication.of(content.topic, body)
+              .withPartitionKey(content.key)
+              .withHeaders(content.headers));
     } catch (IllegalArgumentException e) { // such as an invalid topic
       return CompletableFuture.failedFuture(e);
     }

@@ -42,6 +42,9 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
    */
   static final String ADDED = "nsqSource";
 
+  /** The header with the partition key, named as in Flume's Kafka source and sink. */
+  static final String KEY = "key";
+
   /**
    * The default client settings. They set no attempt limit, because agent crashes must not cause a
    * message to be dead-lettered.
@@ -140,6 +143,9 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
     for (Message message : batch) {
       Map<String, String> headers = new HashMap<>(message.headers());
       String added = add(headers, "topic", message.topic()) + add(headers, "id", message.id());
+      if (!message.partitionKey().isEmpty()) {
+        added += add(headers, KEY, message.partitionKey());
+      }
       headers.put(ADDED, added);
       headers.putIfAbsent("timestamp", Long.toString(message.publishedAt().toEpochMilli()));
       events.add(EventBuilder.withBody(message.body(), headers));

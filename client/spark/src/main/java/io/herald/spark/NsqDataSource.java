@@ -38,7 +38,8 @@ public final class NsqDataSource implements TableProvider, DataSourceRegister {
           .add("id", StringType, false)
           .add("timestamp", TimestampType, false)
           .add("headers", createMapType(StringType, StringType, false), false)
-          .add("value", BinaryType, false);
+          .add("value", BinaryType, false)
+          .add("key", StringType, true);
 
   @Override
   public String shortName() {

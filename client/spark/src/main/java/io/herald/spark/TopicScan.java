@@ -150,7 +150,8 @@ final class TopicScan implements Scan, Batch {
             UTF8String.fromString(message.id()),
             message.timestampNanos() / 1_000,
             map(message.headers()),
-            message.body()
+            message.body(),
+            message.partitionKey().isEmpty() ? null : UTF8String.fromString(message.partitionKey())
           });
     }
 

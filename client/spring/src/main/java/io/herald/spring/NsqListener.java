@@ -14,12 +14,12 @@ import java.lang.annotation.Target;
  * void bill(Order order, @Header("tenant") String tenant, Message message) { … }
  * }</pre>
  *
- * <p>The method may declare parameters for the {@link io.herald.client.Message}, the body, a single
- * {@code @Header} or all {@code @Headers}. The body can be a {@code String}, a {@code byte[]} or
- * any type that can be deserialized from JSON. The message is finished when the method returns, and
- * requeued if it throws anything but a {@link io.herald.client.NotRetryableException}. If the
- * method returns a {@code CompletionStage}, the message is finished or requeued when the stage
- * completes.
+ * <p>The method may declare parameters for the {@link io.herald.client.Message}, the body, the
+ * {@link PartitionKey}, a single {@code @Header} or all {@code @Headers}. The body can be a {@code
+ * String}, a {@code byte[]} or any type that can be deserialized from JSON. The message is finished
+ * when the method returns, and requeued if it throws anything but a {@link
+ * io.herald.client.NotRetryableException}. If the method returns a {@code CompletionStage}, the
+ * message is finished or requeued when the stage completes.
  */
 @Documented
 @Target(ElementType.METHOD)

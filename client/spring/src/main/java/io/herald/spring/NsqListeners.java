@@ -93,6 +93,12 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
         }
         type = list.getActualTypeArguments()[0];
       }
+      if (parameter.isAnnotationPresent(PartitionKey.class)) {
+        if (type != String.class) {
+          throw new IllegalStateException("a @PartitionKey must be a String: " + method);
+        }
+        return Message::partitionKey;
+      }
       if (parameter.isAnnotationPresent(Headers.class)) {
         return Message::headers;
       }

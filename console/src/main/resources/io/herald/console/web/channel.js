@@ -2,14 +2,17 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, count, duration, local, plural, rate} from './format.js';
-import {NSQD_ONLY, ask, change, recoveryNote, entry, charts, isNsqdOnly, messages, nodeLink, nodeName, pager, parts, path, pausing, query, sorter, time, traits} from './parts.js';
+import {NSQD_ONLY, ask, change, recoveryNote, entry, charts, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, query, sorter, time, traits} from './parts.js';
+import {deadLetters} from './dead.js';
+import {keys, orderNotice, orderStats} from './keys.js';
+import {STATES} from './message.js';
 import {settings} from './settings.js';
 
 const TABS = {
-  '': 'Consumers', nodes: 'Nodes', ready: 'Waiting', inflight: 'In flight', deferred: 'Deferred', dead: 'Dead letters',
-  replay: 'Replay', settings: 'Settings'
+  '': 'Consumers', nodes: 'Nodes', ready: 'Waiting', inflight: 'In flight', deferred: 'Deferred', keys: 'Keys',
+  dead: 'Dead letters', gave_up: 'Discarded', replay: 'Replay', settings: 'Settings'
 };
-const PEEKS = ['ready', 'inflight', 'deferred', 'dead'];
+const PEEKS = ['ready', 'inflight', 'deferred', 'gave_up'];
 
 export const title = page => page.names.join('/');
 export const view = page => `channel?${query({
@@ -29,7 +32,7 @@ export function draw(page, data) {
   const pause = pausing(data.parts, verb => page.run(() => change(`channel/${verb}`, {topic, channel: name})));
   const tab = page.query.tab || '';
   return html`
-    <div class="title"><h1><a href=${`topics/${path(topic)}`}>${topic}</a> / ${name}${pause.mark}</h1>
+    <div class="title"><h1><a href=${`topics/${path(topic)}`}>${topic}</a> / ${name}${pause.mark}${orderMark(channel, data.parts)}</h1>
       ${page.me.may_change ? html`<div class="actions">
         ${pause.buttons}
         <button class="do danger" @click=${() => empty(page, channel, data)}>Empty</button>
@@ -43,15 +46,19 @@ export function draw(page, data) {
       ${entry('Deferred', count(channel.deferred))}
       ${entry('Oldest', age(channel.oldest_at))}
       ${[...data.counters].reverse().map(label => entry(caption(label), count(channel[label])))}
+      ${orderStats(channel)}
     </dl>
+    ${orderNotice(page, channel)}
     ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['received', 'finished'], {count}, page.me.may_change ? seconds => pick(page, seconds) : undefined)}
     ${latencies(data.latencies)}
     <nav class="tabs">${Object.entries(TABS)
       .filter(([each]) => page.me.may_change || each !== 'replay')
+      .filter(([each]) => each !== 'gave_up' || channel.gave_up > 0 || tab === each)
+      .filter(([each]) => each !== 'keys' || channel.order_by || tab === each)
       .filter(([each]) => !isNsqdOnly(data) || each === '' || each === 'nodes')
       .map(([each, label]) => html`<a href=${`topics/${path(topic, name)}${each && `?tab=${each}`}`}
         aria-current=${tab === each ? 'true' : nothing}>${label}</a>`)}</nav>
-    ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(data.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab ? peek(page, data, tab) : consumers(page, data)}`;
+    ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(data.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab === 'dead' ? deadLetters(page) : tab === 'keys' ? keys(page, channel) : tab ? peek(page, data, tab) : consumers(page, data)}`;
 }
 
 const caption = label => label[0].toUpperCase() + label.slice(1).replaceAll('_', ' ');
@@ -89,25 +96,24 @@ function consumers(page, data) {
 /** The extra column for each message state. */
 const WHERE = {
   inflight: ['Consumer', message => html`${message.client_id}${message.attempts > 1 ? html` <span class="soft">attempt ${message.attempts}</span>` : nothing}`],
-  deferred: ['Due', message => time(message.deferred_until)],
-  dead: ['Dead-lettered', message => html`${time(message.dead_lettered_at)} <span class="soft">${message.reason}, ${plural(message.attempts, 'attempt')}</span>`]
+  deferred: ['Due', message => time(message.deferred_until)]
 };
 
+const ORDERED = ['State', message => html`${STATES[message.state]}${message.key ? html` <span class="soft">key ${message.key}</span>` : nothing}`];
+
 function peek(page, data, state) {
-  const [topic, channel] = page.names;
+  const [topic] = page.names;
   const list = data.messages?.messages ?? [];
-  const more = {
-    deferred: message => page.me.may_change ? html`<button class="do danger" @click=${() => cancel(page, message)}>Cancel delivery</button>` : nothing,
-    dead: message => page.me.may_change ? html`<button class="do" @click=${() => redriveOne(page, message)}>Redrive</button>` : nothing
-  }[state];
+  const more = message => state === 'deferred' && page.me.may_change
+    ? html`<button class="do danger" @click=${() => cancel(page, message)}>Cancel delivery</button>` : nothing;
   return html`
-    ${state === 'dead' && list.length && page.me.may_change ? html`<div class="bar">
-      <button class="do" @click=${() => redriveAll(page, list[0])}>Redrive all to ${channel}</button>
-      <span class="soft">These messages reached max-attempts without being finished.</span></div>` : nothing}
+    ${state === 'gave_up' ? html`<p class="soft">go-nsq or pynsq finished these messages at their sixth attempt, probably without processing them.
+      To stop this, set MaxAttempts (go-nsq) or max_tries (pynsq) to 0, and set max-attempts in this channel's settings.
+      To recover them, publish them again or replay the channel. The latest 100 per partition are listed, until it restarts or moves.</p>` : nothing}
     ${data.messages ? part(page, state, data.messages) : nothing}
-    ${list.length ? messages(page, topic, list, {more, where: WHERE[state]}) : data.messages?.skip ? nothing : html`<p class="soft">${{
+    ${list.length ? messages(page, topic, list, {more, where: state === 'ready' && data.channel.order_by ? ORDERED : WHERE[state]}) : data.messages?.skip ? nothing : html`<p class="soft">${{
       ready: 'No messages are waiting.', inflight: 'No messages are in flight.', deferred: 'No messages are deferred.',
-      dead: 'No dead letters. A message is dead-lettered when it reaches the max-attempts setting.'}[state]}</p>`}`;
+      gave_up: 'No such messages are stored.'}[state]}</p>`}`;
 }
 
 /** The position in a long list, with pagination links. */
@@ -123,36 +129,6 @@ function part(page, state, {skip, messages: {length: shown}, total, next}) {
 const cancel = (page, {id}) => page.run(() => change('channel/cancel', {topic: page.names[0], channel: page.names[1], id}), {
   done: outcome => Object.values(outcome.answers).some(data => data.cancelled)
     ? `Message ${id} was canceled.` : `Message ${id} became due before it could be canceled.`});
-
-const redrive = (page, what, done) =>
-  page.run(() => change('channel/redrive', {topic: page.names[0], channel: page.names[1], ...what}), {done});
-
-/** How many messages nodes have redriven or would redrive, and whether there are more. */
-function redriveTotals(outcome) {
-  const answers = Object.values(outcome.answers);
-  return {
-    sent: plural(answers.reduce((sum, data) => sum + data.redriven, 0), 'message'),
-    more: answers.some(data => data.more)
-  };
-}
-
-const redriveOne = (page, {id}) => redrive(page, {id}, outcome =>
-  `${redriveTotals(outcome).sent} redriven. If processing fails again, it will reappear here.`);
-
-async function redriveAll(page, one) {
-  const all = {limit: 10000};
-  const counted = await redrive(page, {...all, dry_run: true});
-  if (!counted) return;
-  const {sent, more} = redriveTotals(counted);
-  const given = await ask({
-    title: `Redrive ${sent} to ${page.names[1]}`,
-    text: `${more ? 'This is the maximum for one redrive; more remain. ' : ''}They will be delivered immediately. To test your consumers first, redrive only one; it returns here if it fails again.`,
-    first: 'Redrive only one',
-    action: `Redrive ${sent}`
-  });
-  if (given?.first) redriveOne(page, one);
-  else if (given) redrive(page, all, outcome => `${redriveTotals(outcome).sent} redriven.${redriveTotals(outcome).more ? ' More remain.' : ''}`);
-}
 
 /** Clicking the graph selects the time to replay from. */
 function pick(page, seconds) {

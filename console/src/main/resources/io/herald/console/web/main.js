@@ -2,7 +2,7 @@
 
 import {html, nothing, render} from './lib/lit-html/lit-html.js';
 import {moment} from './format.js';
-import {call, missed, named, nameIn, names, nodeName, path, problems, query} from './parts.js';
+import {call, cluster, missed, named, nameIn, names, nodeName, path, problems, query} from './parts.js';
 import * as overview from './overview.js';
 import * as topics from './topics.js';
 import * as topic from './topic.js';
@@ -157,7 +157,9 @@ async function run(action, {done, next, gone = false} = {}) {
     const undone = missed(outcome?.problems);
     if (next === undefined) listen();
     else navigate(next, gone);
-    notify(undone ? `Failed on some nodes: ${undone}` : typeof done === 'function' ? done(outcome) : done, Boolean(undone));
+    const warnings = new Set(Object.values(outcome?.answers ?? {}).flatMap(answer => answer?.warnings ?? []));
+    const result = undone ? `Failed on some nodes: ${undone}` : typeof done === 'function' ? done(outcome) : done;
+    notify([result, ...[...warnings].map(warning => `Warning: ${warning}`)].filter(Boolean).join(' '), Boolean(undone));
     return outcome;
   } catch (failure) {
     notify(failure.message, !failure.isCanceled);
@@ -282,7 +284,7 @@ function find() {
     const turn = ++asked;
     const text = input.target.value.trim();
     const answer = text
-      ? await call(`view/find?${query({q: text, limit})}`).catch(failure => ({total: 0, places: [], problems: [{node: 'this node', problem: failure.message}]}))
+      ? await call(`view/find?${query({q: text, limit})}`).catch(failure => ({total: 0, places: [], problems: [{node: 'this node', message: failure.message}]}))
       : {total: 0, places: [], problems: []};
     if (turn === asked) {
       ({places, total} = answer);
@@ -341,6 +343,7 @@ async function identify() {
   if (me.version && me.version !== now.version) location.reload(); // the node has been upgraded
   me = now;
   Object.assign(names, me.names);
+  cluster.hasIndependentNodes = me.has_independent_nodes;
   if (problem === 'login') {
     problem = '';
     listen();

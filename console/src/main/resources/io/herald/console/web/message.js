@@ -1,17 +1,19 @@
 // One message and its timeline.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
+import {failures} from './dead.js';
 import {duration, plural} from './format.js';
-import {ask, body, change, entry, path, query} from './parts.js';
+import {ask, body, change, entry, headerParameters, path, query} from './parts.js';
 
-const STATES = {
+export const STATES = {
   waiting: 'waiting for a consumer', fetching: 'being read for a consumer', in_flight: 'in flight',
   deferred: 'deferred', finished: 'finished', dead_lettered: 'dead-lettered',
   dead_lettering: 'being moved to the dead-letter topic', expired: 'expired before delivery', unread: 'not reached yet',
-  held: 'held because the topic is paused', before_start: 'older than the channel'
+  held: 'held because the topic is paused', before_start: 'older than the channel',
+  waiting_for_key: 'waiting for an earlier message with the same key', blocked: 'failed and blocking its key'
 };
 const GOOD = /finish/;
-const BAD = /time|requeue|dead|expire/;
+const BAD = /time|requeue|dead|expire|block/;
 
 export const title = page => `Message ${page.names[1]}`;
 export const view = page => `message?${query({topic: page.names[0], id: page.names[1], body: 'full'})}`;
@@ -27,8 +29,10 @@ export function draw(page, data) {
     <dl class="facts">
       ${entry('Topic', html`<a href=${`topics/${path(topic)}`}>${topic}</a>`)}
       ${entry('Partition', data.partition)} ${entry('Offset', data.offset)} ${entry('Size', `${data.size} B`)}
+      ${data.key ? entry('Key', data.key) : nothing}
       ${traceId ? entry('Trace ID', traceId) : nothing}
     </dl>
+    ${failures(page, data)}
     <ol class="timeline">
       ${event({at: data.published_at, good: true, text: data.only_for ? `Redriven to ${data.only_for}` : data.published_by === 'unknown' ? 'Published' : `Published by ${data.published_by}`}, published)}
       ${data.channels.filter(channel => channel.state !== 'other_channel').flatMap(channel => steps(topic, channel)).sort((a, b) => when(a) - when(b)).map(step => event(step, published))}
@@ -42,34 +46,34 @@ export function draw(page, data) {
     ${data.body_truncated || !page.me.may_change ? nothing : html`<p><button class="do" @click=${() => again(page, topic, data)}>Publish again</button></p>`}`;
 }
 
-async function again(page, topic, {headers, body: text, body_encoding: encoding}) {
+async function again(page, topic, {key, headers, body: text, body_encoding: encoding}) {
   const sure = await ask({
     title: 'Publish this message again', action: 'Publish',
-    text: `All channels of ${topic} will receive a new message with the same body${headers ? ' and headers' : ''}.`
+    text: `All channels of ${topic} will receive a new message with the same ${new Intl.ListFormat('en').format(['body', key && 'key', headers && 'headers'].filter(Boolean))}.`
   });
   const copy = encoding === 'base64' ? Uint8Array.from(atob(text), each => each.charCodeAt(0)) : text;
-  if (sure) page.run(() => change('pub', {topic, ext: JSON.stringify(headers)}, {body: copy}), {done: 'The message was published again.'});
+  if (sure) page.run(() => change('pub', {topic, key, ...headerParameters(Object.entries(headers ?? {}))}, {body: copy}), {done: 'The message was published again.'});
 }
 
 const when = step => step.at ? new Date(step.at).getTime() : Infinity;
 
 /** What has happened to the message in one channel, and where it is there now. */
 function steps(topic, channel) {
-  const link = html`<a href=${`topics/${path(topic, channel.channel)}`}>${channel.channel}</a>`;
+  const tab = ['waiting_for_key', 'blocked'].includes(channel.state) ? '?tab=keys' : '';
+  const link = html`<a href=${`topics/${path(topic, channel.channel)}${tab}`}>${channel.channel}</a>`;
   const events = (channel.timeline || []).map(each => ({
     at: each.at,
     good: GOOD.test(each.event),
     bad: BAD.test(each.event),
     text: html`${link}: ${each.event.replaceAll('_', ' ')}${each.client_id ? ` (${each.client_id} at ${each.remote_address})` : ''}${each.attempts > 1 ? `, attempt ${each.attempts}` : ''}`
   }));
-  const isInTimeline = events.length && channel.state === 'finished';
+  const isInTimeline = events.length && (channel.state === 'finished' || channel.timeline.at(-1).event === 'dead_lettered' && channel.state === 'dead_lettered');
   if (!isInTimeline) {
     events.push({
       at: channel.since || (channel.finished_at !== 'unknown' && channel.finished_at) || undefined,
       good: channel.state === 'finished',
-      bad: channel.state === 'dead_lettered' || channel.state === 'expired',
-      text: html`${link}: ${STATES[channel.state] || channel.state}${channel.client_id ? ` (${channel.client_id} at ${channel.remote_address})` : ''}${channel.attempts ? `, ${plural(channel.attempts, 'attempt')}` : ''}${channel.deferred_until ? ` until ${new Date(channel.deferred_until).toLocaleString()}` : ''}${
-        channel.state === 'dead_lettered' ? html`; listed under <a href=${`topics/${path(topic, channel.channel)}?tab=dead`}>dead letters</a> unless it has been redriven` : nothing}`
+      bad: ['dead_lettered', 'expired', 'blocked'].includes(channel.state),
+      text: html`${link}: ${STATES[channel.state] || channel.state}${channel.client_id ? ` (${channel.client_id} at ${channel.remote_address})` : ''}${channel.attempts ? `, ${plural(channel.attempts, 'attempt')}` : ''}${channel.deferred_until ? ` until ${new Date(channel.deferred_until).toLocaleString()}` : ''}`
     });
   }
   return events;

@@ -35,7 +35,29 @@ export const traits = client => [
 
 /** The name of a row's topic or channel, as a link. */
 export const linked = row => html`<a href=${`topics/${row.channel ? path(row.topic, row.channel) : path(row.topic)}`}>${row.channel || row.topic}</a>${
-  row.paused ? html`<span class="mark">paused</span>` : nothing}`;
+  row.paused ? html`<span class="mark">paused</span>` : nothing}${orderMark(row)}`;
+
+/** Properties of the cluster that affect several pages. */
+export const cluster = {hasIndependentNodes: false};
+
+const orderText = row => row.order_by ? `ordered by ${row.order_by}` : row.ordered ? 'ordered' : '';
+
+/**
+ * The badges of an ordered topic or channel.
+ *
+ * @param byNode each node's part of it, to show differences between independent nodes
+ */
+export function orderMark(row, byNode = {}) {
+  const text = orderText(row);
+  if (!text) return nothing;
+  const same = Object.keys(byNode).filter(node => orderText(byNode[node]) === text);
+  const only = same.length < Object.keys(byNode).length ? ` only on ${same.map(nodeName).join(', ')}` : '';
+  const isPerNode = cluster.hasIndependentNodes;
+  return html`<span class="mark ${only ? '' : 'soft'}" title=${isPerNode ? 'Messages that are published to different nodes are not ordered relative to each other.' : nothing}>${
+    text}${only || (isPerNode ? ' per node' : '')}</span>${
+    row.blocked_keys ? html`<span class="mark urgent">${count(row.blocked_keys)} blocked</span>` : nothing}${
+    row.limit_reached ? html`<span class="mark urgent">limit reached</span>` : nothing}`;
+}
 
 /**
  * The paused badge of a topic or channel, and the pause buttons. Independent nodes can differ, because
@@ -57,11 +79,14 @@ export function pausing(byNode, act) {
 /** A row's consumer count, highlighted if messages are waiting and there is no consumer. */
 export const consumers = row => html`<td class="n ${row.consumers || !row.waiting ? '' : 'notice'}">${count(row.consumers)}</td>`;
 
-/** Builds a query string, omitting empty values. */
+/** Builds a query string, omitting empty values. An array repeats its parameter, even for an empty element. */
 export function query(parameters) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '');
-  return new URLSearchParams(given).toString();
+  return new URLSearchParams(given.flatMap(([name, value]) => [value].flat().map(each => [name, each]))).toString();
 }
+
+/** The publish parameters for a list of header names and values. */
+export const headerParameters = headers => Object.fromEntries(headers.map(([name, value]) => [`header.${name}`, [value]]));
 
 /** A time in the user's time zone, with the exact value on hover; a dash if there is none. */
 export function time(value) {
@@ -93,11 +118,49 @@ export async function call(target, options = {}) {
   return json;
 }
 
+/**
+ * The last result of a query that reads stored messages. Reading can be expensive, so it is not part of the
+ * page's stream: it is repeated at most every 2 s, and takes at most a twentieth of the time.
+ *
+ * @param key identifies the query; a result for another key is discarded
+ * @return {value} or {failure}, or neither before the first response
+ */
+export function polled(page, name, key, read) {
+  const all = page.state.polled ??= {};
+  const poll = all[name]?.key === key ? all[name] : all[name] = {key, dueAt: 0, turn: 0};
+  if (Date.now() >= poll.dueAt) {
+    const start = Date.now();
+    const turn = ++poll.turn;
+    poll.dueAt = Infinity;
+    read().then(value => ({value, failure: undefined}), failure => ({failure})).then(result => {
+      if (turn !== poll.turn) return;
+      Object.assign(poll, result, {dueAt: Date.now() + Math.max(1500, 20 * (Date.now() - start))});
+      page.update();
+    });
+  }
+  return poll;
+}
+
+/** Repeats the page's polled queries immediately, after a change. */
+export function pollAgain(page) {
+  Object.values(page.state.polled ?? {}).forEach(poll => { poll.dueAt = 0; });
+  page.update();
+}
+
+/** The nodes that are missing from a result about a channel, except those that do not have the channel. */
+export const unanswered = result => missed(result?.problems.filter(problem => problem.code !== 'CHANNEL_NOT_FOUND'));
+
 /** Confirmation dialogs for irreversible changes, by endpoint. Pages with more context show their own. */
 const CONFIRMATIONS = {
   'channel/cancel': ({channel, id}) => ({
     title: 'Cancel a deferred message', text: `Message ${id} will not be delivered to ${channel}.`, action: 'Cancel the message'
   }),
+  'channel/unblock': ({channel, id, action}) => action === 'skip' && {
+    title: id ? 'Skip a blocked message' : 'Skip all blocked messages',
+    text: id ? `Message ${id} will be dead-lettered, and ${channel} will deliver the messages behind it.`
+      : `They will be dead-lettered, and ${channel} will deliver the messages behind them.`,
+    action: 'Skip'
+  },
   'topic/delete': ({topic, name_only}) => name_only && {
     title: `Delete topic ${topic}`, text: 'No known node has it, so only its name is removed.', action: 'Delete'
   },
@@ -264,7 +327,7 @@ export const parts = (byNode, [incoming, rateOf]) => html`<div class="scroll"><t
   <thead><tr><th>Node</th><th class="n">${incoming}</th><th class="n">Finished</th><th class="n">Waiting</th>
     <th class="n wide">In flight</th><th class="n wide">Deferred</th><th class="n wide">Oldest</th><th class="n">Consumers</th></tr></thead>
   <tbody>${Object.entries(byNode).map(([node, part]) => html`<tr>
-    <td class="name">${nodeLink(node)}${part.paused ? html`<span class="mark">paused</span>` : nothing}</td>
+    <td class="name">${nodeLink(node)}${part.paused ? html`<span class="mark">paused</span>` : nothing}${orderMark(part)}</td>
     <td class="n">${rateOf(part)}</td>
     <td class="n">${rate(part.finished_per_second)}</td>
     <td class="n">${count(part.waiting)}</td>
@@ -296,7 +359,7 @@ export function pager(page, total, shown, limit = 50) {
 }
 
 /** Node failures, on one line. */
-export const missed = (list = []) => list.map(each => `${nodeName(each.node)}: ${each.problem}`).join('; ');
+export const missed = (list = []) => list.map(each => `${nodeName(each.node)}: ${each.message}`).join('; ');
 
 /** Shows node failures on a page, so that partial data is not mistaken for complete data. */
 export const problems = list =>
@@ -395,8 +458,10 @@ function hex(binary) {
  * @param more additional actions for an expanded message
  * @param where the label and the cell of a column that shows where messages are now
  * @param onOpen called when a message is opened
+ * @param before renders a control at the start of a row
+ * @param link the target of a message's ID
  */
-export function messages(page, topic, list, {more, where, onOpen} = {}) {
+export function messages(page, topic, list, {more, where, onOpen, before, link = message => `messages/${path(topic, message.id)}`} = {}) {
   const open = page.state.open;
   const toggle = (event, id) => {
     const row = event.target.closest('tr');
@@ -405,11 +470,11 @@ export function messages(page, topic, list, {more, where, onOpen} = {}) {
     page.update();
     row.querySelector('.close, .short')?.focus({preventScroll: true}); // the clicked element has been replaced
   };
-  return html`<table class="messages">
+  return html`<table class="messages ${before ? 'selectable' : ''}">
     <thead><tr><th>Published</th><th class="wide">Message</th><th class="n wide">Size</th>${where ? html`<th class="where">${where[0]}</th>` : nothing}<th>Body</th></tr></thead>
     <tbody>${repeat(list, keys(list), message => html`<tr>
-      <td>${time(message.published_at)}</td>
-      <td class="wide"><a href=${`messages/${path(topic, message.id)}`}>${message.id}</a></td>
+      <td>${before?.(message)}${time(message.published_at)}</td>
+      <td class="wide"><a href=${link(message)}>${message.id}</a></td>
       <td class="n wide">${message.size} B</td>
       ${where ? html`<td class="name">${where[1](message)}</td>` : nothing}
       <td>${open === message.id

@@ -2,7 +2,7 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, bytes, count, local, plural, rate} from './format.js';
-import {NSQD_ONLY, ask, call, change, recoveryNote, consumers, entry, charts, isNsqdOnly, linked, messages, nameInput, nodeLink, parts, path, pausing, query, time, traits} from './parts.js';
+import {NSQD_ONLY, ask, call, change, recoveryNote, consumers, entry, charts, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, query, time, traits} from './parts.js';
 import {settings} from './settings.js';
 
 const KEPT = 200;
@@ -19,10 +19,10 @@ export function draw(page, data) {
   const several = topic.channels.length > 1 ? ` in ${topic.channels.length} channels` : ''; // each gets every message
   const pause = pausing(data.parts, verb => page.run(() => change(`topic/${verb}`, {topic: name})));
   return html`
-    <div class="title"><h1>${name}${pause.mark}</h1>
+    <div class="title"><h1>${name}${pause.mark}${orderMark(topic, data.parts)}</h1>
       ${page.me.may_change ? html`<div class="actions">
         <button class="do" @click=${() => publish(page, name)}>Publish</button>
-        <button class="do" @click=${() => createChannel(page, name)}>Create channel</button>
+        <button class="do" @click=${() => createChannel(page, name, topic.ordered)}>Create channel</button>
         ${pause.buttons}
         <button class="do danger" @click=${() => empty(page, topic, data)}>Empty</button>
         <button class="do danger" @click=${() => remove(page, topic)}>Delete</button></div>` : nothing}
@@ -188,39 +188,67 @@ function partitions(page, data) {
         <td class="n wide">${row.first_offset}</td><td class="n wide">${row.next_offset}</td>
         <td class="wide">${row.oldest_message_at ? time(row.oldest_message_at) : '–'}</td></tr>`)}</tbody>
     </table></div>
-    ${page.me.may_change ? html`<p><button class="do" @click=${() => expand(page, most, described.length)}>Add partitions</button></p>` : nothing}`;
+    ${page.me.may_change ? html`<p><button class="do" @click=${() => expand(page, most, described.length, data.topic)}>Add partitions</button></p>` : nothing}`;
 }
 
-async function expand(page, now, nodes) {
+async function expand(page, now, nodes, topic) {
+  const hasOrder = topic.ordered || topic.channels.some(channel => channel.order_by);
   const given = await ask({
     title: 'Add partitions',
-    text: 'Consumers start receiving from the new partitions immediately. Partitions cannot be removed.',
-    fields: html`<label>${nodes > 1 ? 'Partitions on each node' : 'Total partitions'}<br><input name="partition_num" type="number" min=${now + 1} max="1024" value=${now + 1} autofocus></label>`,
+    text: `Consumers start receiving from the new partitions immediately. Partitions cannot be removed.${
+      hasOrder ? ' To preserve order, keys stay on their partitions, and the new ones get only messages without a key.' : ''}`,
+    fields: html`<label>${nodes > 1 ? 'Partitions on each node' : 'Total partitions'}<br><input name="partition_num" type="number" min=${hasOrder ? now : now + 1} max="1024" value=${now + 1} autofocus></label>
+      ${hasOrder ? html`<label><input type="checkbox" name="remap-keys" value="true"> Spread the keys over all partitions (stop publishing and let the channels drain first)</label>` : nothing}`,
     action: 'Add'
   });
   if (given) page.run(() => change('topic/partition/expand', {topic: page.names[0], ...given}));
 }
 
+/** The name and value in each line; undefined for a line that is not `name: value`. */
+const parseHeaders = text => text.split('\n').map(line => line.trim()).filter(Boolean).map(line => /^([^\s:]+)\s*:\s*(.*)$/.exec(line)?.slice(1));
+
+function checkHeaders({target}) {
+  const headers = parseHeaders(target.value);
+  target.setCustomValidity(headers.includes(undefined) ? 'Write each header as name: value.'
+    : new Set(headers.map(([name]) => name)).size < headers.length ? 'Each header needs a different name.' : '');
+}
+
 async function publish(page, topic) {
   const given = await ask({
     title: `Publish to ${topic}`,
-    fields: html`<textarea name="body" aria-label="Body" required autofocus></textarea>
+    fields: html`<label>Body<textarea name="body" required autofocus></textarea></label>
+      <label>Key (optional; messages with the same key go to the same partition)<br><input name="key" autocomplete="off"></label>
+      <label>Headers (optional; one per line)<textarea name="headers" class="low" placeholder="tenant: shop" @input=${checkHeaders}></textarea></label>
       <label>Deliver after <input name="defer" type="number" min="0" value="0"> seconds</label>`,
     action: 'Publish'
   });
   if (given) {
-    page.run(() => change('pub', {topic, defer: given.defer > 0 ? given.defer * 1000 : ''}, {body: given.body}), {done: 'The message was published.'});
+    const options = {key: given.key, defer: given.defer > 0 ? given.defer * 1000 : '', ...headerParameters(parseHeaders(given.headers))};
+    page.run(() => change('pub', {topic, ...options}, {body: given.body}), {done: 'The message was published.'});
   }
 }
 
-async function createChannel(page, topic) {
+async function createChannel(page, topic, isOrdered) {
   const given = await ask({
     title: 'Create a channel',
     fields: html`<label>Name<br>${nameInput('channel')}</label>
-      <label>Start from <select name="from"><option value="">the next message</option><option value="beginning">the oldest stored message</option></select></label>`,
+      <label>Start from <select name="from"><option value="">the next message</option><option value="beginning">the oldest stored message</option></select></label>
+      <label>Order by (optional)<br>
+        <input name="order-by" list="orders" autocomplete="off" placeholder=${isOrdered ? 'partition' : 'not ordered'}></label>
+      <span class="soft">key, partition, publisher, header:NAME or json:PATH</span>
+      <datalist id="orders">${['key', 'partition', 'publisher', 'header:', 'json:'].map(each => html`<option value=${each}></option>`)}</datalist>
+      <label>If an ordered message keeps failing <select name="order-on-failure">
+        <option value="">dead-letter it and continue</option><option value="block">block its key</option></select></label>`,
     action: 'Create'
   });
-  if (given) page.run(() => change('channel/create', {topic, ...given}));
+  if (!given) return;
+  const {channel, from, ...order} = given;
+  page.run(async () => {
+    const created = await change('channel/create', {topic, channel, from});
+    return query(order) ? change('channel/config', {topic, channel, ...order}).catch(failure => {
+      throw new Error(`Channel ${channel} was created, but its order was not set: ${failure.message}`);
+    }) : created;
+  });
 }
 
 async function empty(page, topic, data) {

@@ -92,7 +92,8 @@ async function create(page) {
     action: 'Create',
     fields: html`
       <label>Name<br>${nameInput('topic')}</label>
-      <label>Partitions<br><input name="partition_num" type="number" min="1" max="1024" value="1"></label>`
+      <label>Partitions<br><input name="partition_num" type="number" min="1" max="1024" value="1"></label>
+      <label><input type="checkbox" name="ordered" value="true"> Ordered (by default, its channels deliver one message per partition at a time)</label>`
   });
   if (given) page.run(() => change('topic/create', given), {done: `Topic ${given.topic} was created.`, next: `topics/${path(given.topic)}`});
 }

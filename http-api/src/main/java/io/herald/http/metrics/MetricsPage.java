@@ -1,6 +1,7 @@
 package io.herald.http.metrics;
 
 import static io.herald.broker.stats.Count.*;
+import static io.herald.broker.stats.Count.GAVE_UP;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.broker.stats.ChannelStats;
@@ -113,6 +114,10 @@ public final class MetricsPage implements Iterator<byte[]> {
         "Messages not delivered because they were older than the topic's TTL.",
         EXPIRED),
     counter(
+        "herald_channel_gave_up_messages",
+        "Messages that go-nsq or pynsq finished at their sixth attempt, probably unprocessed.",
+        GAVE_UP),
+    counter(
         "herald_channel_dropped_messages",
         "Unfinished messages dropped because the topic was full.",
         DROPPED),
@@ -142,6 +147,26 @@ public final class MetricsPage implements Iterator<byte[]> {
         "Deliveries to consumers in the node's region, but in another zone.",
         REGION_LOCAL),
     counter("herald_channel_global_messages", "Deliveries to consumers in other regions.", GLOBAL),
+  };
+
+  /** Channel metrics that are reported only for ordered channels. */
+  private static final Metric[] OF_ORDERED_CHANNELS = {
+    gauge(
+        "herald_channel_active_keys",
+        "Keys of an ordered channel that have an unfinished message.",
+        ACTIVE_KEYS),
+    gauge(
+        "herald_channel_waiting_for_key_messages",
+        "The part of herald_channel_depth that waits for an earlier message with the same key.",
+        WAITING_FOR_KEY),
+    gauge(
+        "herald_channel_blocked_keys",
+        "Keys of an ordered channel that wait for an operator to retry or skip a failed message.",
+        BLOCKED_KEYS),
+    highest(
+        "herald_channel_order_limit_reached",
+        "1 if so many messages wait for their keys that an ordered channel has stopped reading.",
+        line -> Math.min(1, line.channel.value(ORDER_LIMIT))),
   };
 
   /**
@@ -284,6 +309,9 @@ public final class MetricsPage implements Iterator<byte[]> {
     }
     read(OF_TOPICS, ofTopics);
     read(OF_CHANNELS, ofChannels);
+    read(
+        OF_ORDERED_CHANNELS,
+        ofChannels.stream().filter(line -> line.channel.orderBy().isSet()).toList());
     if (ofChannels.stream().anyMatch(Line::isCountedByProximity)) {
       read(OF_CHANNELS_BY_PROXIMITY, ofChannels);
     }
@@ -292,7 +320,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   /** The maximum heap, in bytes, that a page retains for these topics until it has been written. */
   public static long heapBytes(Detail detail, Collection<TopicStats> topics) {
     long lines = topics.stream().mapToLong(topic -> 1L + topic.channels().size()).sum();
-    int values = OF_CHANNELS.length + OF_CHANNELS_BY_PROXIMITY.length;
+    int values = OF_CHANNELS.length + OF_ORDERED_CHANNELS.length + OF_CHANNELS_BY_PROXIMITY.length;
     return lines * (values * Double.BYTES + (detail == Detail.TOTALS ? 0 : LABEL_BYTES_MAX));
   }
 

@@ -10,6 +10,7 @@ import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.MessageTimes.DurationBuckets;
+import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.config.HeapBudget;
 import io.herald.config.HeraldVersion;
 import io.herald.http.response.ClusterResponse;
@@ -175,7 +176,7 @@ public final class NodeMetrics {
     }
 
     /** Adds the lease metrics, which only the Cassandra store has. */
-    void addLeases(BrokerStats.Leases leases) {
+    void addLeases(LeaseMetrics leases) {
       gauge("herald_leases", "Shards that the node leads.", leases.held());
       counter(
           "herald_lease_renewal_failures",

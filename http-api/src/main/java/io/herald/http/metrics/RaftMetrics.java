@@ -1,8 +1,8 @@
 package io.herald.http.metrics;
 
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.MemberResponse;
-import io.herald.http.response.ReplicaResponse;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
@@ -13,10 +13,10 @@ import java.util.List;
 import java.util.function.ToLongFunction;
 
 /** The metrics of this node's replicas, with the label {@code group}. */
-record RaftMetrics(List<ReplicaResponse> replicas) {
+record RaftMetrics(List<ReplicaSummary> replicas) {
   /** The metrics of this node's replicas; empty unless the store is replicated. */
   static List<MetricSnapshot> of(ClusterResponse cluster) {
-    List<ReplicaResponse> own =
+    List<ReplicaSummary> own =
         cluster.members().stream()
             .filter(member -> member.address().equals(cluster.self()))
             .map(MemberResponse::replicas)
@@ -28,7 +28,7 @@ record RaftMetrics(List<ReplicaResponse> replicas) {
 
   private List<MetricSnapshot> all() {
     return List.of(
-        gauge("term", "The current term of the Raft group.", ReplicaResponse::term),
+        gauge("term", "The current term of the Raft group.", ReplicaSummary::term),
         gauge(
             "is_leader",
             "1 if this node is the group's leader.",
@@ -40,11 +40,11 @@ record RaftMetrics(List<ReplicaResponse> replicas) {
         gauge(
             "commit_index",
             "Index of the last entry that this replica knows to be committed.",
-            ReplicaResponse::commitIndex),
+            ReplicaSummary::commitIndex),
         gauge(
             "replica_lag_entries",
             "Committed entries that this replica has not applied.",
-            ReplicaResponse::lag),
+            ReplicaSummary::lag),
         gauge(
             "replica_in_sync",
             "1 if this replica is an undamaged voting member, at most 10 s behind a leader.",
@@ -52,13 +52,13 @@ record RaftMetrics(List<ReplicaResponse> replicas) {
         gauge(
             "replica_stalled_seconds",
             "How long this replica has been out of sync without making progress.",
-            ReplicaResponse::stalledSeconds),
+            ReplicaSummary::stalledSeconds),
         elections());
   }
 
-  private MetricSnapshot gauge(String name, String help, ToLongFunction<ReplicaResponse> value) {
+  private MetricSnapshot gauge(String name, String help, ToLongFunction<ReplicaSummary> value) {
     GaugeSnapshot.Builder gauge = GaugeSnapshot.builder().name("herald_raft_" + name).help(help);
-    for (ReplicaResponse replica : replicas) {
+    for (ReplicaSummary replica : replicas) {
       gauge.dataPoint(
           GaugeDataPointSnapshot.builder()
               .labels(labels(replica))
@@ -73,7 +73,7 @@ record RaftMetrics(List<ReplicaResponse> replicas) {
         CounterSnapshot.builder()
             .name("herald_raft_elections")
             .help("Newly elected leaders that this node has seen, including planned transfers.");
-    for (ReplicaResponse replica : replicas) {
+    for (ReplicaSummary replica : replicas) {
       counter.dataPoint(
           CounterDataPointSnapshot.builder()
               .labels(labels(replica))
@@ -83,7 +83,7 @@ record RaftMetrics(List<ReplicaResponse> replicas) {
     return counter.build();
   }
 
-  private static Labels labels(ReplicaResponse replica) {
+  private static Labels labels(ReplicaSummary replica) {
     return Labels.of("group", Integer.toString(replica.group()));
   }
 }

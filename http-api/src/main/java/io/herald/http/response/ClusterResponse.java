@@ -1,5 +1,6 @@
 package io.herald.http.response;
 
+import io.herald.cluster.membership.ReplicaSummary;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -68,7 +69,7 @@ public record ClusterResponse(
   public List<String> stallWarnings() {
     List<String> warnings = new ArrayList<>();
     for (MemberResponse member : members) {
-      for (ReplicaResponse replica : member.replicas()) {
+      for (ReplicaSummary replica : member.replicas()) {
         if (member.reachable() && replica.stalledSeconds() >= STALLED_SECONDS) {
           warnings.add(
               "The replica of Raft group %d on node %s has made no progress for %d s (%s): see its log."

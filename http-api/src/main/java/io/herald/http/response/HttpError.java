@@ -8,6 +8,8 @@ import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * An error response. It has no stack trace, because it is an expected outcome. nsqd's endpoints
@@ -27,6 +29,17 @@ public final class HttpError extends RuntimeException {
           Map.entry("INVALID_ARG_TOPIC", "topic" + NAME),
           Map.entry("MISSING_ARG_CHANNEL", "channel: missing; add channel=NAME"),
           Map.entry("INVALID_ARG_CHANNEL", "channel" + NAME),
+          Map.entry("MISSING_ARG_NODE", "node: missing; add node=ADDRESS"),
+          Map.entry("INVALID_TOPIC", "topic" + NAME),
+          Map.entry("INVALID_PARTITION_NUM", "partition_num: must be 1 to 1024"),
+          Map.entry("INVALID_ORDERED", "ordered: must be true or false"),
+          Map.entry("INVALID_DEFER", "defer: must be milliseconds, up to --max-defer-timeout"),
+          Map.entry("INVALID_OPTION", "there is no such option, or it cannot be changed"),
+          Map.entry("MSG_EMPTY", "the message is empty"),
+          Map.entry("MSG_TOO_BIG", "the message is larger than --max-msg-size"),
+          Map.entry("NOT_FOUND", "there is no such endpoint"),
+          Map.entry("METHOD_NOT_ALLOWED", "the endpoint does not support this method"),
+          Map.entry("CHANNEL_EXISTS", "the channel already exists"),
           Map.entry("INVALID_REQUEST", "the query or the body is malformed"),
           Map.entry("INVALID_VALUE", "the body is not a valid value for this option"),
           Map.entry("BODY_TOO_BIG", "the body is too large for this endpoint"),
@@ -42,6 +55,9 @@ public final class HttpError extends RuntimeException {
           Map.entry("TIMEOUT", "the request timed out; try again"),
           Map.entry("EXITING", "the node is stopping; use another node"),
           Map.entry("INTERNAL_ERROR", "internal error; see this node's log"));
+
+  /** A code, which nsqd's form may follow with an explanation. */
+  private static final Pattern CODED = Pattern.compile("(?s)([A-Z][A-Z0-9_]+)(?: - (.+))?");
 
   private final int status;
   private final String code;
@@ -105,8 +121,30 @@ public final class HttpError extends RuntimeException {
     return code;
   }
 
+  /**
+   * The code for Herald's error format. It differs from {@link #code} for an error in nsqd's form
+   * that has an explanation after its code, or instead of it.
+   */
+  public String bareCode() {
+    Matcher coded = CODED.matcher(code);
+    if (coded.matches()) {
+      return coded.group(1);
+    }
+    return switch (status) {
+      case 400 -> "INVALID_ARG";
+      case 503 -> "NOT_AVAILABLE";
+      case 504 -> "OUTCOME_UNKNOWN";
+      default -> "NODE_ERROR";
+    };
+  }
+
+  /** The human-readable message for Herald's error format. */
   public String sentence() {
-    return getMessage().equals(code) ? SENTENCES.getOrDefault(code, code) : getMessage();
+    Matcher coded = CODED.matcher(getMessage());
+    if (!coded.matches()) {
+      return getMessage();
+    }
+    return coded.group(2) != null ? coded.group(2) : SENTENCES.getOrDefault(code, getMessage());
   }
 
   /** A record with additional fields, or null. */
@@ -152,8 +190,9 @@ public final class HttpError extends RuntimeException {
     return switch (refusal.reason()) {
       case TOPIC_NOT_FOUND, CHANNEL_NOT_FOUND -> new HttpError(404, reason);
       case INVALID -> invalid(refusal.getMessage());
+      case FORBIDDEN -> new HttpError(403, reason, refusal.getMessage());
       case CHANNEL_EXISTS -> new HttpError(409, reason);
-      case PARTITION_NOT_FOUND, MESSAGE_NOT_FOUND, MESSAGE_NOT_DEFERRED ->
+      case PARTITION_NOT_FOUND, MESSAGE_NOT_FOUND, MESSAGE_NOT_DEFERRED, MESSAGE_NOT_BLOCKED ->
           new HttpError(404, reason, refusal.getMessage());
       case NOT_ORDERED -> new HttpError(409, "TOPIC_NOT_ORDERED");
       case EXITING -> new HttpError(503, reason);

@@ -1,5 +1,6 @@
 package io.herald.http.response;
 
+import io.herald.cluster.membership.ReplicaSummary;
 import java.util.List;
 
 /**
@@ -34,7 +35,7 @@ public record MemberResponse(
     String lookupHttpAddress,
     int partitions,
     long load,
-    List<ReplicaResponse> replicas) {
+    List<ReplicaSummary> replicas) {
   public MemberResponse {
     roles = List.copyOf(roles);
     replicas = List.copyOf(replicas);
@@ -42,7 +43,7 @@ public record MemberResponse(
 
   /** Whether the node is reachable and has replicas, all of which are in sync. */
   public boolean allReplicasInSync() {
-    return reachable && !replicas.isEmpty() && replicas.stream().allMatch(ReplicaResponse::inSync);
+    return reachable && !replicas.isEmpty() && replicas.stream().allMatch(ReplicaSummary::inSync);
   }
 
   /** The node's name, or its address if the name is unknown. */

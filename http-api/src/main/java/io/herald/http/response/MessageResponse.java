@@ -34,6 +34,7 @@ import java.util.Optional;
  * @param publishedBy the address that sent it, or {@value #UNKNOWN}
  * @param onlyFor the only channel that receives it; absent = all channels
  * @param scheduledFor the due time of a deferred message; otherwise absent
+ * @param key the partition key; null if the publisher specified none
  * @param headers the message's key-value pairs, if it has any
  * @param size the size of the whole body
  * @param body the whole body or a prefix of it
@@ -50,6 +51,7 @@ public record MessageResponse(
     String publishedBy,
     @JsonInclude(NON_ABSENT) Optional<ChannelName> onlyFor,
     @JsonInclude(NON_ABSENT) Optional<Instant> scheduledFor,
+    @JsonInclude(NON_NULL) @JsonSerialize(using = HeraldJson.Payload.class) String key,
     @JsonInclude(NON_EMPTY) @JsonSerialize(contentUsing = HeraldJson.Payload.class)
         Map<String, String> headers,
     int size,
@@ -78,6 +80,7 @@ public record MessageResponse(
         message.publishedBy().isEmpty() ? UNKNOWN : message.publishedBy(),
         message.audience(),
         Optional.of(message.dueMillis()).filter(due -> due > 0).map(Instant::ofEpochMilli),
+        message.key().isEmpty() ? null : message.key(),
         Headers.parse(message.headers()),
         message.bodyBytes(),
         text.text(),
@@ -131,12 +134,13 @@ public record MessageResponse(
    * Why a message is a dead letter; see {@link DeadLetter}.
    *
    * @param reason the reason for the last failure, such as {@code timed out}
+   * @param deadLetterId the ID of the message in the dead-letter topic
    */
   @JsonInclude(NON_NULL)
-  public record Failure(String reason, Instant deadLetteredAt) {}
+  public record Failure(String reason, Instant deadLetteredAt, String deadLetterId) {}
 
   /** Converts a dead letter back to the original message. */
-  public static InChannel of(DeadLetter letter, String headers, int bodyBytesMax) {
+  public static InChannel of(DeadLetter letter, StoredMessage stored, int bodyBytesMax) {
     byte[] body = letter.body();
     StoredMessage message =
         new StoredMessage(
@@ -145,13 +149,14 @@ public record MessageResponse(
             0,
             "",
             Optional.empty(),
-            headers,
+            letter.key(),
+            stored.headers(),
             body.length,
             Arrays.copyOf(body, Math.min(body.length, bodyBytesMax)));
     return new InChannel(
         of(message),
         new Place(State.DEAD_LETTERED, letter.attempts(), null, null, null),
-        new Failure(letter.reason(), letter.at()));
+        new Failure(letter.reason(), letter.at(), MessageId.toString(stored.id())));
   }
 
   /**
@@ -192,7 +197,8 @@ public record MessageResponse(
       Integer attempts = trace.attempts();
       Instant until = Instant.ofEpochMilli(trace.untilMillis());
       return switch (state) {
-        case WAITING, FETCHING, DEAD_LETTERING -> new Place(state, attempts, null, null, null);
+        case WAITING, WAITING_FOR_KEY, BLOCKED, FETCHING, DEAD_LETTERING ->
+            new Place(state, attempts, null, null, null);
         case DEFERRED -> new Place(state, attempts, until, null, null);
         case IN_FLIGHT -> new Place(state, attempts, null, Holder.of(trace, until), null);
         case FINISHED -> finished(trace);
@@ -206,12 +212,13 @@ public record MessageResponse(
      * Returns when and by whom a message was finished, which is recorded only for traced messages.
      */
     private static Place finished(ChannelTrace trace) {
+      Integer attempts = trace.attempts() == 0 ? null : trace.attempts();
       TraceEvent last = null;
       for (TraceEvent event : trace.timeline()) {
         last = event.isFinish() ? event : last;
       }
       return last == null
-          ? new Place(State.FINISHED, null, null, null, new Finish(UNKNOWN, UNKNOWN))
+          ? new Place(State.FINISHED, attempts, null, null, new Finish(UNKNOWN, UNKNOWN))
           : new Place(
               State.FINISHED,
               last.attempts(),

@@ -2,22 +2,32 @@ package io.herald.http.response;
 
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_ABSENT;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
+import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_NULL;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import io.herald.broker.inspect.ChannelTrace.State;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribePartition.AppliedSettings;
 import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionContents;
+import io.herald.broker.inspect.DescribePartition.TopicOrder;
+import io.herald.broker.inspect.ListKeys.BusyKey;
+import io.herald.broker.inspect.ListKeys.KeysListed;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition.Position;
+import io.herald.config.EffectiveValue;
 import io.herald.http.response.MessageResponse.ChannelPlace;
 import io.herald.http.response.MessageResponse.InChannel;
+import io.herald.http.response.MessageResponse.Place;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -40,10 +50,15 @@ public final class ResponseBodies {
   /**
    * {@code GET /topic/describe}: the topic, its channels summed over all partitions, and its
    * partitions.
+   *
+   * @param isOrderPerNode whether other nodes may store their own part of the topic, so that order
+   *     holds only among the messages that are published to one node
    */
   public record TopicDescription(
       TopicName topic,
       boolean isPaused,
+      @JsonUnwrapped TopicOrder order,
+      boolean isOrderPerNode,
       AppliedSettings settings,
       long messages,
       long bytes,
@@ -55,6 +70,8 @@ public final class ResponseBodies {
     public static TopicDescription of(
         TopicName topic,
         boolean isPaused,
+        TopicOrder order,
+        boolean isOrderPerNode,
         AppliedSettings settings,
         List<Row<PartitionContents>> partitions) {
       SortedMap<ChannelName, List<ChannelLag>> channels =
@@ -65,6 +82,8 @@ public final class ResponseBodies {
       return new TopicDescription(
           topic,
           isPaused,
+          order,
+          isOrderPerNode,
           settings,
           sum(partitions, each -> each.messages()),
           sum(partitions, PartitionContents::bytes),
@@ -75,7 +94,13 @@ public final class ResponseBodies {
 
     /** Merges in the part of the topic that is on another node. */
     public TopicDescription plus(TopicDescription other) {
-      return of(topic, isPaused || other.isPaused, settings, join(partitions, other.partitions));
+      return of(
+          topic,
+          isPaused || other.isPaused,
+          order.isOrdered() ? order : other.order,
+          true,
+          settings,
+          join(partitions, other.partitions));
     }
   }
 
@@ -85,6 +110,10 @@ public final class ResponseBodies {
 
   private static <T> List<T> join(List<T> first, List<T> second) {
     return Stream.concat(first.stream(), second.stream()).toList();
+  }
+
+  private static <T> List<T> union(List<T> first, List<T> second) {
+    return join(first, second).stream().distinct().toList();
   }
 
   /** {@code GET /verify}. */
@@ -103,8 +132,8 @@ public final class ResponseBodies {
   /**
    * {@code GET /channel/peek}.
    *
-   * @param total the number of messages in this state; for dead letters, this includes other
-   *     channels that share the dead-letter topic
+   * @param total the number of messages in this state; for dead letters, this ignores the filters
+   *     and includes other channels that share the dead-letter topic
    * @param lost the IDs of messages in this state that cannot be found in the log; absent if none
    * @param next the {@code skip} value for the next page
    * @param more whether more messages follow
@@ -187,33 +216,204 @@ public final class ResponseBodies {
       int done,
       List<String> notDeferred) {}
 
+  /**
+   * {@code GET /channel/keys}: the totals of all partitions, and the busiest keys.
+   *
+   * @param orderBy the effective {@code order-by} setting; empty if the channel is not ordered
+   * @param keys first the keys that cause the limit, then blocked keys, then the longest queues
+   */
+  public record ChannelKeys(
+      TopicName topic,
+      ChannelName channel,
+      String orderBy,
+      long activeKeys,
+      long waitingForKey,
+      long blockedKeys,
+      boolean isLimitReached,
+      List<ActiveKey> keys) {
+    public static ChannelKeys of(TopicName topic, ChannelName channel, KeysListed partition) {
+      return new ChannelKeys(
+          topic,
+          channel,
+          partition.orderBy(),
+          partition.totals().activeKeys(),
+          partition.totals().waitingForKey(),
+          partition.totals().blockedKeys(),
+          partition.totals().isLimitReached(),
+          partition.keys().stream().map(ActiveKey::of).toList());
+    }
+
+    /** Adds another partition or node, and retains the {@code limit} busiest keys. */
+    public ChannelKeys plus(ChannelKeys other, int limit) {
+      return new ChannelKeys(
+          topic,
+          channel,
+          orderBy.isEmpty() ? other.orderBy : orderBy,
+          activeKeys + other.activeKeys,
+          waitingForKey + other.waitingForKey,
+          blockedKeys + other.blockedKeys,
+          isLimitReached || other.isLimitReached,
+          join(keys, other.keys).stream().sorted(ActiveKey.BUSIEST_FIRST).limit(limit).toList());
+    }
+  }
+
+  /**
+   * A key and the message that its other messages wait for; see {@link BusyKey}.
+   *
+   * @param node the node that stores it; null unless several nodes were queried
+   */
+  public record ActiveKey(
+      @JsonInclude(NON_NULL) String node,
+      @JsonSerialize(using = HeraldJson.Payload.class) String key,
+      int partition,
+      long waiting,
+      boolean isAtLimit,
+      String id,
+      @JsonUnwrapped Place place,
+      @JsonSerialize(using = HeraldJson.Payload.class) String reason) {
+    private static final Comparator<ActiveKey> BUSIEST_FIRST =
+        Comparator.comparing(ActiveKey::isAtLimit)
+            .thenComparing(key -> key.place.state() == State.BLOCKED)
+            .thenComparingLong(ActiveKey::waiting)
+            .reversed();
+
+    private static ActiveKey of(BusyKey key) {
+      return new ActiveKey(
+          null,
+          key.key(),
+          MessageId.partition(key.id()),
+          key.waiting(),
+          key.isAtLimit(),
+          MessageId.toString(key.id()),
+          Place.of(key.trace()),
+          key.reason());
+    }
+  }
+
+  /**
+   * {@code POST /channel/unblock}.
+   *
+   * @param action {@code retry} or {@code skip}
+   * @param unblocked the number of keys
+   */
+  public record Unblocked(TopicName topic, ChannelName channel, String action, long unblocked) {
+    /** Adds the result of another node. */
+    public Unblocked plus(Unblocked other) {
+      return new Unblocked(topic, channel, action, unblocked + other.unblocked);
+    }
+  }
+
+  /**
+   * {@code GET /channel/dead/reasons}.
+   *
+   * @param total the number of this channel's dead letters that were counted
+   * @param reasons the counts by reason, largest first
+   * @param other the number of dead letters whose reason is not listed, because there are too many
+   *     distinct reasons
+   * @param isComplete whether all dead letters were read; otherwise the counts are lower bounds
+   */
+  public record DeadLetterReasons(
+      TopicName topic,
+      ChannelName channel,
+      TopicName deadLetterTopic,
+      long total,
+      List<ReasonCount> reasons,
+      long other,
+      boolean isComplete) {
+    /** Sorts the reasons. */
+    public DeadLetterReasons {
+      reasons =
+          reasons.stream()
+              .sorted(
+                  Comparator.comparingLong(ReasonCount::count)
+                      .reversed()
+                      .thenComparing(ReasonCount::reason))
+              .toList();
+    }
+
+    /** Adds the counts of another node. */
+    public DeadLetterReasons plus(DeadLetterReasons more) {
+      SortedMap<String, ReasonCount> sums = new TreeMap<>();
+      join(reasons, more.reasons).forEach(it -> sums.merge(it.reason(), it, ReasonCount::plus));
+      return new DeadLetterReasons(
+          topic,
+          channel,
+          deadLetterTopic,
+          total + more.total,
+          List.copyOf(sums.values()),
+          other + more.other,
+          isComplete && more.isComplete);
+    }
+  }
+
+  /**
+   * The number of dead letters with one reason.
+   *
+   * @param lastAt when the most recent one was dead-lettered
+   */
+  public record ReasonCount(String reason, long count, Instant lastAt) {
+    /** Adds another count of the same reason. */
+    public ReasonCount plus(ReasonCount more) {
+      return new ReasonCount(
+          reason, count + more.count, lastAt.isAfter(more.lastAt) ? lastAt : more.lastAt);
+    }
+  }
+
   /** {@code POST /channel/redrive}. */
   public record Redriven(
       TopicName topic, ChannelName channel, @JsonUnwrapped RedriveOutcome outcome) {}
 
-  /** {@code GET /topic/config} and {@code /channel/config}. */
+  /**
+   * {@code /topic/config} and {@code /channel/config}.
+   *
+   * @param warnings after a change to a channel's ordering, its limits; absent if there are none
+   */
   public record Config(
       TopicName topic,
       @JsonInclude(NON_ABSENT) Optional<ChannelName> channel,
-      List<ConfigValue> settings) {}
+      List<ConfigValue> settings,
+      @JsonInclude(NON_EMPTY) List<String> warnings) {
+    /** Treats a missing list as empty, because the JSON omits empty lists. */
+    public Config {
+      warnings = warnings == null ? List.of() : warnings;
+    }
+
+    /** Adds the warnings of another node. */
+    public Config plus(Config other) {
+      return new Config(topic, channel, settings, union(warnings, other.warnings));
+    }
+  }
 
   /**
    * A setting.
    *
    * @param value the setting's value; empty if it is not set
+   * @param effective the value that applies, for display
+   * @param source where the effective value comes from
    */
-  public record ConfigValue(String name, Optional<String> value, String description) {}
+  public record ConfigValue(
+      String name,
+      Optional<String> value,
+      String effective,
+      EffectiveValue.Source source,
+      String description) {}
 
   /**
    * {@code POST /topic/apply}.
    *
    * @param changes descriptions of the changes; empty if the topic already matched
+   * @param warnings the limits of the declared ordering; absent if there are none
    */
-  public record Declared(TopicName topic, List<String> changes) {
+  public record Declared(
+      TopicName topic, List<String> changes, @JsonInclude(NON_EMPTY) List<String> warnings) {
+    /** Treats a missing list as empty, because the JSON omits empty lists. */
+    public Declared {
+      warnings = warnings == null ? List.of() : warnings;
+    }
+
     /** Adds the changes that another node made. */
     public Declared plus(Declared other) {
-      return new Declared(
-          topic, Stream.concat(changes.stream(), other.changes.stream()).distinct().toList());
+      return new Declared(topic, union(changes, other.changes), union(warnings, other.warnings));
     }
   }
 

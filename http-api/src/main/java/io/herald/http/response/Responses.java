@@ -80,7 +80,12 @@ public final class Responses {
 
   /** An error in the format of Herald's own endpoints. */
   public static HttpResponse problem(HttpError error) {
-    return refusal(error, new Problem(error.code(), error.sentence(), error.details()));
+    return own(refusal(error, new Problem(error.bareCode(), error.sentence(), error.details())));
+  }
+
+  /** Removes nsqd's header from a response of one of Herald's own endpoints. */
+  public static HttpResponse own(HttpResponse response) {
+    return response.removeHeader(NSQ.name());
   }
 
   private record Refusal(String message) {}

@@ -5,6 +5,7 @@ import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,6 +28,13 @@ public final class AuditLog {
   private static final Logger LOG = LoggerFactory.getLogger(NAME);
   private static final int TEXT_LENGTH_MAX = 200;
   private static final String NONE = "-";
+
+  /**
+   * An escaped space that is harmless between quotes. One that precedes a field's name stays
+   * escaped, because grep and awk disregard the quotes and would see a forged field.
+   */
+  private static final Pattern HARMLESS_SPACE =
+      Pattern.compile("\\\\u0020(?!(who|what|topic|channel|query|value|from|result)=)");
 
   public static final int RECENT_MAX = 500;
 
@@ -125,7 +133,9 @@ public final class AuditLog {
   }
 
   private static String field(String name, String text) {
-    return text.isEmpty() ? "" : "%s=\"%s\"".formatted(name, safe(text));
+    return text.isEmpty()
+        ? ""
+        : "%s=\"%s\"".formatted(name, HARMLESS_SPACE.matcher(safe(text)).replaceAll(" "));
   }
 
   /** Leaves visible ASCII unchanged and escapes the rest, as in {@code \}{@code u0020}. */

@@ -2,15 +2,16 @@ package io.herald.http.route;
 
 import akka.Done;
 import io.herald.broker.Broker;
-import io.herald.broker.ReplicaReport;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.Change;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.topic.Publisher;
+import io.herald.cluster.membership.ReplicaReport;
 import io.herald.http.access.Caller;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -80,8 +81,9 @@ public final class CallerBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Done> expandTopic(TopicName topic, int partitions) {
-    return on(topic, () -> broker.expandTopic(topic, partitions));
+  public CompletionStage<Expanded> expandTopic(
+      TopicName topic, int partitions, boolean remapsKeys) {
+    return on(topic, () -> broker.expandTopic(topic, partitions, remapsKeys));
   }
 
   @Override

@@ -66,7 +66,7 @@ public final class Exchange {
   private long fanOutBytes;
   private Caller caller;
   private String remark = "";
-  private Function<HttpError, HttpResponse> form = Responses::error;
+  private boolean isOwn;
 
   public Exchange(HttpRequest request, HttpRuntime runtime, String parameter) {
     this.request = request;
@@ -91,13 +91,27 @@ public final class Exchange {
   }
 
   /** Marks the endpoint as Herald's own, which determines the error format. */
-  void isOwn() {
-    form = Responses::problem;
+  void markOwn() {
+    isOwn = true;
+  }
+
+  boolean isOwn() {
+    return isOwn;
   }
 
   public HttpResponse refusal(HttpError error) {
-    return form.apply(error);
+    return isOwn ? Responses.problem(error) : Responses.error(error);
   }
+
+  /** The 403 response to a request that must be repeated over HTTPS, on the given port. */
+  HttpResponse tlsRequired(int httpsPort) {
+    String message = "this request requires HTTPS";
+    return isOwn
+        ? refusal(new HttpError(403, "TLS_REQUIRED", message).with(new Redirection(httpsPort)))
+        : Responses.tlsRequired(httpsPort);
+  }
+
+  private record Redirection(int httpsPort) {}
 
   public void caller(Caller known) {
     caller = known;

@@ -16,7 +16,6 @@ import io.herald.http.access.CallerFile;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpRuntime;
-import io.herald.http.server.HttpSite;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
@@ -92,19 +91,6 @@ public final class HttpGate implements AutoCloseable {
    */
   public HttpGate needingTlsToChange(IntSupplier port) {
     return new HttpGate(names, file, port, true, Cancellable.alreadyCancelled());
-  }
-
-  /**
-   * The site for plain HTTP when TLS is required: every request, including /ping, gets 403 with the
-   * HTTPS port (nsqd, http.go, ServeHTTP).
-   *
-   * @param httpsPort supplies the port on each request, because it is known only once it is bound
-   */
-  public static HttpSite requiringTls(HttpRuntime runtime, IntSupplier httpsPort) {
-    return request ->
-        new Exchange(request, runtime, "")
-            .drainRest()
-            .handle((done, failure) -> Responses.tlsRequired(httpsPort.getAsInt()));
   }
 
   @Override
@@ -190,7 +176,7 @@ public final class HttpGate implements AutoCloseable {
   /** Rejects a change that requires TLS but arrived without it, on any port. */
   Optional<HttpResponse> refusalWithoutTls(Exchange exchange, Access access) {
     return needsTlsToChange && access.isAudited() && !isEncrypted(exchange.request())
-        ? refuse("", exchange, Responses.tlsRequired(httpsPort.getAsInt()))
+        ? refuse("", exchange, exchange.tlsRequired(httpsPort.getAsInt()))
         : Optional.empty();
   }
 
@@ -205,7 +191,7 @@ public final class HttpGate implements AutoCloseable {
     return subjectOf(exchange.request())
         .map(X500Principal::getName)
         .map(name -> refuse(name, exchange, exchange.refusal(new HttpError(403, "FORBIDDEN"))))
-        .orElseGet(() -> refuse("", exchange, Responses.tlsRequired(httpsPort.getAsInt())));
+        .orElseGet(() -> refuse("", exchange, exchange.tlsRequired(httpsPort.getAsInt())));
   }
 
   /** Checks the roles and topics of an authenticated caller. */

@@ -7,6 +7,7 @@ import akka.http.javadsl.model.headers.RawHeader;
 import akka.http.javadsl.model.headers.TimeoutAccess;
 import io.herald.broker.request.BrokerException;
 import io.herald.http.access.Caller;
+import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpRuntime;
@@ -24,9 +25,11 @@ import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -127,8 +130,10 @@ public class RouteTable implements HttpSite {
   private final HttpRuntime runtime;
   private final HttpGate gate;
   private final Map<String, Map<String, Route>> byPath = new HashMap<>();
+  private final Map<String, Boolean> isOwnBySegment = new HashMap<>();
 
   private final ToLongFunction<Exchange> fanOutBytes;
+  private ApiDescription description; // null if the routes are not described
 
   /** Creates a table whose routes do not query partitions. */
   public RouteTable(HttpRuntime runtime, HttpGate gate) {
@@ -144,6 +149,26 @@ public class RouteTable implements HttpSite {
     this.fanOutBytes = fanOutBytes;
     this.runtime = runtime;
     this.gate = gate;
+  }
+
+  /** Serves the description at {@code /openapi.json}, and checks query parameters against it. */
+  public final RouteTable describedBy(ApiDescription routes) {
+    description = routes;
+    Map<String, byte[]> documents = new ConcurrentHashMap<>(); // by scope
+    return addOwn(
+        "GET",
+        "/openapi.json",
+        Access.KNOWN,
+        exchange -> {
+          String scope = exchange.query().find("scope").orElse("node");
+          if (!scope.equals("node") && !scope.equals("cluster")) {
+            throw HttpError.invalid("scope: must be node or cluster");
+          }
+          return CompletableFuture.completedFuture(
+              Responses.json(
+                  documents.computeIfAbsent(
+                      scope, any -> HeraldJson.write(routes.openApi(scope.equals("cluster"))))));
+        });
   }
 
   /**
@@ -225,7 +250,11 @@ public class RouteTable implements HttpSite {
   /** The broker completes on its event loop, so the response is built on the HTTP threads. */
   private Handler answering(Function<Exchange, CompletionStage<?>> responder) {
     return exchange ->
-        responder.apply(exchange).thenApplyAsync(RouteTable::response, runtime.executor());
+        responder
+            .apply(exchange)
+            .handleAsync(
+                (answer, failure) -> failure == null ? response(answer) : refuse(exchange, failure),
+                runtime.executor());
   }
 
   private static HttpResponse response(Object answer) {
@@ -236,6 +265,7 @@ public class RouteTable implements HttpSite {
 
   private RouteTable add(String method, String path, Route route) {
     byPath.computeIfAbsent(path, any -> new HashMap<>()).put(method, route);
+    isOwnBySegment.merge(firstSegment(path), route.isOwn, Boolean::logicalAnd);
     return this;
   }
 
@@ -251,7 +281,7 @@ public class RouteTable implements HttpSite {
   @Override
   public final CompletionStage<HttpResponse> handle(HttpRequest request) {
     Route route = routeOf(request);
-    Exchange exchange = exchange(request, route);
+    Exchange exchange = exchange(request);
     answerInTime(exchange);
     // unauthenticated callers must not discover which paths exist
     Access access = route == null ? Access.KNOWN : route.access;
@@ -263,8 +293,39 @@ public class RouteTable implements HttpSite {
         .thenApply(
             answer -> {
               audit(exchange, access, answer.status().intValue());
-              return answer;
+              return exchange.isOwn() ? Responses.own(answer) : answer;
             });
+  }
+
+  /**
+   * The site for plain HTTP when TLS is required: every request, including /ping, gets 403 with the
+   * HTTPS port (nsqd, http.go, ServeHTTP).
+   *
+   * @param httpsPort supplies the port on each request, because it is known only once it is bound
+   */
+  public final HttpSite requiringTls(IntSupplier httpsPort) {
+    return request -> {
+      Exchange exchange = exchange(request);
+      return exchange
+          .drainRest()
+          .handle((done, failure) -> exchange.tlsRequired(httpsPort.getAsInt()));
+    };
+  }
+
+  /**
+   * Whether a path belongs to Herald, rather than to NSQ or Youzan's NSQ. An unknown path does if
+   * only Herald's routes begin with its first segment, as with {@code /message/}.
+   */
+  public final boolean isOwn(String path) {
+    Map<String, Route> byMethod = byPath.get(patternOf(path));
+    return byMethod != null
+        ? byMethod.values().stream().anyMatch(Route::isOwn)
+        : isOwnBySegment.getOrDefault(firstSegment(path), false);
+  }
+
+  private static String firstSegment(String path) {
+    int end = path.indexOf('/', 1);
+    return end < 0 ? path : path.substring(0, end);
   }
 
   /** Whether there is a route for the method and exact path of a request. */
@@ -280,7 +341,7 @@ public class RouteTable implements HttpSite {
    */
   public final Optional<HttpResponse> refusal(HttpRequest request, Caller caller, byte[] body) {
     Route route = routeOf(request);
-    Exchange exchange = exchange(request, route);
+    Exchange exchange = exchange(request);
     try {
       Optional<HttpResponse> refusal =
           gate.refusalWithoutTls(exchange, route.access)
@@ -304,7 +365,7 @@ public class RouteTable implements HttpSite {
   public final void auditForwarded(HttpRequest request, Caller caller, int status) {
     Route route = routeOf(request);
     if (route.access.isAudited()) {
-      AuditLog.acted(caller.name(), exchange(request, route), status);
+      AuditLog.acted(caller.name(), exchange(request), status);
     }
   }
 
@@ -314,11 +375,11 @@ public class RouteTable implements HttpSite {
     return byPath.getOrDefault(pattern, Map.of()).get(request.method().value());
   }
 
-  private Exchange exchange(HttpRequest request, Route route) {
+  private Exchange exchange(HttpRequest request) {
     String path = request.getUri().getPathString();
     Exchange exchange = new Exchange(request, runtime, path.substring(path.lastIndexOf('/') + 1));
-    if (route != null && route.isOwn) {
-      exchange.isOwn();
+    if (isOwn(path) || exchange.queryOrEmpty("cluster").equals("true")) {
+      exchange.markOwn();
     }
     return exchange;
   }
@@ -332,12 +393,42 @@ public class RouteTable implements HttpSite {
       exchange.fanOutBytes(fanOutBytes.applyAsLong(exchange));
     }
     if (!route.readsBody) {
-      return run(any -> exchange.drain().thenCompose(done -> route.answer(any)), exchange)
+      return run(
+              any -> exchange.drain().thenCompose(done -> route.answer(checked(any, route))),
+              exchange)
           .thenApply(answer -> route.access.isAudited() ? answer : logged(exchange, answer));
     }
-    return run(route.handler, exchange)
+    return run(any -> route.handler.handle(checked(any, route)), exchange)
         .thenCompose( // only now, because the body may have to wait for memory
             answer -> exchange.drainRest().handle((done, failure) -> answer));
+  }
+
+  /**
+   * Rejects unknown query parameters. The publish endpoints check their own, with the rules that
+   * they share with TCP.
+   */
+  private Exchange checked(Exchange exchange, Route route) {
+    if (description == null || route.access == Access.PUBLISH) {
+      return exchange;
+    }
+    Map<String, String> query = route.isOwn ? exchange.query().toMap() : beyondNsq(exchange);
+    if (!query.isEmpty()) {
+      description.check(exchange.method() + " " + patternOf(exchange.path()), query);
+    }
+    return exchange;
+  }
+
+  /**
+   * The parameters without the two most common ones, so that lookups never load the description.
+   */
+  private static Map<String, String> beyondNsq(Exchange exchange) {
+    try {
+      Map<String, String> query = exchange.query().toMap();
+      query.keySet().removeAll(Set.of("topic", "channel"));
+      return query;
+    } catch (HttpError malformed) {
+      return Map.of(); // as in nsqd, only endpoints that read the query reject it
+    }
   }
 
   private static CompletionStage<HttpResponse> run(Handler handler, Exchange exchange) {
@@ -402,14 +493,14 @@ public class RouteTable implements HttpSite {
       return Responses.redirect(method.equals("GET") ? 301 : 307, better.get() + query);
     }
     if (!byPath.containsKey(pattern)) {
-      return Responses.error(new HttpError(404, "NOT_FOUND"));
+      return exchange.refusal(new HttpError(404, "NOT_FOUND"));
     }
     Set<String> methods = new TreeSet<>(byPath.get(pattern).keySet());
     methods.add("OPTIONS");
     RawHeader allow = RawHeader.create("Allow", String.join(", ", methods));
     return method.equals("OPTIONS")
         ? HttpResponse.create().addHeader(allow)
-        : Responses.error(new HttpError(405, "METHOD_NOT_ALLOWED")).addHeader(allow);
+        : exchange.refusal(new HttpError(405, "METHOD_NOT_ALLOWED")).addHeader(allow);
   }
 
   private boolean allows(String pattern, String method) {

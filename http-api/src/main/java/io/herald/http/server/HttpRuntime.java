@@ -5,8 +5,8 @@ import akka.actor.typed.ActorSystem;
 import akka.stream.ActorMaterializer;
 import akka.stream.ActorMaterializerSettings;
 import akka.stream.Materializer;
-import io.herald.broker.stats.LogLimit;
 import io.herald.config.ClientMemory;
+import io.herald.config.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 

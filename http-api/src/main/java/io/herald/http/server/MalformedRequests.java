@@ -11,7 +11,9 @@ import io.herald.http.response.Responses;
 
 /**
  * Responds to malformed HTTP with its status and {@code INVALID_REQUEST}, without echoing any
- * input. Does not log, because any client could flood the log. Configured in reference.conf.
+ * input. The path is unknown here, and nsqd has no JSON form for these errors, so they have
+ * Herald's format on all paths. Does not log, because any client could flood the log. Configured in
+ * reference.conf.
  */
 public final class MalformedRequests extends ParsingErrorHandler {
   /** The status that Akka HTTP returns for a nonstandard method; nsqd returns 405. */
@@ -20,8 +22,14 @@ public final class MalformedRequests extends ParsingErrorHandler {
   @Override
   public HttpResponse handle(
       StatusCode status, ErrorInfo error, LoggingAdapter log, ServerSettings settings) {
-    return status.intValue() == UNKNOWN_METHOD
-        ? Responses.error(new HttpError(405, "METHOD_NOT_ALLOWED"))
-        : Responses.error(new HttpError(status.intValue(), "INVALID_REQUEST"));
+    if (status.intValue() == UNKNOWN_METHOD) {
+      return Responses.json(new InBothFormats("METHOD_NOT_ALLOWED", "METHOD_NOT_ALLOWED"))
+          .withStatus(405);
+    }
+    String message = "the request is not valid HTTP, or its head is too large";
+    return Responses.problem(new HttpError(status.intValue(), "INVALID_REQUEST", message));
   }
+
+  /** An error that has Herald's code, and nsqd's word as its message. */
+  private record InBothFormats(String code, String message) {}
 }

@@ -8,6 +8,7 @@ import akka.util.ByteString;
 import io.herald.config.ClientMemory;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -79,6 +80,7 @@ final class RequestFraming {
 
   private static final Pattern REQUEST_LINE = Pattern.compile("[^ \t]+ [^ \t]+ [^ \t]+");
   private static final Pattern HEADER_NAME = Pattern.compile("[-!#$%&'*+.^_`|~0-9A-Za-z]+");
+  private static final Pattern BAD_ESCAPE = Pattern.compile("%(?![0-9A-Fa-f]{2})");
   private static final Pattern LENGTH = Pattern.compile("[0-9]{1,18}");
   private static final Pattern CHUNK_SIZE = Pattern.compile("[0-9A-Fa-f]{1,15}");
 
@@ -276,12 +278,41 @@ final class RequestFraming {
 
   private boolean handleHead(String text) {
     boolean isRequestLine = head.length() == 0;
-    head.append(text).append("\r\n");
+    head.append(isRequestLine ? escaped(withParsableQuery(text)) : text).append("\r\n");
     headLines = Math.min(headLines + 1, LINES_MAX);
     if (isRequestLine) {
       return REQUEST_LINE.matcher(text).matches() && segments(text) <= SEGMENTS_MAX;
     }
     return text.isEmpty() ? endHead() : readHeader(text);
+  }
+
+  /**
+   * Replaces each bad escape in the query with a semicolon, which also makes a query invalid but
+   * which Akka accepts. The endpoint can then respond in its own error format.
+   */
+  private static String withParsableQuery(String requestLine) {
+    int query = requestLine.indexOf('?');
+    return query < 0 || requestLine.indexOf('%', query) < 0
+        ? requestLine
+        : requestLine.substring(0, query)
+            + BAD_ESCAPE.matcher(requestLine.substring(query)).replaceAll(";");
+  }
+
+  /** Percent-encodes raw UTF-8, which curl sends and nsqd accepts, but Akka rejects. */
+  private static String escaped(String requestLine) {
+    byte[] bytes = requestLine.getBytes(UTF_8);
+    if (bytes.length == requestLine.length()) {
+      return requestLine;
+    }
+    StringBuilder ascii = new StringBuilder();
+    for (byte each : bytes) {
+      if (each < 0) {
+        ascii.append('%').append(HexFormat.of().withUpperCase().toHexDigits(each));
+      } else {
+        ascii.append((char) each);
+      }
+    }
+    return ascii.toString();
   }
 
   /** Counts the slashes before the query. */

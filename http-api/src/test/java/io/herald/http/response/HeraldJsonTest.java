@@ -43,7 +43,7 @@ class HeraldJsonTest {
   @ValueSource(strings = {"<", "&", "\"", "\n", "\b", "\0", "\0aaaa", "\0\"\"\"\"", "é", "😀"})
   void aLargeBodyUsesAtMostThreeTimesItsSize(String piece) {
     byte[] body = piece.repeat(10_000).getBytes(StandardCharsets.UTF_8);
-    var message = new StoredMessage(1, 1, 0, "", Optional.empty(), "", body.length, body);
+    var message = new StoredMessage(1, 1, 0, "", Optional.empty(), "", "", body.length, body);
     assertThat(HeraldJson.write(MessageResponse.of(message)).length)
         .isLessThan(3 * body.length + 500);
   }
@@ -51,7 +51,7 @@ class HeraldJsonTest {
   @Test
   void onlyBodiesAndHeadersKeepTheirHtmlCharacters() {
     var message =
-        new StoredMessage(1, 1, 0, "", Optional.empty(), "{\"h\":\"&\"}", 1, new byte[] {'<'});
+        new StoredMessage(1, 1, 0, "", Optional.empty(), "", "{\"h\":\"&\"}", 1, new byte[] {'<'});
     assertThat(HeraldJson.text(List.of(MessageResponse.of(message), ">\u2028é")))
         .contains("\"h\":\"&\"", "\"body\":\"<\"")
         .endsWith("\"\\u003e\\u2028é\"]");
@@ -66,6 +66,7 @@ class HeraldJsonTest {
             0,
             "",
             Optional.empty(),
+            "",
             "",
             9,
             "<o 2é".getBytes(StandardCharsets.UTF_8));
@@ -92,7 +93,8 @@ class HeraldJsonTest {
             "deadline":"2026-11-26T14:14:52.129Z"},\
             {"channel":"c","state":"deferred","attempts":2,\
             "deferred_until":"2026-11-26T14:14:52.129Z"},\
-            {"channel":"d","state":"finished","finished_at":"unknown","finished_by":"unknown"},\
+            {"channel":"d","state":"finished","attempts":2,\
+            "finished_at":"unknown","finished_by":"unknown"},\
             {"channel":"e","state":"finished","attempts":2,\
             "finished_at":"2026-11-26T14:13:52.200Z","finished_by":"me at 10.0.0.7:1",\
             "timeline":[{"at":"2026-11-26T14:13:52.200Z","event":"finished","attempts":2,\

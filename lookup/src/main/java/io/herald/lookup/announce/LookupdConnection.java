@@ -10,7 +10,6 @@ import akka.japi.Pair;
 import akka.stream.ActorAttributes;
 import akka.stream.BoundedSourceQueue;
 import akka.stream.KillSwitches;
-import akka.stream.QueueOfferResult;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.Framing;
@@ -23,8 +22,8 @@ import akka.util.ByteStringBuilder;
 import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.cluster.node.NodeActors;
 import io.herald.config.Endpoint;
-import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ServerAddress;
@@ -180,7 +179,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
                 Flow.fromSinkAndSourceCoupledMat(
                     replies, Source.<ByteString>queue(1).via(end.flow()), Pair::create),
                 Keep.right())
-            .withAttributes(ActorAttributes.dispatcher(LookupRegistry.DISPATCHER))
+            .withAttributes(ActorAttributes.dispatcher(NodeActors.DISPATCHER))
             .run(getContext().getSystem());
     getContext().pipeToSelf(running.first(), (done, failure) -> new Ended(number, reason(failure)));
     commands = running.second();
@@ -222,9 +221,8 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
   private void send(ByteString bytes, List<String> sent) {
     unanswered.addAll(sent);
     timers.startSingleTimer(Tick.ANSWER_IS_LATE, timing.responseTimeout());
-    if (commands.offer(bytes) != QueueOfferResult.enqueued()) {
-      getContext().getSelf().tell(new Ended(link, "the connection was closed"));
-    }
+    // If the stream has ended, it reports the reason itself. Otherwise, the timer fires.
+    var unused = commands.offer(bytes);
   }
 
   private void onReply(String reply) {

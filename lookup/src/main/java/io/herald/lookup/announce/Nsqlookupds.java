@@ -4,53 +4,37 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.cluster.node.NodeActors;
 import io.herald.config.Endpoint;
-import io.herald.lookup.actor.NodeActors;
-import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
-import io.herald.protocol.http.BoundedBody;
-import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.ResponseDeadline;
-import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.text.UntrustedJson;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.time.Duration;
-import java.util.Collection;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The external nsqlookupds that list this node's topics and channels. Connects to them once the
  * node is {@link #announce announced}. Thread-safe and non-blocking.
  */
 public final class Nsqlookupds {
-  /** Enough for the names of 4,000 channels of one topic. */
-  private static final int CHANNELS_BYTES_MAX = 256 << 10;
+  /**
+   * A restarted nsqlookupd knows no channels. An nsqd notices the restart at its next PING and
+   * registers again at the one after that; the third is a margin.
+   */
+  private static final int PINGS_TO_REGISTER = 3;
 
   /** A connection holds the names of all topics and channels until its actor has closed it. */
   static final int CLOSING_MAX = 16;
-
-  private static final Logger LOG = LoggerFactory.getLogger(Nsqlookupds.class);
-  private static final ObjectMapper JSON = new ObjectMapper(UntrustedJson.factory());
 
   private final ActorSystem<?> system;
   private final Timing timing;
@@ -69,7 +53,7 @@ public final class Nsqlookupds {
    * @param responseTimeout connect and response timeout
    * @param retryMin initial backoff after a connection failure; doubles each time
    * @param retryMax maximum backoff
-   * @param queryMax how long a new topic waits for its channels from nsqlookupd's HTTP API
+   * @param queryMax timeout for each HTTP request to an nsqlookupd or one of its nsqds
    */
   public record Timing(
       Duration pingInterval,
@@ -93,8 +77,16 @@ public final class Nsqlookupds {
   private static final class Peer {
     private volatile CompletableFuture<Optional<Endpoint>> httpAddress = new CompletableFuture<>();
     private ActorRef<LookupdConnection.Command> connection;
+    private volatile OptionalLong returnedNanos = OptionalLong.empty();
+
+    private boolean hasReturnedWithin(Duration span) {
+      return returnedNanos.stream().anyMatch(then -> System.nanoTime() - then < span.toNanos());
+    }
 
     private void answersAt(Optional<Endpoint> address) {
+      if (address.isPresent() && httpAddress.isDone()) { // not the first attempt to connect
+        returnedNanos = OptionalLong.of(System.nanoTime());
+      }
       if (!httpAddress.complete(address)) {
         httpAddress = CompletableFuture.completedFuture(address);
       }
@@ -189,7 +181,7 @@ public final class Nsqlookupds {
                     timing,
                     peer::answersAt)),
             "herald-nsqlookupd-" + ++started,
-            Props.empty().withDispatcherFromConfig(LookupRegistry.DISPATCHER));
+            Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
     return peer;
   }
 
@@ -207,73 +199,40 @@ public final class Nsqlookupds {
   }
 
   /**
-   * The durable channels that the nsqlookupds list for a topic. A new topic starts with them, so
-   * that they do not miss messages published here before their consumers connect. Never fails: an
-   * unresponsive nsqlookupd is skipped with a warning.
+   * What the nsqlookupds and their nsqds know about a topic. A new topic starts with these
+   * channels, so that they do not miss messages published here before their consumers connect.
+   * Never fails: the listing is incomplete if a server does not respond.
    */
-  public CompletionStage<Set<ChannelName>> channels(TopicName topic) {
-    Collection<Peer> asked;
-    synchronized (this) {
-      asked = List.copyOf(peers.values());
+  public synchronized CompletionStage<Listing> listing(TopicName topic) {
+    if (addresses.isEmpty()) {
+      return CompletableFuture.completedFuture(Listing.NONE);
     }
-    CompletableFuture<Set<ChannelName>> all = CompletableFuture.completedFuture(Set.of());
-    for (Peer peer : asked) {
-      all = all.thenCombine(channels(topic, peer), Nsqlookupds::union);
+    if (self.isEmpty()) {
+      return CompletableFuture.completedFuture(
+          Listing.incomplete("this node is not connected to nsqlookupd yet"));
+    }
+    Endpoint own = new Endpoint(self.get().broadcastAddress(), self.get().httpPort());
+    ListingQuery query = new ListingQuery(topic, own, this::http, blocking(), timing.queryMax());
+    CompletableFuture<Listing> all = CompletableFuture.completedFuture(Listing.NONE);
+    for (Map.Entry<Endpoint, Peer> peer : peers.entrySet()) {
+      all = all.thenCombine(listing(query, peer.getKey(), peer.getValue()), Listing::and);
     }
     return all;
   }
 
-  private CompletableFuture<Set<ChannelName>> channels(TopicName topic, Peer peer) {
-    return peer.httpAddress.thenComposeAsync(
-        address ->
-            address
-                .map(known -> query(topic, known))
-                .orElseGet(() -> CompletableFuture.completedFuture(Set.of())),
-        blocking()); // may do a DNS lookup
-  }
-
-  private CompletableFuture<Set<ChannelName>> query(TopicName topic, Endpoint lookupd) {
-    HttpRequest request =
-        HttpUrl.request(
-                lookupd.url("http") + "/channels?topic=" + topic.value().replace("#", "%23"))
-            .header("Accept", "application/vnd.nsq; version=1.0")
-            .timeout(timing.queryMax())
-            .build();
-    return ResponseDeadline.to(http(), request, BoundedBody.upTo(CHANNELS_BYTES_MAX))
-        .thenApply(Nsqlookupds::durableChannels)
-        .orTimeout(timing.queryMax().toMillis(), TimeUnit.MILLISECONDS)
-        .exceptionally(
-            failure -> {
-              LOG.warn(
-                  "topic {}: cannot get its channels from nsqlookupd {} ({}); starting without"
-                      + " them",
-                  topic,
-                  lookupd,
-                  failure.toString());
-              return Set.of();
-            });
-  }
-
-  private static Set<ChannelName> durableChannels(HttpResponse<byte[]> answer) {
-    if (answer.statusCode() != 200) {
-      throw new IllegalStateException("status " + answer.statusCode());
-    }
-    Set<ChannelName> channels = new HashSet<>();
-    try {
-      for (JsonNode name : JSON.readTree(answer.body()).path("channels")) {
-        if (ChannelName.isValid(name.asText()) && !new ChannelName(name.asText()).isEphemeral()) {
-          channels.add(new ChannelName(name.asText()));
-        }
-      }
-    } catch (IOException notJson) {
-      throw new UncheckedIOException(notJson);
-    }
-    return channels;
-  }
-
-  private static Set<ChannelName> union(Set<ChannelName> some, Set<ChannelName> others) {
-    Set<ChannelName> all = new HashSet<>(some);
-    all.addAll(others);
-    return all;
+  private CompletableFuture<Listing> listing(ListingQuery query, Endpoint address, Peer peer) {
+    String lookupd = "nsqlookupd " + address;
+    return peer.httpAddress.thenCompose(
+        known -> {
+          if (known.isEmpty()) {
+            return CompletableFuture.completedFuture(
+                Listing.incomplete(lookupd + ": not connected"));
+          }
+          Listing doubt =
+              peer.hasReturnedWithin(timing.pingInterval().multipliedBy(PINGS_TO_REGISTER))
+                  ? Listing.incomplete(lookupd + ": nsqds may not have registered again yet")
+                  : Listing.NONE;
+          return query.ofLookupd(known.get()).thenApply(doubt::and);
+        });
   }
 }

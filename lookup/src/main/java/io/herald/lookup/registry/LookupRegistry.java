@@ -9,13 +9,19 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
 import akka.cluster.typed.Cluster;
+import io.herald.cluster.membership.ReplicatedRegistry;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.NodeId;
+import io.herald.config.LookupSettings;
 import io.herald.config.NodeClock;
-import io.herald.lookup.actor.NodeActors;
+import io.herald.config.Settings;
+import io.herald.lookup.registry.PartitionMap.Partitions;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -36,10 +42,7 @@ import java.util.function.Supplier;
  * local replica directly, without messaging an actor. A change completes when it is visible on this
  * node, and reaches the other nodes by gossip.
  */
-public final class LookupRegistry implements Directory {
-  /** The dispatcher of the registry and port 4160, separate from the broker's event loops. */
-  public static final String DISPATCHER = "herald.lookup-dispatcher";
-
+public final class LookupRegistry implements Directory, ReplicatedRegistry {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
   /** Timeout for other nodes during a request. NSQ clients wait 2 s for a lookup. */
@@ -55,6 +58,7 @@ public final class LookupRegistry implements Directory {
   private final ActorRef<Registry.Command> registry;
   private final Registry.Setup shared;
   private final ActorRef<Done> accepting;
+  private final PartitionQueries partitions;
   private volatile boolean isWithdrawn;
 
   private final AtomicLong serials = new AtomicLong(ProducerId.OWN_BROKER);
@@ -62,8 +66,7 @@ public final class LookupRegistry implements Directory {
   private LookupRegistry(ActorSystem<?> system, RegistryRules rules, boolean isGossiped) {
     NodeId self = NodeId.of(system);
     RegistryView empty =
-        new RegistryView(
-            RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), Map.of(), rules);
+        new RegistryView(RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), rules);
     this.system = system;
     this.shared =
         new Registry.Setup(
@@ -73,11 +76,12 @@ public final class LookupRegistry implements Directory {
             new AtomicLong(),
             new AtomicReference<>(PartRevisions.NONE),
             isGossiped);
-    Props props = Props.empty().withDispatcherFromConfig(DISPATCHER);
+    Props props = Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER);
     this.registry = NodeActors.start(system, Registry.create(shared), "herald-registry", props);
     this.accepting =
         system.systemActorOf(
             Behaviors.receiveMessage(end -> Behaviors.stopped()), ACCEPTING, props);
+    this.partitions = new PartitionQueries(system, props, NODE_TIMEOUT);
   }
 
   /**
@@ -88,6 +92,15 @@ public final class LookupRegistry implements Directory {
     return new LookupRegistry(system, rules, true);
   }
 
+  /** Starts the registry that suits the store: with gossip if the store is shared. */
+  public static LookupRegistry start(ActorSystem<?> system, Settings settings) {
+    LookupSettings timeouts = settings.lookup();
+    var rules = RegistryRules.of(timeouts.inactiveProducerTimeout(), timeouts.tombstoneLifetime());
+    return settings.store().store().isShared()
+        ? start(system, rules.withSharedStore())
+        : startStandalone(system, rules);
+  }
+
   /**
    * Starts a registry that is synchronized through {@link #changesSince}, {@link #merge} and {@link
    * #members}.
@@ -96,25 +109,23 @@ public final class LookupRegistry implements Directory {
     return new LookupRegistry(system, rules, false);
   }
 
-  /** The revision of this node's registry, which increases with every change. */
+  @Override
   public long revision() {
     return shared.revisions().get().latest();
   }
 
-  /** The oldest changes after the given revision, stopping once they exceed {@code bytesMax}. */
+  @Override
   public Changes changesSince(long revision, int bytesMax) {
     return shared.revisions().get().since(revision, bytesMax);
   }
 
-  /** Merges parts of another node's registry. Completes when they are visible on this node. */
+  @Override
   public CompletionStage<Done> merge(Map<Integer, byte[]> parts) {
     return ask(replyTo -> new Registry.Merge(parts, replyTo))
         .thenApply(merged -> Done.getInstance());
   }
 
-  /**
-   * Sets the nodes whose producers are listed. {@code serving} is the currently reachable subset.
-   */
+  @Override
   public void members(Set<NodeId> present, Set<NodeId> serving) {
     registry.tell(new Registry.MembersAre(present, serving));
   }
@@ -127,11 +138,21 @@ public final class LookupRegistry implements Directory {
   }
 
   /**
+   * Lets all nodes ask this node's broker about its partitions, for {@link #partitionMap}.
+   *
+   * @param broker returns {@link Partitions#NONE} for an unknown topic
+   */
+  public void describeWith(Function<TopicName, CompletionStage<Partitions>> broker) {
+    partitions.answerWith(broker);
+  }
+
+  /**
    * Called when this node stops accepting clients. With a shared store, lookups then return another
    * node.
    */
   public void withdraw() {
     isWithdrawn = true;
+    partitions.stopAnswering();
     accepting.tell(Done.getInstance());
   }
 
@@ -217,6 +238,35 @@ public final class LookupRegistry implements Directory {
                 view().whereToConsume(topic, NodeClock.instant(), refusing, withStandby ? 2 : 1));
   }
 
+  /**
+   * {@code GET /lookup?metainfo=true}: a node for each partition; empty means 404 TOPIC_NOT_FOUND.
+   * Asks the listed nodes, and waits at most a second for them.
+   */
+  public CompletionStage<Optional<PartitionMap>> partitionMap(String topic, boolean isToPublish) {
+    RegistryView view = view();
+    Optional<TopicResponse> found =
+        isToPublish || isStoreShared() // includes a standby
+            ? view.whereToPublish(topic, NodeClock.instant())
+            : view.lookup(topic, NodeClock.instant());
+    if (found.isEmpty()) {
+      return CompletableFuture.completedFuture(Optional.empty());
+    }
+    Map<ProducerInfo, NodeId> nodes = new HashMap<>();
+    for (ProducerInfo producer : found.get().producers()) {
+      view.nodeOf(producer).ifPresent(node -> nodes.put(producer, node));
+    }
+    return partitions
+        .ask(topic, nodes)
+        .thenApply(
+            answers -> {
+              var listing = new PartitionMap.Listing(topic, found.get(), nodes.keySet(), answers);
+              return Optional.of(
+                  isToPublish
+                      ? listing.toPublish(isStoreShared())
+                      : listing.toConsume(isStoreShared()));
+            });
+  }
+
   private CompletableFuture<?> probe(NodeId node, Runnable onRefusing) {
     return system
         .classicSystem()
@@ -300,7 +350,7 @@ public final class LookupRegistry implements Directory {
 
   /**
    * The topic's channels on other nodes, which are also created when the topic is created on this
-   * node. Excludes ephemeral channels and channels that this node has deleted.
+   * node. Excludes ephemeral channels and deleted channels.
    */
   public Set<ChannelName> channelsElsewhere(TopicName topic) {
     return view().channelsElsewhere(topic);
@@ -418,9 +468,6 @@ public final class LookupRegistry implements Directory {
             ASK_TIMEOUT,
             system.scheduler());
   }
-
-  /** The changes to a node's registry up to a revision, keyed by part number. */
-  public record Changes(long upTo, Map<Integer, byte[]> parts) {}
 
   /** The response to {@code GET /lookup?topic=}; producers are active and not tombstoned. */
   public record TopicResponse(List<String> channels, List<ProducerInfo> producers) {}

@@ -1,5 +1,6 @@
 package io.herald.lookup.registry;
 
+import io.herald.cluster.membership.ReplicatedRegistry;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,7 +23,7 @@ record PartRevisions(RegistryParts parts, long[] changedAt, long latest) {
    * The oldest changes after a revision, stopping once they exceed {@code bytesMax}. Includes at
    * least one.
    */
-  LookupRegistry.Changes since(long revision, int bytesMax) {
+  ReplicatedRegistry.Changes since(long revision, int bytesMax) {
     Map<Integer, byte[]> changed = new LinkedHashMap<>();
     List<Integer> newer =
         IntStream.range(0, RegistryParts.COUNT)
@@ -34,13 +35,13 @@ record PartRevisions(RegistryParts parts, long[] changedAt, long latest) {
     int bytes = 0;
     for (int index : newer) {
       if (bytes > bytesMax) {
-        return new LookupRegistry.Changes(upTo, changed);
+        return new ReplicatedRegistry.Changes(upTo, changed);
       }
       byte[] part = PartSerializer.bytes(parts.part(index));
       changed.put(index, part);
       bytes += part.length;
       upTo = changedAt[index];
     }
-    return new LookupRegistry.Changes(latest, changed);
+    return new ReplicatedRegistry.Changes(latest, changed);
   }
 }

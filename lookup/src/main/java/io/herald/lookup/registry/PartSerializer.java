@@ -1,6 +1,7 @@
 package io.herald.lookup.registry;
 
 import akka.serialization.SerializerWithStringManifest;
+import io.herald.cluster.node.NodeId;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -26,7 +27,7 @@ import java.util.stream.Stream;
  * <pre>
  *   part       horizon:int64  n topic  n producers
  *   topic      name:utf  n row  n slot  n tombstone
- *   row        name:utf  added:int64  removed:int64
+ *   row        name:utf  added:int64  removed:int64  retired:int64
  *   slot       node  version:int64  n (row:utf  n (serial:int64  stamp:int64))
  *   tombstone  node  serial:int64  stamp:int64  at:int64
  *   producers  node  version:int64  n (serial:int64  producer  lastSeen:int64  silent:int8)

@@ -1,5 +1,7 @@
 package io.herald.lookup.registry;
 
+import io.herald.cluster.node.NodeId;
+
 /**
  * Identifies a producer's connection to port 4160 by the node and a serial number that is unique on
  * that node. nsqlookupd uses the remote address instead, which is not unique across nodes.

@@ -11,6 +11,7 @@ import akka.cluster.ddata.Key;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
 import akka.cluster.ddata.typed.javadsl.ReplicatorMessageAdapter;
+import io.herald.cluster.node.NodeId;
 import io.herald.config.NodeClock;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import java.io.IOException;
@@ -50,7 +51,8 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
    * Applies changes in order and replies when they are visible on this node.
    *
    * @param deadlineNanos the {@code System.nanoTime()} at which the caller stops waiting. The
-   *     changes are then dropped, or clients that reconnect could grow the mailbox without limit
+   *     remaining changes are then dropped, or clients could occupy this actor for minutes and grow
+   *     its mailbox without limit
    */
   public record Apply(
       List<RegistryChange> changes, OptionalLong deadlineNanos, ActorRef<Applied> replyTo)
@@ -186,12 +188,13 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onApply(Apply apply) {
-    if (apply.deadlineNanos().stream().anyMatch(deadline -> System.nanoTime() - deadline > 0)) {
-      return;
-    }
+    flushSoon();
     Instant now = NodeClock.instant();
     List<Boolean> found = new ArrayList<>(apply.changes().size());
     for (RegistryChange change : apply.changes()) {
+      if (apply.deadlineNanos().stream().anyMatch(deadline -> System.nanoTime() - deadline > 0)) {
+        return;
+      }
       found.add(replica.apply(change, now));
       if (change instanceof RegistryChange.Connect connect) {
         heard.put(connect.serial(), now);
@@ -200,7 +203,6 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
       }
     }
     waiting.add(new Waiting(apply.replyTo(), new Applied(found)));
-    flushSoon();
   }
 
   private void onHeard(long serial) {
@@ -291,13 +293,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     heardIsNew = false;
     setup
         .newest()
-        .set(
-            new RegistryView(
-                replica.parts(),
-                membership.nodes(),
-                Map.copyOf(heard),
-                replica.ownDeletions(),
-                rules));
+        .set(new RegistryView(replica.parts(), membership.nodes(), Map.copyOf(heard), rules));
     setup.version().incrementAndGet();
     setup.revisions().set(replica.revisions());
   }
@@ -344,6 +340,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     }
     if (membership.isSettled(rules.settleAfter(), now)) {
       if (writer.isEmpty()) {
+        replica.removeRetired(upTo, now);
         replica.settleStandalone(upTo);
       } else if (membership.isFirst()) {
         replica.settle(upTo).forEach(this::gossip);

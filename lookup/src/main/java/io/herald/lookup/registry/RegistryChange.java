@@ -22,8 +22,8 @@ public sealed interface RegistryChange {
   record Purge(Registration registration) implements RegistryChange {}
 
   /**
-   * This node's broker is deleting a topic or channel. Like {@link Unregister}, but also removes
-   * the name from the registry if too many deleted names are still listed.
+   * This node's broker is deleting a topic or channel. Like {@link Unregister}, but also hides the
+   * name once no other producer has it.
    */
   record Retire(Registration registration) implements RegistryChange {}
 

@@ -1,5 +1,6 @@
 package io.herald.lookup.registry;
 
+import io.herald.cluster.node.NodeId;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Set;

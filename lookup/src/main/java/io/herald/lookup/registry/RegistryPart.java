@@ -1,5 +1,6 @@
 package io.herald.lookup.registry;
 
+import io.herald.cluster.node.NodeId;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -37,10 +38,19 @@ record RegistryPart(
 
   /** The number of topics and channels listed. */
   int rowCount() {
+    return count(TopicRows.RowLife::isLive);
+  }
+
+  /** The number of listed topics and channels that a broker has deleted. */
+  int retiredCount() {
+    return count(TopicRows.RowLife::isRetired);
+  }
+
+  private int count(Predicate<TopicRows.RowLife> isCounted) {
     int count = 0;
     for (TopicRows topic : topics.values()) {
       for (TopicRows.RowLife life : topic.rows().values()) {
-        count += life.isLive() ? 1 : 0;
+        count += isCounted.test(life) ? 1 : 0;
       }
     }
     return count;

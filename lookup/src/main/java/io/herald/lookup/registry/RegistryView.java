@@ -1,5 +1,6 @@
 package io.herald.lookup.registry;
 
+import io.herald.cluster.node.NodeId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -31,24 +32,18 @@ public final class RegistryView {
   private final RegistryParts parts;
   private final RegistryMembers.Nodes nodes;
   private final Map<Long, Instant> heard;
-  private final Map<Registration, Long> ownDeletions;
   private final RegistryRules rules;
   private volatile TopicIndex index; // null until first used
 
-  /**
-   * {@code heard} holds the time of each local producer's last PING, by serial. {@code
-   * ownDeletions} holds the stamps of the channels that the local broker has deleted.
-   */
+  /** {@code heard} holds the time of each local producer's last PING, by serial. */
   RegistryView(
       RegistryParts parts,
       RegistryMembers.Nodes nodes,
       Map<Long, Instant> heard,
-      Map<Registration, Long> ownDeletions,
       RegistryRules rules) {
     this.parts = parts;
     this.nodes = nodes;
     this.heard = heard;
-    this.ownDeletions = ownDeletions;
     this.rules = rules;
   }
 
@@ -84,6 +79,15 @@ public final class RegistryView {
         .toList();
   }
 
+  /** The Herald node of a listed producer; empty for an nsqd, and for a node that is down. */
+  Optional<NodeId> nodeOf(ProducerInfo listed) {
+    return nodes.serving().stream()
+        .map(ProducerId::broker)
+        .filter(id -> isPresent(id) && producer(id).clientAddress().equals(listed.clientAddress()))
+        .map(ProducerId::owner)
+        .findFirst();
+  }
+
   private boolean isServingBroker(ProducerId id) {
     return id.isBroker() && nodes.serving().contains(id.owner());
   }
@@ -103,7 +107,7 @@ public final class RegistryView {
 
   private Optional<LookupRegistry.TopicResponse> answer(
       String topic, Instant now, Set<ProducerId> listed, Set<NodeId> refusing, int wanted) {
-    if (!parts.topic(topic).isListed(TopicRows.TOPIC)) {
+    if (!parts.topic(topic).isShown(TopicRows.TOPIC, this::isPresent)) {
       return Optional.empty();
     }
     NavigableMap<ProducerId, ProducerInfo> found = new TreeMap<>();
@@ -151,7 +155,7 @@ public final class RegistryView {
 
   private TopicIndex index() {
     if (index == null) { // two threads may both compute it
-      index = TopicIndex.of(parts);
+      index = TopicIndex.of(parts, this::isPresent);
     }
     return index;
   }
@@ -170,17 +174,17 @@ public final class RegistryView {
 
   /** {@code GET /channels}, sorted; empty for an unknown topic. */
   public List<String> channels(String topic) {
-    return parts.topic(topic).rows().entrySet().stream()
-        .filter(row -> !row.getKey().isEmpty() && row.getValue().isLive())
-        .map(Map.Entry::getKey)
+    TopicRows rows = parts.topic(topic);
+    return rows.rows().keySet().stream()
+        .filter(row -> !row.isEmpty() && rows.isShown(row, this::isPresent))
         .sorted()
         .toList();
   }
 
   /**
    * The non-ephemeral channels of a topic that exist on other nodes. Channels without producers are
-   * included unless this node's broker deleted them, because their node may be down or they may
-   * have been created over HTTP.
+   * included unless a broker deleted them, because their node may be down or they may have been
+   * created over HTTP.
    */
   Set<ChannelName> channelsElsewhere(TopicName topic) {
     TopicRows rows = parts.topic(topic.value());
@@ -200,9 +204,7 @@ public final class RegistryView {
       return !rows.producers(row, ProducerId::isBroker).containsValue(rows.life(row).added())
           || !rows.producers(row, id -> !id.isBroker() && isPresent(id)).isEmpty();
     }
-    boolean isOwn =
-        rows.isRegistered(own, row) // registered only while the broker is deleting it
-            || ownDeletions.getOrDefault(registration, 0L) >= rows.life(row).added();
+    boolean isOwn = rows.isRegistered(own, row); // only while the broker is deleting it
     return !isOwn || !rows.producers(row, id -> !id.equals(own) && isPresent(id)).isEmpty();
   }
 
@@ -360,13 +362,13 @@ public final class RegistryView {
     /** A topic that a producer has registered; the tombstone may be null. */
     record Produced(String topic, TopicRows.Tombstone tombstone) {}
 
-    static TopicIndex of(RegistryParts parts) {
+    static TopicIndex of(RegistryParts parts, Predicate<ProducerId> isPresent) {
       Map<String, TopicRows> listed = new HashMap<>();
       for (RegistryPart part : parts.all()) {
         part.topics()
             .forEach(
                 (name, rows) -> {
-                  if (rows.isListed(TopicRows.TOPIC)) {
+                  if (rows.isShown(TopicRows.TOPIC, isPresent)) {
                     listed.put(name, rows);
                   }
                 });

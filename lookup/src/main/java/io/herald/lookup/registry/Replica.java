@@ -1,5 +1,6 @@
 package io.herald.lookup.registry;
 
+import io.herald.cluster.node.NodeId;
 import io.herald.lookup.registry.TopicRows.TopicChange;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -33,18 +35,18 @@ final class Replica {
    */
   static final int PART_ENTRIES_MAX = 2048;
 
-  /** The number of topics and channels that stay listed after this node's broker deletes them. */
-  static final int OWN_DELETIONS_MAX = 1000;
+  /** The number of retired rows above which a deletion removes its rows immediately. */
+  static final int RETIRED_MAX = 1000;
 
   private final NodeId self;
   private final Map<Integer, RegistryPart> written = new HashMap<>();
-  private final Map<Registration, Long> ownDeletions = new HashMap<>();
   private RegistryParts parts;
   private Set<NodeId> members = Set.of();
   private final int rowsMax;
   private final long[] changedAt = new long[RegistryParts.COUNT];
   private long revision;
   private int rowCount;
+  private int retiredCount;
   private int markerCount;
   private int registrationCount;
 
@@ -60,6 +62,7 @@ final class Replica {
     Arrays.fill(changedAt, revision);
     this.revision = revision;
     this.rowCount = parts.all().stream().mapToInt(RegistryPart::rowCount).sum();
+    this.retiredCount = parts.all().stream().mapToInt(RegistryPart::retiredCount).sum();
     this.markerCount = parts.all().stream().mapToInt(RegistryPart::markerCount).sum();
     this.registrationCount = parts.all().stream().mapToInt(RegistryPart::registrationCount).sum();
   }
@@ -75,15 +78,6 @@ final class Replica {
   /** Sets the members of the cluster; entries of other nodes are hidden. */
   void members(Set<NodeId> nodes) {
     this.members = Set.copyOf(nodes);
-  }
-
-  /**
-   * Topics and channels that this node's broker has deleted but that are still listed, because a
-   * row outlives its producers. Without these stamps, the broker would mistake its own deleted
-   * channel for one that exists on another node. Not replicated.
-   */
-  Map<Registration, Long> ownDeletions() {
-    return Map.copyOf(ownDeletions);
   }
 
   /**
@@ -152,15 +146,6 @@ final class Replica {
     for (RegistryPart part : parts.all()) {
       part.topics().forEach((topic, rows) -> tidy(topic, rows, upTo, now));
     }
-    ownDeletions
-        .entrySet()
-        .removeIf(deletion -> isOutdated(deletion.getKey(), deletion.getValue()));
-  }
-
-  /** Whether a row that was deleted at this stamp is no longer listed, or has been listed again. */
-  private boolean isOutdated(Registration row, long deleted) {
-    TopicRows.RowLife life = parts.topic(row.topic()).life(row.channel());
-    return !life.isLive() || life.added() > deleted;
   }
 
   private void tidy(String topic, TopicRows rows, long upTo, Instant now) {
@@ -172,6 +157,28 @@ final class Replica {
               if (life.added() <= upTo
                   && TopicRows.isEphemeral(topic, row)
                   && producersOf(topic, row).isEmpty()) {
+                change.removeRow(row);
+              }
+            });
+    write(topic, change);
+  }
+
+  /**
+   * Removes the hidden rows that were retired up to this stamp. Call it only if all members have
+   * been reachable since then, so that no registration is still on its way.
+   */
+  void removeRetired(long upTo, Instant now) {
+    for (RegistryPart part : parts.all()) {
+      part.topics().forEach((topic, rows) -> removeRetired(topic, rows, upTo, now));
+    }
+  }
+
+  private void removeRetired(String topic, TopicRows rows, long upTo, Instant now) {
+    TopicChange change = change(topic, now);
+    rows.rows()
+        .forEach(
+            (row, life) -> {
+              if (life.retired() <= upTo && !rows.isShown(row, this::isPresent)) {
                 change.removeRow(row);
               }
             });
@@ -251,9 +258,14 @@ final class Replica {
       return false;
     }
     write(index, slot.without(serial, stamp(index, slot.version(), now)));
-    for (RegistryPart part : parts.all()) {
-      part.topics()
-          .forEach((topic, rows) -> unregister(serial, topic, rows.slot(self).rowsOf(serial), now));
+    for (int part = 0; part < RegistryParts.COUNT; part++) {
+      Map<String, Set<String>> held = new HashMap<>();
+      parts
+          .part(part)
+          .topics()
+          .forEach((topic, rows) -> held.put(topic, rows.slot(self).rowsOf(serial)));
+      held.values().removeIf(Set::isEmpty);
+      unregister(serial, part, held, now);
     }
     return true;
   }
@@ -283,7 +295,8 @@ final class Replica {
 
   private boolean unregister(long serial, Registration registration, Instant now) {
     String topic = registration.topic();
-    unregister(serial, topic, rowsOf(serial, registration), now);
+    unregister(
+        serial, RegistryParts.index(topic), Map.of(topic, rowsOf(serial, registration)), now);
     dropIfEmptyEphemeral(
         topic, registration.channel(), now); // even if the producer was never registered there
     return true;
@@ -303,38 +316,54 @@ final class Replica {
     Set<String> rows = rowsOf(ProducerId.OWN_BROKER, registration);
     unregister(ProducerId.OWN_BROKER, registration, now);
     boolean isFull = isFull(topic);
-    if (isFull || ownDeletions.size() > OWN_DELETIONS_MAX) {
-      // Anyone can register as an nsqd, so nsqds cannot keep a row in a full registry.
-      Predicate<ProducerId> keeps = id -> id.isBroker() || !isFull;
-      TopicChange change = change(topic, now);
-      for (String row : rows) {
-        if (parts.topic(topic).producers(row, keeps).isEmpty()) {
-          change.removeRow(row);
-          ownDeletions.remove(new Registration(topic, row));
-        }
+    boolean needsRoom = isFull || retiredCount >= RETIRED_MAX;
+    // Anyone can register as an nsqd, so nsqds cannot keep a row in a full registry.
+    Predicate<ProducerId> keeps = id -> id.isBroker() || !isFull;
+    TopicChange change = change(topic, now);
+    for (String row : rows) {
+      if (needsRoom && parts.topic(topic).producers(row, keeps).isEmpty()) {
+        change.removeRow(row);
+      } else {
+        change.retireRow(row);
       }
-      write(topic, change);
     }
+    write(topic, change);
     return true;
   }
 
-  private void unregister(long serial, String topic, Set<String> rows, Instant now) {
-    if (rows.isEmpty()) {
-      return;
+  /** Unregisters rows by topic. They are written together, because each write copies the part. */
+  private void unregister(long serial, int index, Map<String, Set<String>> rows, Instant now) {
+    RegistryPart before = parts.part(index);
+    writeAll(
+        index,
+        rows.keySet(),
+        now,
+        (topic, change) -> rows.get(topic).forEach(row -> change.unregister(id(serial), row)));
+    writeAll(
+        index,
+        rows.keySet(),
+        now,
+        (topic, change) -> {
+          for (String row : rows.get(topic)) {
+            if (before.topic(topic).isRegistered(id(serial), row) && isEmptyEphemeral(topic, row)) {
+              change.removeRow(row);
+            }
+          }
+        });
+  }
+
+  private void writeAll(
+      int index, Set<String> topics, Instant now, BiConsumer<String, TopicChange> edit) {
+    Map<String, TopicRows> changes = new HashMap<>();
+    for (String topic : topics) {
+      TopicChange change = change(topic, now);
+      edit.accept(topic, change);
+      changes.put(topic, change.written());
     }
-    TopicRows before = parts.topic(topic);
-    TopicChange change = change(topic, now);
-    rows.forEach(row -> change.unregister(id(serial), row));
-    write(topic, change);
-    TopicChange emptied = change(topic, now);
-    for (String row : rows) {
-      if (before.isRegistered(id(serial), row) && isEmptyEphemeral(topic, row)) {
-        emptied.removeRow(row);
-      } else if (serial == ProducerId.OWN_BROKER && before.isListed(row)) {
-        ownDeletions.put(new Registration(topic, row), change.stamp());
-      }
+    changes.values().removeIf(TopicRows::isEmpty);
+    if (!changes.isEmpty()) {
+      write(index, new RegistryPart(0, TopicRows.frozen(changes), Map.of()));
     }
-    write(topic, emptied);
   }
 
   private boolean isEmptyEphemeral(String topic, String row) {
@@ -349,8 +378,8 @@ final class Replica {
 
   private boolean isFullFor(Registration registration) {
     return isBlockedByMarkers(registration, 1)
-        || (isFull(registration.topic())
-            && !parts.topic(registration.topic()).isListed(registration.channel()));
+        || (!parts.topic(registration.topic()).isListed(registration.channel())
+            && isFull(registration.topic()));
   }
 
   /** Whether the removal markers have reached their limit, which is half the row limit. */
@@ -372,8 +401,8 @@ final class Replica {
   }
 
   private boolean isBlockedByMarkers(Registration registration, int factor) {
-    return hasTooManyMarkers(registration.topic(), factor)
-        && !parts.topic(registration.topic()).rows().containsKey(registration.channel());
+    return !parts.topic(registration.topic()).rows().containsKey(registration.channel())
+        && hasTooManyMarkers(registration.topic(), factor); // last, because it counts a whole part
   }
 
   private boolean isFullFor(long serial, Registration registration) {
@@ -488,6 +517,7 @@ final class Replica {
       changedAt[index] = ++revision;
     }
     rowCount += part.rowCount() - parts.part(index).rowCount();
+    retiredCount += part.retiredCount() - parts.part(index).retiredCount();
     markerCount += part.markerCount() - parts.part(index).markerCount();
     registrationCount += part.registrationCount() - parts.part(index).registrationCount();
     parts = parts.with(index, part);

@@ -1,5 +1,6 @@
 package io.herald.lookup.registry;
 
+import io.herald.cluster.node.NodeId;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -53,6 +54,15 @@ record TopicRows(
 
   boolean isListed(String row) {
     return life(row).isLive();
+  }
+
+  /**
+   * Whether queries show a row. A retired row is hidden unless a producer still has it. Removing it
+   * instead would also remove registrations that have not been replicated here yet, and would keep
+   * a row that two nodes delete at the same time, because each still sees the other.
+   */
+  boolean isShown(String row, Predicate<ProducerId> present) {
+    return isListed(row) && !(life(row).isRetired() && producers(row, present).isEmpty());
   }
 
   OwnerSlot slot(NodeId owner) {
@@ -152,20 +162,29 @@ record TopicRows(
    *
    * @param added stamp, 0 if never
    * @param removed stamp, 0 if never; registrations up to it were removed with the row
+   * @param retired stamp of the last deletion by a broker with its own store, 0 if never
    */
-  record RowLife(long added, long removed) {
-    static final RowLife NONE = new RowLife(0, 0);
+  record RowLife(long added, long removed, long retired) {
+    static final RowLife NONE = new RowLife(0, 0, 0);
+
+    /** Whether a broker has deleted the row's topic or channel since the row was last added. */
+    boolean isRetired() {
+      return isLive() && retired >= added;
+    }
 
     boolean isLive() {
       return added > removed;
     }
 
     long latest() {
-      return Math.max(added, removed);
+      return Math.max(added, Math.max(removed, retired));
     }
 
     RowLife join(RowLife other) {
-      return new RowLife(Math.max(added, other.added), Math.max(removed, other.removed));
+      return new RowLife(
+          Math.max(added, other.added),
+          Math.max(removed, other.removed),
+          Math.max(retired, other.retired));
     }
   }
 
@@ -230,20 +249,24 @@ record TopicRows(
       this.stamp = stamp;
     }
 
-    long stamp() {
-      return stamp;
-    }
-
     /** Lists a row. An existing row gets a new stamp, to override a concurrent removal. */
     void addRow(String row) {
-      rows.put(row, new RowLife(stamp, before.life(row).removed()));
+      rows.put(row, new RowLife(stamp, before.life(row).removed(), before.life(row).retired()));
     }
 
     /** Removes a row with all its known registrations. */
     void removeRow(String row) {
       RowLife life = before.life(row);
       if (life.isLive()) {
-        rows.put(row, new RowLife(life.added(), stamp));
+        rows.put(row, new RowLife(life.added(), stamp, life.retired()));
+      }
+    }
+
+    /** Records that this node's broker has deleted a row, but keeps the row's registrations. */
+    void retireRow(String row) {
+      RowLife life = before.life(row);
+      if (life.isLive()) {
+        rows.put(row, new RowLife(life.added(), life.removed(), stamp));
       }
     }
 

@@ -25,7 +25,8 @@
  * The higher version wins, so removed entries stay removed. Any node may add and remove rows and
  * set tombstones: the later stamp wins, and a removal wins a tie. Removing a row also removes all
  * registrations with earlier stamps. When a node leaves the cluster, its producers are hidden
- * immediately; the topics and channels stay listed, as in nsqlookupd.
+ * immediately; the topics and channels stay listed, as in nsqlookupd. A row that a broker has
+ * deleted from its own store is retired: it is hidden unless another producer has it.
  *
  * <p><b>Direct exchange.</b> Nodes that are not in the same Akka cluster, such as those with the
  * embedded store, do not replicate through Distributed Data. Each part has the revision of its last

@@ -14,6 +14,7 @@ import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import akka.stream.javadsl.Tcp;
 import akka.util.ByteString;
+import io.herald.cluster.node.NodeActors;
 import io.herald.config.ClientMemory;
 import io.herald.lookup.registry.LookupRegistry;
 import java.net.InetAddress;
@@ -35,8 +36,7 @@ public final class LookupListener {
   private static final int PIECE_BYTES = 4 << 10;
   private static final Duration WARM_UP_MAX = Duration.ofSeconds(5);
   private static final Duration WARNING_INTERVAL = Duration.ofMinutes(1);
-  private static final Attributes DISPATCHER =
-      ActorAttributes.dispatcher(LookupRegistry.DISPATCHER);
+  private static final Attributes DISPATCHER = ActorAttributes.dispatcher(NodeActors.DISPATCHER);
 
   private final ActorSystem<?> system;
   private final LookupRegistry lookup;

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Test;
 @Order(1)
 class NsqlookupdsTest {
   private static final TopicName TOPIC = new TopicName("topic");
+  private static final Listing ARCHIVE = Listing.of(List.of(new ChannelName("archive")));
   private static final ProducerInfo SELF =
       new ProducerInfo("node.example:4150", "box", "node.example", 4150, 4151, "1.3.0", "", "");
   private static final Nsqlookupds.Timing TIMING =
@@ -186,9 +187,9 @@ class NsqlookupdsTest {
 
   @Test
   void aNewTopicStartsWithTheDurableChannelsThatAreListed() {
-    assertThat(outcome(lookupds.channels(TOPIC))).as("before it is announced").isEmpty();
+    assertThat(outcome(lookupds.listing(TOPIC)).isComplete()).as("not announced").isFalse();
     lookupds.announce(SELF);
-    assertThat(outcome(lookupds.channels(TOPIC))).containsExactly(new ChannelName("archive"));
+    assertThat(outcome(lookupds.listing(TOPIC))).isEqualTo(ARCHIVE);
   }
 
   /**
@@ -201,14 +202,45 @@ class NsqlookupdsTest {
     outcome(listener.close());
     listener = listen();
     lookupds.announce(SELF);
-    assertThat(outcome(lookupds.channels(TOPIC))).containsExactly(new ChannelName("archive"));
+    assertThat(outcome(lookupds.listing(TOPIC))).isEqualTo(ARCHIVE);
   }
 
   @Test
   void aNewTopicDoesNotWaitForAnUnavailableNsqlookupd() {
     outcome(listener.close());
     lookupds.announce(SELF);
-    assertThat(outcome(lookupds.channels(TOPIC))).isEmpty();
+    assertThat(outcome(lookupds.listing(TOPIC)))
+        .isEqualTo(Listing.incomplete("nsqlookupd 127.0.0.1:" + port + ": not connected"));
+  }
+
+  @Test
+  void theListingIsIncompleteWhileOneOfSeveralIsDown() {
+    Endpoint down = Endpoint.parse(FreePort.address());
+    lookupds.moveTo(List.of(new Endpoint("127.0.0.1", port), down));
+    lookupds.announce(SELF);
+    assertThat(outcome(lookupds.listing(TOPIC)))
+        .isEqualTo(ARCHIVE.and(Listing.incomplete("nsqlookupd " + down + ": not connected")));
+  }
+
+  @Test
+  void theListingOfAnNsqlookupdThatHasJustReturnedIsNotFinal() {
+    Duration hour = Duration.ofHours(1);
+    var timing =
+        new Nsqlookupds.Timing(
+            hour,
+            TIMING.responseTimeout(),
+            TIMING.retryMin(),
+            TIMING.retryMax(),
+            TIMING.queryMax());
+    lookupds = new Nsqlookupds(lookupd.system(), lookupds.addresses(), timing);
+    outcome(listener.close());
+    lookupds.announce(SELF);
+    assertThat(outcome(lookupds.listing(TOPIC)).channels()).isEmpty();
+    listener = listen();
+    Listing listing =
+        Await.until(
+            "it responds", () -> outcome(lookupds.listing(TOPIC)), it -> !it.channels().isEmpty());
+    assertThat(listing.problems()).singleElement().asString().endsWith("registered again yet");
   }
 
   private void awaitProducers(String topic, int count) {

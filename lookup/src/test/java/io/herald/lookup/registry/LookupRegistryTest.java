@@ -50,11 +50,8 @@ class LookupRegistryTest {
       assertThat(lookup.nodes().get(0).tombstones()).containsExactly(false);
 
       lookup.unregisterOwn(Registration.of(new TopicName("orders")));
-      Await.until(
-          "the topic has no producers",
-          () -> lookup.lookup("orders").orElseThrow().producers(),
-          List::isEmpty);
-      assertThat(lookup.channels("orders")).as("rows outlive producers").containsExactly("billing");
+      Await.until("the topic is gone", () -> lookup.lookup("orders").isEmpty());
+      assertThat(lookup.channels("orders")).isEmpty();
     }
   }
 

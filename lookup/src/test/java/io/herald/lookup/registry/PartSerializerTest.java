@@ -3,6 +3,7 @@ package io.herald.lookup.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.cluster.node.NodeId;
 import java.io.NotSerializableException;
 import java.time.Instant;
 import java.util.Arrays;
@@ -22,7 +23,10 @@ class PartSerializerTest {
       "0000000000000007" // horizon
           + "00000001" // one topic
           + ("000174" + "00000001") // t, one row
-          + ("0000" + "0000000000000010" + "0000000000000003") // the topic's own
+          + ("0000"
+              + "0000000000000010"
+              + "0000000000000003"
+              + "0000000000000005") // the topic's own
           + ("00000001" + "00000000" + "00016e" + "0000000000000005") // one slot, of a new node
           + ("0000000000000011" + "00000001") // version, one row
           + ("0000" + "00000001" + "0000000000000009" + "0000000000000010")
@@ -81,7 +85,7 @@ class PartSerializerTest {
     ProducerInfo producer = new ProducerInfo("r", "h", "b", 4150, 4151, "v", "z", "g");
     TopicRows topic =
         new TopicRows(
-            Map.of("", new TopicRows.RowLife(16, 3)),
+            Map.of("", new TopicRows.RowLife(16, 3, 5)),
             Map.of(NODE, new TopicRows.OwnerSlot(17, Map.of("", Map.of(9L, 16L)))),
             Map.of(new ProducerId(NODE, 9), new TopicRows.Tombstone(18, 100)));
     ProducerSlot producers =

@@ -2,6 +2,7 @@ package io.herald.lookup.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.node.NodeId;
 import java.time.Instant;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
@@ -58,14 +59,15 @@ class RegistryChurnTest {
   }
 
   @Test
-  void onlyTheFirstDeletedTopicsStayListed() {
-    for (int i = 0; i < 2 * Replica.OWN_DELETIONS_MAX; i++) {
+  void theRowsOfDeletedTopicsAreLimitedAndEventuallyRemoved() {
+    for (int i = 0; i < 2 * Replica.RETIRED_MAX; i++) {
       Registration topic = new Registration("t" + i, "");
       large.apply(new RegistryChange.Register(ProducerId.OWN_BROKER, topic), NOW);
       large.apply(new RegistryChange.Retire(topic), NOW);
     }
-    assertThat(rows(large)).isEqualTo(Replica.OWN_DELETIONS_MAX);
-    assertThat(large.ownDeletions()).hasSize(Replica.OWN_DELETIONS_MAX);
+    assertThat(rows(large)).isEqualTo(Replica.RETIRED_MAX);
+    large.removeRetired(NOW.plusSeconds(600).toEpochMilli(), NOW.plusSeconds(600));
+    assertThat(rows(large)).isZero();
   }
 
   @Test
@@ -100,5 +102,20 @@ class RegistryChurnTest {
 
   private int markers() {
     return replica.parts().all().stream().mapToInt(RegistryPart::markerCount).sum();
+  }
+
+  @Test
+  void aDisconnectCopiesAPartOnceHoweverManyTopicsItHas() {
+    var nsqd = new ProducerInfo("a:1", "a", "a", 1, 1, "1", "", "");
+    large.apply(new RegistryChange.Connect(1, nsqd), NOW);
+    for (int i = 0; i < 256; i++) { // "Aa" and "BB" have the same hash code
+      String name = Integer.toBinaryString(256 + i).replace("0", "Aa").replace("1", "BB");
+      large.apply(new RegistryChange.Register(1, new Registration(name + "#ephemeral", "")), NOW);
+    }
+    assertThat(rows(large)).isEqualTo(256);
+    long before = large.revisions().latest();
+    large.apply(new RegistryChange.Disconnect(1), NOW);
+    assertThat(rows(large)).isZero();
+    assertThat(large.revisions().latest() - before).isLessThanOrEqualTo(3);
   }
 }

@@ -2,6 +2,8 @@ package io.herald.lookup.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.membership.ReplicatedRegistry;
+import io.herald.cluster.node.NodeId;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
@@ -37,7 +39,7 @@ class RegistryExchangeTest {
   private static long exchange(Replica from, Replica to, long since) throws IOException {
     long merged = since;
     while (merged < from.revisions().latest()) {
-      LookupRegistry.Changes page = from.revisions().since(merged, PAGE_BYTES);
+      ReplicatedRegistry.Changes page = from.revisions().since(merged, PAGE_BYTES);
       assertThat(page.upTo()).isGreaterThan(merged);
       for (Map.Entry<Integer, byte[]> part : page.parts().entrySet()) {
         RegistryPart before = to.parts().part(part.getKey());

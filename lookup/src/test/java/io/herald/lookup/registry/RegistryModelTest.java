@@ -2,6 +2,7 @@ package io.herald.lookup.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.node.NodeId;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -122,7 +123,6 @@ class RegistryModelTest {
             replica.parts(),
             RegistryMembers.Nodes.only(SELF),
             Map.copyOf(heard),
-            Map.of(),
             RegistryRules.DEFAULT);
     assertThat(view.topics()).as(what).isEqualTo(plain.topics());
     for (String topic : TOPICS) {

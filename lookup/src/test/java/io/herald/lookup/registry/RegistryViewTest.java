@@ -3,6 +3,7 @@ package io.herald.lookup.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.cluster.node.NodeId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -232,12 +233,40 @@ class RegistryViewTest {
     apply(there, new RegistryChange.Register(1, new Registration("t", "shared")));
     exchange();
     assertThat(elsewhere("t")).as("asked before the deletion is known").containsExactly("shared");
-    apply(here, new RegistryChange.Unregister(own, new Registration("t", "")));
+    apply(here, new RegistryChange.Retire(new Registration("t", "")));
     here.tidy(0, START);
-    assertThat(view().channels("t")).containsExactly("only-here", "shared");
+    assertThat(view().channels("t")).containsExactly("shared");
     assertThat(elsewhere("t")).containsExactly("shared");
     apply(here, new RegistryChange.Create(new Registration("t", "only-here")));
     assertThat(elsewhere("t")).containsExactlyInAnyOrder("only-here", "shared");
+  }
+
+  @Test
+  void aTopicThatTwoNodesDeleteConcurrentlyDisappearsUntilItIsRecreated() {
+    connect(here, ProducerId.OWN_BROKER, "one", "t");
+    connect(there, ProducerId.OWN_BROKER, "two", "t");
+    exchange();
+    apply(here, new RegistryChange.Retire(new Registration("t", "")));
+    apply(there, new RegistryChange.Retire(new Registration("t", "")));
+    assertThat(view().topics()).as("it still seems to be there").containsExactly("t");
+    exchange();
+    assertThat(view().topics()).isEmpty();
+    assertThat(view().lookup("t", START)).isEmpty();
+    apply(there, new RegistryChange.Create(new Registration("t", "")));
+    exchange();
+    assertThat(view().topics()).containsExactly("t");
+  }
+
+  @Test
+  void aDeletionDoesNotHideATopicThatAnUnreachableNodeHas() {
+    connect(there, ProducerId.OWN_BROKER, "two", "t");
+    connect(here, ProducerId.OWN_BROKER, "one", "t");
+    here.apply(new RegistryChange.Retire(new Registration("t", "")), START.plusSeconds(1));
+    assertThat(view().topics()).isEmpty();
+    exchange();
+    here.removeRetired(Long.MAX_VALUE, START.plusSeconds(2));
+    assertThat(view().topics()).containsExactly("t");
+    assertThat(hosts("t", START)).containsExactly("two");
   }
 
   private List<String> elsewhere(String topic) {
@@ -295,11 +324,7 @@ class RegistryViewTest {
 
   private RegistryView view() {
     return new RegistryView(
-        here.parts(),
-        new RegistryMembers.Nodes(HERE, members, serving),
-        Map.copyOf(heard),
-        here.ownDeletions(),
-        rules);
+        here.parts(), new RegistryMembers.Nodes(HERE, members, serving), Map.copyOf(heard), rules);
   }
 
   private void connect(Replica replica, long serial, String host, String topic) {

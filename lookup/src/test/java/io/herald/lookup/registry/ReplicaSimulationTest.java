@@ -2,6 +2,7 @@ package io.herald.lookup.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.node.NodeId;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -164,7 +165,6 @@ class ReplicaSimulationTest {
     return new RegistryView(
         replicas.get(at).parts(),
         new RegistryMembers.Nodes(nodes.get(at), Set.copyOf(nodes), Set.copyOf(nodes)),
-        Map.of(),
         Map.of(),
         RegistryRules.DEFAULT);
   }

@@ -166,9 +166,8 @@ final class AdminModel {
   }
 
   /**
-   * The differences between lookup and the model, in each topic's producers and channels. Like
-   * nsqlookupd, lookup keeps listing deleted names, so this can only check that a deleted topic has
-   * no producers.
+   * The differences between lookup and the model, in each topic's producers and channels. A failure
+   * can leave a deleted name listed, so this can only check that a deleted topic has no producers.
    */
   String differencesFromLookup() throws IOException, InterruptedException {
     for (int i = 0; i < NAMES; i++) {

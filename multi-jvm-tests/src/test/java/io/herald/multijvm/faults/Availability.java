@@ -83,6 +83,19 @@ record Availability(Stage stage) {
     expect(node + " keeps its ports open", FAILOVER_LIMIT, List.of(() -> closedPort(node)));
   }
 
+  /** A node that has lost its shards must not attract consumers. */
+  void expectUnlisted(ClusterNode node) throws Exception {
+    List<Check> checks = new ArrayList<>();
+    for (String topic : topics()) {
+      checks.add(
+          () ->
+              listed(node.lookup().get("/lookup?topic=" + topic)).contains(node)
+                  ? Optional.of("lookup of " + topic + " returns it")
+                  : Optional.empty());
+    }
+    expect(node + " is unlisted", FAILOVER_LIMIT, checks);
+  }
+
   /** Consecutive hash codes map to consecutive shards. */
   private List<String> topics() {
     return IntStream.range(0, Math.max(3, stage.cluster().nodes().size()))
@@ -163,18 +176,27 @@ record Availability(Stage stage) {
     }
   }
 
-  private static Optional<String> lookUp(ClusterNode node, String topic, List<ClusterNode> serving)
+  /** A node with packet loss may keep a topic, as long as its clients are served. */
+  private Optional<String> lookUp(ClusterNode node, String topic, List<ClusterNode> serving)
       throws IOException, InterruptedException {
     HttpProbe.Response answer = node.lookup().get("/lookup?topic=" + topic);
+    return listed(answer).stream()
+            .anyMatch(listed -> serving.contains(listed) || roundTrip(listed, topic).isEmpty())
+        ? Optional.empty()
+        : Optional.of("lookup of " + topic + " through " + node + ": " + answer.text());
+  }
+
+  /** The running nodes in a lookup response. */
+  private List<ClusterNode> listed(HttpProbe.Response answer) throws IOException {
+    List<InetSocketAddress> addresses = new ArrayList<>();
     for (JsonNode producer : answer.json().path("producers")) {
-      var address =
+      addresses.add(
           new InetSocketAddress(
-              producer.get("broadcast_address").asText(), producer.get("tcp_port").asInt());
-      if (serving.stream().map(ClusterNode::tcp).anyMatch(address::equals)) {
-        return Optional.empty();
-      }
+              producer.get("broadcast_address").asText(), producer.get("tcp_port").asInt()));
     }
-    return Optional.of("lookup of " + topic + " through " + node + ": " + answer.text());
+    return stage.cluster().running().stream()
+        .filter(node -> addresses.contains(node.tcp()))
+        .toList();
   }
 
   private static Optional<String> refusal(HttpProbe.Response answer) {

@@ -17,6 +17,8 @@ record CutFromCassandra(ClusterShape shape) implements Fault {
 
   @Override
   public void strike(Stage stage) throws Exception {
+    Availability availability = new Availability(stage);
+    availability.expectThrough(stage.cluster().nodes(), "before the fault");
     ClusterNode node = stage.cluster().anyOwner(stage.random());
     stage.during(
         node + " is cut from Cassandra",
@@ -28,6 +30,10 @@ record CutFromCassandra(ClusterShape shape) implements Fault {
             default -> way.rules(ProxyRules.oneWay(stage.random().nextBoolean()));
           }
           stage.go(3000, 12_000);
+          if (stage.random().nextBoolean()) { // otherwise the lease may outlast the fault
+            availability.expectThrough(stage.cluster().others(node), "after the failover");
+            availability.expectUnlisted(node);
+          }
           way.cut();
           way.heal();
           stage.cluster().recover();

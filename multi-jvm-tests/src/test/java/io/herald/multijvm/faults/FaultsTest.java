@@ -11,6 +11,7 @@ import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs one round of each fault ({@code -Dfaults.profile=short}, the default), or random faults for
@@ -73,17 +75,34 @@ class FaultsTest {
   @Test
   @EnabledIf("isLong")
   void nothingIsLostInALongRun() throws Exception {
-    List<Entry> chosen = chosen().filter(FaultsTest::isPossible).toList();
+    List<Entry> chosen = new ArrayList<>(chosen().filter(FaultsTest::isPossible).toList());
     Random random = new Random(summary.nextSeed());
     List<String> violations = new ArrayList<>();
     long end = System.nanoTime() + LONG.toNanos();
     try (Rounds rounds = new Rounds(summary)) {
-      while (System.nanoTime() < end) {
-        RoundResult result = rounds.play(chosen.get(random.nextInt(chosen.size())));
-        result.report().violations().forEach(text -> violations.add(result.row() + "\n  " + text));
+      for (int round = 0; System.nanoTime() < end; round++) {
+        if (round % chosen.size() == 0) { // every fault occurs before any is repeated
+          Collections.shuffle(chosen, random);
+        }
+        violations.addAll(violations(rounds, chosen.get(round % chosen.size())));
       }
     }
     assertThat(violations).isEmpty();
+  }
+
+  private static List<String> violations(Rounds rounds, Entry entry) throws InterruptedException {
+    try {
+      RoundResult result = rounds.play(entry);
+      return result.report().violations().stream()
+          .map(text -> result.row() + "\n  " + text)
+          .toList();
+    } catch (InterruptedException stopped) {
+      throw stopped;
+    } catch (Exception | AssertionError failure) {
+      String text = entry.fault().name() + ", " + entry.fault().shape() + " did not finish";
+      LoggerFactory.getLogger(FaultsTest.class).error(text, failure);
+      return List.of(text + ": " + failure);
+    }
   }
 
   @Nested

@@ -197,13 +197,13 @@ class InspectFailoverTest {
   void messagesReceivedFromOneNodeAreFinishedThroughTheOther() throws Exception {
     TwoPartitionTopic topic = TwoPartitionTopic.create(cluster, "polled", "c");
     publish(survivor, topic, 0, 20);
-    String query = "?topic=" + topic.name() + "&channel=c&wait=1s";
+    String query = "?topic=" + topic.name() + "&channel=c";
     int finished = 0;
     for (int turn = 0; finished < 20; turn++) {
       ClusterNode giving = cluster.nodes().get(turn % 2);
       ClusterNode finishing = cluster.nodes().get((turn + 1) % 2);
       JsonNode messages =
-          TwoPartitionTopic.post(giving, "/channel/receive" + query).path("messages");
+          TwoPartitionTopic.post(giving, "/channel/receive" + query + "&wait=1s").path("messages");
       String receipts = String.join("&receipt=", messages.findValuesAsText("receipt"));
       finished +=
           finishing

@@ -1,5 +1,6 @@
 package io.herald.persistence.cassandra;
 
+import io.herald.config.Endpoint;
 import java.net.InetSocketAddress;
 import java.util.List;
 
@@ -24,13 +25,7 @@ public record CassandraContact(
 
   /** The resolved addresses; an unknown host name stays unresolved. */
   List<InetSocketAddress> socketAddresses() {
-    return addresses.stream().map(CassandraContact::socketAddress).toList();
-  }
-
-  private static InetSocketAddress socketAddress(String address) {
-    int colon = address.lastIndexOf(':');
-    String host = address.substring(0, colon).replaceAll("[\\[\\]]", "");
-    return new InetSocketAddress(host, Integer.parseInt(address.substring(colon + 1)));
+    return addresses.stream().map(Endpoint::parse).map(Endpoint::socketAddress).toList();
   }
 
   /** Never shows the password. */

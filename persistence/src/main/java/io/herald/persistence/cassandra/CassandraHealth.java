@@ -1,6 +1,6 @@
 package io.herald.persistence.cassandra;
 
-import io.herald.persistence.journal.DaemonThread;
+import io.herald.config.DaemonThread;
 import io.herald.persistence.journal.StoreHealth;
 import java.time.Duration;
 import java.time.Instant;

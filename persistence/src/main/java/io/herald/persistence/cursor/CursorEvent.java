@@ -3,9 +3,16 @@ package io.herald.persistence.cursor;
 import io.herald.persistence.cursor.CursorState.Counters;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.serialization.LazilyStored;
+import java.util.ArrayList;
+import java.util.List;
 
 /** A change to a channel's cursor on one partition, applied by {@link CursorState#apply}. */
 public sealed interface CursorEvent {
+
+  /** The number of ranges, pending messages and spans, which determines the stored size. */
+  default long entryCount() {
+    return 0;
+  }
 
   /**
    * The channel was created; it starts reading at {@code startOffset}, which the partition has
@@ -33,6 +40,9 @@ public sealed interface CursorEvent {
    * @param readFrom {@code readTo} of the previous flush
    * @param counters their current values
    * @param parked changes to the deferred messages parked in the log; see {@link CursorState}
+   * @param number increases with each flush of an ordered channel; otherwise 0
+   * @param follows the number of an earlier flush. If that was lost, only the ack floor of this one
+   *     applies, because a key must not skip messages after it is rewound. 0 = none
    */
   record CursorAdvanced(
       long ackFloor,
@@ -45,8 +55,28 @@ public sealed interface CursorEvent {
       OffsetRanges skipped,
       long readFrom,
       Counters counters,
-      DeferredSpan.Changes parked)
+      DeferredSpan.Changes parked,
+      long number,
+      long follows)
       implements CursorEvent, LazilyStored {
+
+    /** A flush that does not depend on earlier ones. */
+    public CursorAdvanced(
+        long ackFloor,
+        OffsetRanges finished,
+        long readTo,
+        PendingMessages pending,
+        OffsetRanges dead,
+        OffsetRanges expired,
+        long dropped,
+        OffsetRanges skipped,
+        long readFrom,
+        Counters counters,
+        DeferredSpan.Changes parked) {
+      this(
+          ackFloor, finished, readTo, pending, dead, expired, dropped, skipped, readFrom, counters,
+          parked, 0, 0);
+    }
 
     /** A flush that leaves the counters and the parked messages unchanged. */
     public CursorAdvanced(
@@ -71,6 +101,77 @@ public sealed interface CursorEvent {
           readFrom,
           Counters.ZERO,
           DeferredSpan.Changes.NONE);
+    }
+
+    /** A copy with the given {@code number} and {@code follows}. */
+    public CursorAdvanced numbered(long newNumber, long newFollows) {
+      return new CursorAdvanced(
+          ackFloor,
+          finished,
+          readTo,
+          pending,
+          dead,
+          expired,
+          dropped,
+          skipped,
+          readFrom,
+          counters,
+          parked,
+          newNumber,
+          newFollows);
+    }
+
+    @Override
+    public long entryCount() {
+      long count = (long) pending.size() + parked.spans().size() + parked.unfinished().rangeCount();
+      return count
+          + finished.rangeCount()
+          + dead.rangeCount()
+          + expired.rangeCount()
+          + skipped.rangeCount();
+    }
+
+    /**
+     * Splits the flush by offset, so that each part fits in one write. Applying the parts in order
+     * has the same effect. Until the last part is applied, some finished messages count as
+     * unfinished.
+     *
+     * @param rangesMax the limit for each of the finished, dead, expired and skipped ranges of a
+     *     part; at least 1
+     */
+    public List<CursorAdvanced> split(int rangesMax) {
+      if (entryCount() <= rangesMax) {
+        return List.of(this);
+      }
+      List<CursorAdvanced> parts = new ArrayList<>();
+      long from = 0;
+      while (from < Long.MAX_VALUE) {
+        long to = Long.MAX_VALUE;
+        for (OffsetRanges ranges : List.of(finished, dead, expired, skipped)) {
+          int next = ranges.rangeAt(from) + rangesMax;
+          to = next < ranges.rangeCount() ? Math.min(to, ranges.start(next)) : to;
+        }
+        parts.add(part(from, to, parts.isEmpty()));
+        from = to;
+      }
+      return parts;
+    }
+
+    private CursorAdvanced part(long from, long to, boolean isFirst) {
+      return new CursorAdvanced(
+          Math.min(ackFloor, to),
+          finished.within(from, to).without(parked.unfinished()),
+          readTo,
+          isFirst ? pending : PendingMessages.EMPTY,
+          dead.within(from, to),
+          expired.within(from, to),
+          dropped,
+          skipped.within(from, to),
+          isFirst ? readFrom : readTo,
+          counters,
+          isFirst ? parked : DeferredSpan.Changes.NONE,
+          to == Long.MAX_VALUE ? number : 0,
+          follows);
     }
   }
 

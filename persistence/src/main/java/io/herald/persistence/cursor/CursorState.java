@@ -1,5 +1,6 @@
 package io.herald.persistence.cursor;
 
+import io.herald.persistence.cursor.ChunkTree.Place;
 import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
@@ -11,10 +12,12 @@ import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * The durable state of a channel on one partition. Immutable, so that a replay onto {@link
- * #NEVER_OPENED} always gives the same result.
+ * #NEVER_OPENED} always gives the same result. The cost of applying a flush depends on its own
+ * changes, not on the number of unfinished messages.
  *
  * @param ackFloor every offset below it is finished; -1 = the cursor was never opened
  * @param acked finished offsets above {@code ackFloor}, including messages that were canceled
@@ -29,6 +32,7 @@ import java.util.List;
  * @param parked messages that were published as deferred and have been read, but are not tracked
  *     individually; sorted by offset. They are unfinished, but are included in {@code acked} to
  *     avoid fragmenting it
+ * @param flushNumber the highest {@link CursorAdvanced#number} that was applied
  */
 public record CursorState(
     long ackFloor,
@@ -39,7 +43,15 @@ public record CursorState(
     RetiredMessages retired,
     long replayedTo,
     Counters counters,
-    List<DeferredSpan> parked) {
+    List<DeferredSpan> parked,
+    long flushNumber) {
+
+  /**
+   * The number of separate runs of unfinished messages that every store can hold. A snapshot must
+   * fit in a Raft entry of 8 MiB. A range takes two or three bytes, unless it has more than 16,383
+   * messages, and 3 MiB are reserved for attempts and due times.
+   */
+  public static final int RANGES_MAX = 1_500_000;
 
   /**
    * Maximum number of offsets to list after a lost flush. After a restore, the gap may span
@@ -50,8 +62,19 @@ public record CursorState(
   public static final CursorState NEVER_OPENED =
       new CursorState(-1, OffsetRanges.EMPTY, -1, PendingMessages.EMPTY, false);
 
-  /** A cursor that starts with the first message of its log. */
-  public static final CursorState START = startingAt(0);
+  /** A cursor without numbered flushes. */
+  public CursorState(
+      long ackFloor,
+      OffsetRanges acked,
+      long readTo,
+      PendingMessages pending,
+      boolean paused,
+      RetiredMessages retired,
+      long replayedTo,
+      Counters counters,
+      List<DeferredSpan> parked) {
+    this(ackFloor, acked, readTo, pending, paused, retired, replayedTo, counters, parked, 0);
+  }
 
   /** A cursor with zero counters and no parked messages. */
   public CursorState(
@@ -89,10 +112,16 @@ public record CursorState(
     return acked.gapsWithin(ackFloor, readTo);
   }
 
+  /** The number of ranges, pending messages and spans, which determines the stored size. */
+  public long entryCount() {
+    return (long) acked.rangeCount() + pending.size() + parked.size();
+  }
+
   public CursorState apply(CursorEvent event) {
     CursorState next = position(event);
     Counters counted =
         event instanceof CursorAdvanced flush ? counters.max(flush.counters()) : counters;
+    long number = event instanceof CursorAdvanced flush && !followsLoss(flush) ? flush.number() : 0;
     return new CursorState(
         next.ackFloor,
         next.acked,
@@ -102,7 +131,12 @@ public record CursorState(
         next.retired,
         next.replayedTo,
         counted,
-        next.parked);
+        next.parked,
+        Math.max(flushNumber, number));
+  }
+
+  private boolean followsLoss(CursorAdvanced flush) {
+    return flush.follows() > flushNumber;
   }
 
   private CursorState parking(List<DeferredSpan> spans) {
@@ -110,7 +144,7 @@ public record CursorState(
         ackFloor, acked, readTo, pending, paused, retired, replayedTo, counters, spans);
   }
 
-  /** The state after an event, except for the counters. */
+  /** The state after an event, except for the counters and the flush number. */
   private CursorState position(CursorEvent event) {
     if (event instanceof CursorAdvanced advanced) {
       return onAdvanced(advanced);
@@ -121,7 +155,7 @@ public record CursorState(
           .parking(parked);
     }
     if (event instanceof CursorEmptied emptied) {
-      return settled(emptied.upTo(), acked, emptied.upTo(), PendingMessages.EMPTY, retired, parked);
+      return raisedTo(emptied.upTo());
     }
     if (event instanceof CursorRewound rewound) {
       return onRewound(rewound.tail());
@@ -136,6 +170,9 @@ public record CursorState(
   }
 
   private CursorState onAdvanced(CursorAdvanced event) {
+    if (followsLoss(event)) {
+      return raisedTo(event.ackFloor());
+    }
     return event.readFrom() > readTo ? afterLoss(event) : advanced(event);
   }
 
@@ -148,7 +185,7 @@ public record CursorState(
     long from = Math.max(readTo, next.ackFloor());
     OffsetRanges unknown = acked.union(next.finished()).gapsWithin(from, next.readFrom());
     if (unknown.offsetCount() > UNKNOWN_MAX) {
-      return settled(next.ackFloor(), acked, readTo, PendingMessages.EMPTY, retired, parked);
+      return raisedTo(next.ackFloor());
     }
     PendingMessages all = pending.merge(PendingMessages.neverDelivered(unknown), ackFloor, acked);
     return new CursorState(ackFloor, acked, readTo, all, paused, retired, replayedTo)
@@ -162,14 +199,17 @@ public record CursorState(
     if (!spans.unfinished().isEmpty()) {
       // The event that set their due times may be lost. Treat them as new so they are checked
       // again.
-      OffsetRanges unparked = spans.unfinished().without(unfinished()).within(0, readTo);
+      OffsetRanges read = spans.unfinished().within(0, readTo);
+      OffsetRanges unparked = read.without(read.within(ackFloor, readTo).without(acked));
       changes = PendingMessages.neverDelivered(unparked).overriddenBy(changes);
     }
+    OffsetRanges nowFinished = event.finished().union(spans.covered()).without(spans.unfinished());
+    OffsetRanges finished = acked.without(spans.unfinished()).union(nowFinished);
     return settled(
         event.ackFloor(),
-        acked.union(event.finished()).union(spans.covered()).without(spans.unfinished()),
+        finished,
         event.readTo(),
-        changes,
+        pending.merge(changes.without(finished), event.ackFloor(), nowFinished),
         retired
             .with(
                 event.dead(),
@@ -178,6 +218,10 @@ public record CursorState(
                 Math.max(ackFloor, event.ackFloor()))
             .withDropped(event.dropped()),
         spans.applyTo(parked));
+  }
+
+  private CursorState raisedTo(long floor) {
+    return settled(floor, acked, readTo, pending, retired, parked);
   }
 
   private CursorState onSeeked(long offset) {
@@ -204,19 +248,21 @@ public record CursorState(
       long newFloor,
       OffsetRanges finished,
       long newReadTo,
-      PendingMessages changes,
+      PendingMessages newPending,
       RetiredMessages newRetired,
       List<DeferredSpan> spans) {
     long floor = Math.max(ackFloor, newFloor);
-    List<DeferredSpan> left = DeferredSpan.within(spans, floor, Long.MAX_VALUE);
+    boolean isAllAbove = spans.isEmpty() || spans.get(0).from() >= floor;
+    List<DeferredSpan> left =
+        isAllAbove ? spans : DeferredSpan.within(spans, floor, Long.MAX_VALUE);
     OffsetRanges above = finished.within(floor, Long.MAX_VALUE);
     if (!above.isEmpty() && above.start(0) == floor) {
       floor = Math.min(above.end(0), left.isEmpty() ? Long.MAX_VALUE : left.get(0).from());
       above = above.within(floor, Long.MAX_VALUE);
     }
     long read = Math.max(Math.max(readTo, newReadTo), floor);
-    PendingMessages merged = pending.merge(changes, floor, above);
-    return new CursorState(floor, above, read, merged, paused, newRetired, replayedTo)
+    PendingMessages unfinished = newPending.within(floor, Long.MAX_VALUE);
+    return new CursorState(floor, above, read, unfinished, paused, newRetired, replayedTo)
         .parking(left);
   }
 
@@ -284,14 +330,14 @@ public record CursorState(
 
   /**
    * The unfinished messages that were delivered more than once, have failed or are deferred: their
-   * attempts, failures and due times. Immutable parallel arrays, sorted by offset.
+   * attempts, failures and due times. Immutable and sorted by offset; versions share their
+   * unchanged parts ({@link ChunkTree}).
    *
    * <p>An unfinished message that is not listed was delivered once, has not failed and is not
    * deferred. The most common case therefore uses no space.
    */
   public static final class PendingMessages {
-    public static final PendingMessages EMPTY =
-        new PendingMessages(new long[0], new long[0], new char[0], new char[0]);
+    public static final PendingMessages EMPTY = new PendingMessages(Entries.NONE);
 
     /** The attempts of an unfinished message that is not listed. */
     public static final int DEFAULT_ATTEMPTS = 1;
@@ -307,16 +353,18 @@ public record CursorState(
     public static final Codec<PendingMessages> CODEC =
         new Codec<>(PendingMessages::write, PendingMessages::read, EMPTY);
 
-    private final long[] offsets;
-    private final long[] dueMillis;
-    private final char[] attempts;
-    private final char[] failures;
+    private final ChunkTree<Entries> tree;
+    private Place<Entries> recent; // a cache; immutable, so threads may race for it
 
-    private PendingMessages(long[] offsets, long[] dueMillis, char[] attempts, char[] failures) {
-      this.offsets = offsets;
-      this.dueMillis = dueMillis;
-      this.attempts = attempts;
-      this.failures = failures;
+    private PendingMessages(ChunkTree<Entries> tree) {
+      this.tree = tree;
+    }
+
+    private PendingMessages with(ChunkTree<Entries> changed) {
+      if (changed.size == 0) {
+        return EMPTY;
+      }
+      return changed == tree ? this : new PendingMessages(changed);
     }
 
     private static PendingMessages neverDelivered(OffsetRanges messages) {
@@ -334,37 +382,39 @@ public record CursorState(
      * entry.
      */
     private PendingMessages overriddenBy(PendingMessages changes) {
-      Builder all = new Builder(size() + changes.size());
-      int own = 0;
-      for (int n = 0; n <= changes.size(); n++) {
-        long next = n < changes.size() ? changes.offsets[n] : Long.MAX_VALUE;
-        for (; own < size() && offsets[own] <= next; own++) {
-          if (offsets[own] < next) {
-            all.append(offsets[own], dueMillis[own], attempts[own], failures[own]);
-          }
-        }
-        if (n < changes.size()) {
-          all.append(next, changes.dueMillis[n], changes.attempts[n], changes.failures[n]);
-        }
-      }
-      return all.build();
+      return with(tree.edited(new Merging(changes, OffsetRanges.EMPTY, true)));
+    }
+
+    private PendingMessages without(OffsetRanges finished) {
+      return with(tree.edited(new Merging(EMPTY, finished, true)));
     }
 
     public int size() {
-      return offsets.length;
+      return tree.size;
     }
 
     public boolean isEmpty() {
-      return offsets.length == 0;
+      return tree.size == 0;
+    }
+
+    private Place<Entries> place(int index) {
+      Place<Entries> place = recent;
+      if (place == null || !place.has(index)) {
+        place = tree.place(Objects.checkIndex(index, tree.size));
+        recent = place;
+      }
+      return place;
     }
 
     public long offset(int index) {
-      return offsets[index];
+      Place<Entries> place = place(index);
+      return place.chunk().offsets[index - place.first()];
     }
 
     /** The message's due time in epoch milliseconds, or 0 if it is not deferred. */
     public long dueMillis(int index) {
-      return dueMillis[index];
+      Place<Entries> place = place(index);
+      return place.chunk().dueMillis[index - place.first()];
     }
 
     /**
@@ -372,90 +422,63 @@ public record CursorState(
      * count is unknown.
      */
     public int attempts(int index) {
-      return attempts[index];
+      Place<Entries> place = place(index);
+      return place.chunk().attempts[index - place.first()];
     }
 
     /** The number of deliveries that count toward max-attempts, 0..65535. */
     public int failures(int index) {
-      return failures[index];
+      Place<Entries> place = place(index);
+      return place.chunk().failures[index - place.first()];
     }
 
     /** The index of an offset, or a negative number. */
     public int indexOf(long offset) {
-      return Arrays.binarySearch(offsets, offset);
+      int index = tree.indexAt(offset);
+      return index < size() && offset(index) == offset ? index : -index - 1;
     }
 
     /**
      * Applies changes and removes entries that are no longer needed: offsets below the floor,
-     * finished ones, and those with default values.
+     * finished ones, and those that changed to default values.
      */
     public PendingMessages merge(PendingMessages changes, long floor, OffsetRanges finished) {
-      Builder merged = new Builder(size() + changes.size());
-      int range = 0; // advances through the finished ranges in step with the offsets
-      int old = 0;
-      int changed = 0;
-      while (old < size() || changed < changes.size()) {
-        long oldOffset = old < size() ? offsets[old] : Long.MAX_VALUE;
-        long changedOffset = changed < changes.size() ? changes.offsets[changed] : Long.MAX_VALUE;
-        long offset = Math.min(oldOffset, changedOffset);
-        PendingMessages from = changedOffset == offset ? changes : this;
-        int index = changedOffset == offset ? changed++ : old;
-        old += oldOffset == offset ? 1 : 0;
-        while (range < finished.rangeCount() && finished.end(range) <= offset) {
-          range++;
-        }
-        boolean isFinished = range < finished.rangeCount() && finished.start(range) <= offset;
-        boolean isDefault =
-            from.dueMillis[index] == 0
-                && from.attempts[index] == DEFAULT_ATTEMPTS
-                && from.failures[index] == 0;
-        if (offset >= floor && !isFinished && !isDefault) {
-          merged.append(offset, from.dueMillis[index], from.attempts[index], from.failures[index]);
-        }
-      }
-      return merged.build();
+      return with(tree.edited(new Merging(changes, finished, false)).within(floor, Long.MAX_VALUE));
     }
 
     /** The entries with offsets in {@code [from, to)}. */
     public PendingMessages within(long from, long to) {
-      int first = insertionPoint(from);
-      int end = Math.max(first, insertionPoint(to));
-      if (first == 0 && end == size()) {
-        return this;
-      }
-      return new PendingMessages(
-          Arrays.copyOfRange(offsets, first, end),
-          Arrays.copyOfRange(dueMillis, first, end),
-          Arrays.copyOfRange(attempts, first, end),
-          Arrays.copyOfRange(failures, first, end));
-    }
-
-    private int insertionPoint(long offset) {
-      int found = indexOf(offset);
-      return found >= 0 ? found : -found - 1;
+      return with(tree.within(from, to));
     }
 
     @Override
     public boolean equals(Object other) {
-      return other instanceof PendingMessages pending
-          && Arrays.equals(offsets, pending.offsets)
-          && Arrays.equals(dueMillis, pending.dueMillis)
-          && Arrays.equals(attempts, pending.attempts)
-          && Arrays.equals(failures, pending.failures);
+      if (!(other instanceof PendingMessages pending) || pending.size() != size()) {
+        return false;
+      }
+      for (int i = 0; i < size(); i++) {
+        if (offset(i) != pending.offset(i)
+            || dueMillis(i) != pending.dueMillis(i)
+            || attempts(i) != pending.attempts(i)
+            || failures(i) != pending.failures(i)) {
+          return false;
+        }
+      }
+      return true;
     }
 
     @Override
     public int hashCode() {
-      return 31 * Arrays.hashCode(offsets) + Arrays.hashCode(dueMillis);
+      return isEmpty() ? 0 : Objects.hash(tree.size, tree.from, tree.to);
     }
 
     @Override
     public String toString() {
       StringBuilder text = new StringBuilder("{");
       for (int i = 0; i < size(); i++) {
-        text.append(i == 0 ? "" : ", ").append(offsets[i]).append(" x").append((int) attempts[i]);
-        text.append(failures[i] == 0 ? "" : " failed " + (int) failures[i]);
-        text.append(dueMillis[i] == 0 ? "" : " due " + dueMillis[i]);
+        text.append(i == 0 ? "" : ", ").append(offset(i)).append(" x").append(attempts(i));
+        text.append(failures(i) == 0 ? "" : " failed " + failures(i));
+        text.append(dueMillis(i) == 0 ? "" : " due " + dueMillis(i));
       }
       return text.append('}').toString();
     }
@@ -465,14 +488,14 @@ public record CursorState(
       long offset = 0;
       long due = 0;
       for (int i = 0; i < pending.size(); i++) {
-        boolean isDue = pending.dueMillis[i] != 0;
-        out.unsigned(pending.offsets[i] - offset);
-        long counts = ((long) pending.failures[i] << Character.SIZE) | pending.attempts[i];
+        boolean isDue = pending.dueMillis(i) != 0;
+        out.unsigned(pending.offset(i) - offset);
+        long counts = ((long) pending.failures(i) << Character.SIZE) | pending.attempts(i);
         out.unsigned(counts * 2 + (isDue ? 1 : 0));
-        offset = pending.offsets[i];
+        offset = pending.offset(i);
         if (isDue) {
-          out.signed(pending.dueMillis[i] - due);
-          due = pending.dueMillis[i];
+          out.signed(pending.dueMillis(i) - due);
+          due = pending.dueMillis(i);
         }
       }
     }
@@ -496,17 +519,19 @@ public record CursorState(
 
     /** Collects entries in ascending offset order. */
     public static final class Builder {
-      private long[] offsets;
+      private ChunkTree<Entries> full = Entries.NONE;
+      private long[] offsets; // of the last chunk
       private long[] dueMillis;
       private char[] attempts;
       private char[] failures;
       private int size;
 
       public Builder(int sizeExpected) {
-        offsets = new long[sizeExpected];
-        dueMillis = new long[sizeExpected];
-        attempts = new char[sizeExpected];
-        failures = new char[sizeExpected];
+        int capacity = Math.min(sizeExpected, ChunkTree.CHUNK_MAX);
+        offsets = new long[capacity];
+        dueMillis = new long[capacity];
+        attempts = new char[capacity];
+        failures = new char[capacity];
       }
 
       /** Adds a message without failures. */
@@ -528,8 +553,11 @@ public record CursorState(
           throw new IllegalArgumentException(
               failureCount + " failures in " + attemptCount + " attempts");
         }
-        if (size == offsets.length) {
-          int capacity = Math.max(8, 2 * size);
+        if (size == ChunkTree.CHUNK_MAX) {
+          full = tree();
+          size = 0;
+        } else if (size == offsets.length) {
+          int capacity = Math.min(Math.max(8, 2 * size), ChunkTree.CHUNK_MAX);
           offsets = Arrays.copyOf(offsets, capacity);
           dueMillis = Arrays.copyOf(dueMillis, capacity);
           attempts = Arrays.copyOf(attempts, capacity);
@@ -543,13 +571,125 @@ public record CursorState(
       }
 
       public PendingMessages build() {
-        return size == 0
-            ? EMPTY
-            : new PendingMessages(
+        return EMPTY.with(tree());
+      }
+
+      private ChunkTree<Entries> tree() {
+        if (size == 0) {
+          return full;
+        }
+        Entries last =
+            new Entries(
                 Arrays.copyOf(offsets, size),
                 Arrays.copyOf(dueMillis, size),
                 Arrays.copyOf(attempts, size),
                 Arrays.copyOf(failures, size));
+        return ChunkTree.join(full, last);
+      }
+    }
+
+    /** Overrides entries with {@code changes} and removes the finished ones. */
+    private record Merging(PendingMessages changes, OffsetRanges finished, boolean keepsDefaults)
+        implements ChunkTree.Edit<Entries> {
+      @Override
+      public boolean touches(ChunkTree<Entries> part, long low, long high) {
+        return (part.size > 0 && finished.overlaps(part.from, part.to))
+            || changes.tree.indexAt(low) < changes.tree.indexAt(high);
+      }
+
+      @Override
+      public ChunkTree<Entries> rewrite(Entries old, long low, long high) {
+        int changed = changes.tree.indexAt(low);
+        int changedEnd = changes.tree.indexAt(high);
+        Builder merged = new Builder(old.size + changedEnd - changed);
+        int range = 0; // advances through the finished ranges in step with the offsets
+        int own = 0;
+        while (own < old.size || changed < changedEnd) {
+          long oldOffset = own < old.size ? old.offsets[own] : Long.MAX_VALUE;
+          long changedOffset = changed < changedEnd ? changes.offset(changed) : Long.MAX_VALUE;
+          long offset = Math.min(oldOffset, changedOffset);
+          if (range < finished.rangeCount() && finished.end(range) <= offset) {
+            range = finished.rangeAt(offset);
+          }
+          if (range == finished.rangeCount() || finished.start(range) > offset) {
+            if (changedOffset == offset) {
+              appendChange(changed, merged);
+            } else {
+              old.appendTo(merged, own, own + 1);
+            }
+          }
+          own += oldOffset == offset ? 1 : 0;
+          changed += changedOffset == offset ? 1 : 0;
+        }
+        return merged.tree();
+      }
+
+      private void appendChange(int index, Builder merged) {
+        long due = changes.dueMillis(index);
+        int attempts = changes.attempts(index);
+        int failures = changes.failures(index);
+        if (keepsDefaults || due != 0 || attempts != DEFAULT_ATTEMPTS || failures != 0) {
+          merged.append(changes.offset(index), due, attempts, failures);
+        }
+      }
+    }
+
+    /** A chunk of entries, as parallel arrays. */
+    private static final class Entries extends ChunkTree.Chunk<Entries> {
+      static final Entries NONE = new Entries(new long[0], new long[0], new char[0], new char[0]);
+
+      final long[] offsets;
+      final long[] dueMillis;
+      final char[] attempts;
+      final char[] failures;
+
+      Entries(long[] offsets, long[] dueMillis, char[] attempts, char[] failures) {
+        super(
+            offsets.length,
+            offsets.length == 0 ? 0 : offsets[0],
+            offsets.length == 0 ? 0 : offsets[offsets.length - 1] + 1,
+            offsets.length);
+        this.offsets = offsets;
+        this.dueMillis = dueMillis;
+        this.attempts = attempts;
+        this.failures = failures;
+      }
+
+      void appendTo(Builder builder, int first, int end) {
+        for (int i = first; i < end; i++) {
+          builder.append(offsets[i], dueMillis[i], attempts[i], failures[i]);
+        }
+      }
+
+      @Override
+      Entries self() {
+        return this;
+      }
+
+      @Override
+      int countBelow(long offset) {
+        int found = Arrays.binarySearch(offsets, offset);
+        return found >= 0 ? found : -found - 1;
+      }
+
+      @Override
+      ChunkTree<Entries> slice(long low, long high) {
+        Builder part = new Builder(size);
+        appendTo(part, countBelow(low), countBelow(high));
+        return part.tree();
+      }
+
+      @Override
+      boolean continuesIn(Entries next) {
+        return false;
+      }
+
+      @Override
+      ChunkTree<Entries> followedBy(Entries next) {
+        Builder both = new Builder(size + next.size);
+        appendTo(both, 0, size);
+        next.appendTo(both, 0, next.size);
+        return both.tree();
       }
     }
   }

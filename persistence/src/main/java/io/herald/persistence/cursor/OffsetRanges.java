@@ -1,27 +1,42 @@
 package io.herald.persistence.cursor;
 
+import io.herald.persistence.cursor.ChunkTree.Place;
 import io.herald.persistence.serialization.Codec;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.util.Arrays;
+import java.util.Objects;
+import java.util.SortedSet;
 
 /**
  * An immutable set of offsets, held as sorted, disjoint, non-adjacent ranges {@code [start, end)}.
  *
- * <p>Uses 16 bytes per range, regardless of its length. {@link #contains} is logarithmic in the
- * number of ranges; the other operations are linear.
+ * <p>A set shares its unchanged parts with the set it was derived from ({@link ChunkTree}). Adding
+ * or removing a few ranges, {@link #within} and {@link #contains} are therefore logarithmic in the
+ * number of ranges. Reading the ranges in order takes constant time for each.
  */
 public final class OffsetRanges {
-  public static final OffsetRanges EMPTY = new OffsetRanges(new long[0]);
+  /** Approximate heap usage per range of a large set, regardless of the length of the range. */
+  public static final int RANGE_BYTES = 10;
+
+  public static final OffsetRanges EMPTY = new OffsetRanges(Ranges.NONE);
 
   /** {@code count { start - previous end (from 0) end - start }}. */
   public static final Codec<OffsetRanges> CODEC =
       new Codec<>(OffsetRanges::write, OffsetRanges::read, EMPTY);
 
-  private final long[] bounds; // start, end, start, end, … strictly ascending
+  private final ChunkTree<Ranges> tree;
+  private Place<Ranges> recent; // a cache; immutable, so threads may race for it
 
-  private OffsetRanges(long[] bounds) {
-    this.bounds = bounds;
+  private OffsetRanges(ChunkTree<Ranges> tree) {
+    this.tree = tree;
+  }
+
+  private OffsetRanges with(ChunkTree<Ranges> changed) {
+    if (changed.size == 0) {
+      return EMPTY;
+    }
+    return changed == tree ? this : new OffsetRanges(changed);
   }
 
   /** Ranges from pairs of start (inclusive) and end (exclusive), in ascending order. */
@@ -36,105 +51,110 @@ public final class OffsetRanges {
     return builder.build();
   }
 
+  /** The ranges that contain exactly these offsets, which must be in ascending order. */
+  public static OffsetRanges copyOf(SortedSet<Long> offsets) {
+    Builder builder = new Builder(0);
+    offsets.forEach(offset -> builder.append(offset, offset + 1));
+    return builder.build();
+  }
+
   public int rangeCount() {
-    return bounds.length / 2;
+    return tree.size;
   }
 
   public long start(int range) {
-    return bounds[2 * range];
+    return bound(range, 0);
   }
 
   /** The first offset after the range. */
   public long end(int range) {
-    return bounds[2 * range + 1];
+    return bound(range, 1);
+  }
+
+  private long bound(int range, int side) {
+    if (tree instanceof Ranges only) {
+      return only.bound(2 * range + side);
+    }
+    Place<Ranges> place = recent;
+    if (place == null || !place.has(range)) {
+      place = tree.place(Objects.checkIndex(range, tree.size));
+      recent = place;
+    }
+    return place.chunk().bound(2 * (range - place.first()) + side);
+  }
+
+  /** The first range that contains an offset or follows it; {@link #rangeCount} if none does. */
+  public int rangeAt(long offset) {
+    return tree.indexAt(offset);
   }
 
   public boolean isEmpty() {
-    return bounds.length == 0;
+    return tree.size == 0;
   }
 
   /** The total number of offsets. */
   public long offsetCount() {
-    long count = 0;
-    for (int i = 0; i < rangeCount(); i++) {
-      count += end(i) - start(i);
-    }
-    return count;
+    return tree.offsetCount;
   }
 
   public boolean contains(long offset) {
-    int found = Arrays.binarySearch(bounds, offset);
-    // An offset that follows an odd number of bounds is inside a range.
-    return found >= 0 ? found % 2 == 0 : (-found - 1) % 2 == 1;
+    return overlaps(offset, offset + 1);
+  }
+
+  /** Whether any offset is in {@code [from, to)}, which must not be empty. */
+  boolean overlaps(long from, long to) {
+    return !isEmpty() && from < tree.to && tree.from < to && start(rangeAt(from)) < to;
   }
 
   public OffsetRanges union(OffsetRanges other) {
-    if (other.isEmpty()) {
-      return this;
+    if (other.rangeCount() > rangeCount()) {
+      return other.union(this);
     }
-    if (isEmpty()) {
-      return other;
-    }
-    Builder builder = new Builder(rangeCount() + other.rangeCount());
-    int mine = 0;
-    int theirs = 0;
-    while (mine < rangeCount() || theirs < other.rangeCount()) {
-      boolean takeMine =
-          theirs == other.rangeCount()
-              || (mine < rangeCount() && start(mine) <= other.start(theirs));
-      if (takeMine) {
-        builder.append(start(mine), end(mine));
-        mine++;
-      } else {
-        builder.append(other.start(theirs), other.end(theirs));
-        theirs++;
-      }
-    }
-    return builder.build();
+    return other.isEmpty() ? this : with(tree.edited(new Adding(other)));
   }
 
   /** The offsets that are not in {@code other}. */
   public OffsetRanges without(OffsetRanges other) {
-    if (isEmpty() || other.isEmpty()) {
-      return this;
-    }
-    long from = bounds[0];
-    long to = bounds[bounds.length - 1];
-    return gapsWithin(from, to).union(other).gapsWithin(from, to);
+    return isEmpty() || other.isEmpty() ? this : with(tree.edited(new Removing(other)));
   }
 
   /** The offsets in {@code [from, to)}. */
   public OffsetRanges within(long from, long to) {
-    if (isEmpty() || (from <= bounds[0] && bounds[bounds.length - 1] <= to)) {
-      return this;
-    }
-    Builder builder = new Builder(rangeCount());
-    for (int i = 0; i < rangeCount(); i++) {
-      builder.append(Math.max(start(i), from), Math.min(end(i), to));
-    }
-    return builder.build();
+    return with(tree.within(from, to));
   }
 
   /** The missing offsets in {@code [from, to)}. */
   public OffsetRanges gapsWithin(long from, long to) {
-    Builder builder = new Builder(rangeCount() + 1);
+    Builder gaps = new Builder(0);
+    appendGaps(from, to, gaps);
+    return gaps.build();
+  }
+
+  private void appendGaps(long from, long to, Builder gaps) {
     long gap = from;
-    for (int i = 0; i < rangeCount() && start(i) < to; i++) {
-      builder.append(gap, Math.min(start(i), to));
-      gap = Math.max(gap, end(i));
+    for (int i = rangeAt(from); i < rangeCount() && start(i) < to; i++) {
+      gaps.append(gap, start(i));
+      gap = end(i);
     }
-    builder.append(gap, to);
-    return builder.build();
+    gaps.append(gap, to);
   }
 
   @Override
   public boolean equals(Object other) {
-    return other instanceof OffsetRanges ranges && Arrays.equals(bounds, ranges.bounds);
+    if (!(other instanceof OffsetRanges ranges) || ranges.rangeCount() != rangeCount()) {
+      return false;
+    }
+    for (int i = 0; i < rangeCount(); i++) {
+      if (start(i) != ranges.start(i) || end(i) != ranges.end(i)) {
+        return false;
+      }
+    }
+    return true;
   }
 
   @Override
   public int hashCode() {
-    return Arrays.hashCode(bounds);
+    return isEmpty() ? 0 : Objects.hash(tree.size, tree.from, tree.to, tree.offsetCount);
   }
 
   @Override
@@ -149,9 +169,11 @@ public final class OffsetRanges {
   private static void write(OffsetRanges ranges, VarintWriter out) {
     out.unsigned(ranges.rangeCount());
     long before = 0;
-    for (long bound : ranges.bounds) {
-      out.unsigned(bound - before);
-      before = bound;
+    for (int i = 0; i < ranges.rangeCount(); i++) {
+      long start = ranges.start(i);
+      out.unsigned(start - before);
+      before = ranges.end(i);
+      out.unsigned(before - start);
     }
   }
 
@@ -172,11 +194,12 @@ public final class OffsetRanges {
    * empty ones.
    */
   public static final class Builder {
-    private long[] bounds;
+    private ChunkTree<Ranges> full = Ranges.NONE;
+    private long[] bounds; // of the last chunk
     private int length;
 
     public Builder(int rangesExpected) {
-      bounds = new long[2 * rangesExpected];
+      bounds = new long[2 * Math.min(rangesExpected, ChunkTree.CHUNK_MAX)];
     }
 
     public void append(long start, long end) {
@@ -190,15 +213,183 @@ public final class OffsetRanges {
         bounds[length - 1] = Math.max(bounds[length - 1], end);
         return;
       }
-      if (length == bounds.length) {
-        bounds = Arrays.copyOf(bounds, Math.max(8, 2 * length));
+      if (length == 2 * ChunkTree.CHUNK_MAX) {
+        full = tree();
+        length = 0;
+      } else if (length == bounds.length) {
+        bounds = Arrays.copyOf(bounds, Math.min(Math.max(8, 2 * length), 2 * ChunkTree.CHUNK_MAX));
       }
       bounds[length++] = start;
       bounds[length++] = end;
     }
 
+    /** Appends the ranges {@code [first, end)} of a chunk, in bulk where they cannot overlap. */
+    private void append(Ranges chunk, int first, int end) {
+      int next = first;
+      while (next < end) {
+        int count = Math.min(end - next, (bounds.length - length) / 2);
+        if (count == 0 || (length > 0 && chunk.start(next) <= bounds[length - 1])) {
+          append(chunk.start(next), chunk.end(next));
+          next++;
+        } else {
+          chunk.copy(next, next + count, bounds, length);
+          length += 2 * count;
+          next += count;
+        }
+      }
+    }
+
     public OffsetRanges build() {
-      return length == 0 ? EMPTY : new OffsetRanges(Arrays.copyOf(bounds, length));
+      return EMPTY.with(tree());
+    }
+
+    private ChunkTree<Ranges> tree() {
+      return length == 0 ? full : ChunkTree.join(full, Ranges.of(Arrays.copyOf(bounds, length)));
+    }
+  }
+
+  private record Adding(OffsetRanges added) implements ChunkTree.Edit<Ranges> {
+    @Override
+    public boolean touches(ChunkTree<Ranges> part, long low, long high) {
+      return added.overlaps(low, high);
+    }
+
+    @Override
+    public ChunkTree<Ranges> rewrite(Ranges chunk, long low, long high) {
+      Builder all = new Builder(chunk.size + added.rangeCount());
+      int own = 0;
+      for (int i = added.rangeAt(low); i < added.rangeCount() && added.start(i) < high; i++) {
+        long start = Math.max(added.start(i), low);
+        int before = chunk.countBelow(start);
+        before += before < chunk.size && chunk.start(before) <= start ? 1 : 0;
+        all.append(chunk, own, before);
+        own = before;
+        all.append(start, Math.min(added.end(i), high));
+      }
+      all.append(chunk, own, chunk.size);
+      return all.tree();
+    }
+  }
+
+  private record Removing(OffsetRanges removed) implements ChunkTree.Edit<Ranges> {
+    @Override
+    public boolean touches(ChunkTree<Ranges> part, long low, long high) {
+      return removed.overlaps(part.from, part.to);
+    }
+
+    @Override
+    public ChunkTree<Ranges> rewrite(Ranges chunk, long low, long high) {
+      Builder left = new Builder(chunk.size + 1);
+      for (int i = 0; i < chunk.size; i++) {
+        removed.appendGaps(chunk.start(i), chunk.end(i), left);
+      }
+      return left.tree();
+    }
+  }
+
+  /** A chunk of ranges. Its bounds are start, end, start, end and so on, strictly ascending. */
+  private static final class Ranges extends ChunkTree.Chunk<Ranges> {
+    static final Ranges NONE = new Ranges(0, 0, 0, new int[0], null);
+
+    /** Up to this many ranges are not worth converting to relative bounds. */
+    private static final int SMALL = 32;
+
+    private final int[] relative; // to the first start; null if there are few or they do not fit
+    private final long[] absolute; // null otherwise
+
+    private Ranges(long from, long to, long offsetCount, int[] relative, long[] absolute) {
+      super((relative == null ? absolute.length : relative.length) / 2, from, to, offsetCount);
+      this.relative = relative;
+      this.absolute = absolute;
+    }
+
+    /** A chunk that takes ownership of the array, which must not be empty. */
+    static Ranges of(long[] bounds) {
+      long from = bounds[0];
+      long to = bounds[bounds.length - 1];
+      long count = 0;
+      for (int i = 0; i < bounds.length; i += 2) {
+        count += bounds[i + 1] - bounds[i];
+      }
+      if (bounds.length <= 2 * SMALL || Long.compareUnsigned(to - from, Integer.MAX_VALUE) > 0) {
+        return new Ranges(from, to, count, null, bounds);
+      }
+      int[] relative = new int[bounds.length];
+      for (int i = 0; i < bounds.length; i++) {
+        relative[i] = (int) (bounds[i] - from);
+      }
+      return new Ranges(from, to, count, relative, null);
+    }
+
+    /** Copies the bounds of the ranges {@code [first, end)}. */
+    void copy(int first, int end, long[] target, int position) {
+      if (relative == null) {
+        System.arraycopy(absolute, 2 * first, target, position, 2 * (end - first));
+        return;
+      }
+      for (int i = 0; i < 2 * (end - first); i++) {
+        target[position + i] = from + relative[2 * first + i];
+      }
+    }
+
+    long bound(int index) {
+      return relative == null ? absolute[index] : from + relative[index];
+    }
+
+    long start(int range) {
+      return bound(2 * range);
+    }
+
+    long end(int range) {
+      return bound(2 * range + 1);
+    }
+
+    @Override
+    Ranges self() {
+      return this;
+    }
+
+    @Override
+    int countBelow(long offset) {
+      int low = 0;
+      int high = size;
+      while (low < high) {
+        int middle = (low + high) >>> 1;
+        if (end(middle) <= offset) {
+          low = middle + 1;
+        } else {
+          high = middle;
+        }
+      }
+      return low;
+    }
+
+    @Override
+    ChunkTree<Ranges> slice(long low, long high) {
+      int first = countBelow(low);
+      if (first == size || low >= high || start(first) >= high) {
+        return NONE;
+      }
+      int last = Math.min(countBelow(high), size - 1);
+      last -= start(last) >= high ? 1 : 0;
+      long[] bounds = new long[2 * (last + 1 - first)];
+      copy(first, last + 1, bounds, 0);
+      bounds[0] = Math.max(bounds[0], low);
+      bounds[bounds.length - 1] = Math.min(bounds[bounds.length - 1], high);
+      return of(bounds);
+    }
+
+    @Override
+    boolean continuesIn(Ranges next) {
+      return to == next.from;
+    }
+
+    @Override
+    ChunkTree<Ranges> followedBy(Ranges next) {
+      Builder both = new Builder(size + next.size);
+      both.append(this, 0, size);
+      both.append(next, 0, next.size);
+      return both.tree();
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.Done;
+import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
 import java.io.IOException;
 import java.util.ArrayList;

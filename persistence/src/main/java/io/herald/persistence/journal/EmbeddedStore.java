@@ -4,6 +4,7 @@ import akka.Done;
 import akka.actor.ClassicActorSystemProvider;
 import akka.actor.Extension;
 import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
 import java.io.IOException;
 import java.io.UncheckedIOException;

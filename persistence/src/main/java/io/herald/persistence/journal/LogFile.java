@@ -337,10 +337,6 @@ final class LogFile {
       return fileBytes - last <= 4L * intervalBytes + (1 << 22);
     }
 
-    synchronized int size() {
-      return size;
-    }
-
     /** Frees the memory of a complete file's entries, which are loaded again when needed. */
     synchronized void releaseMemory() {
       positions = new long[0];

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.DaemonThread;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -63,10 +63,16 @@ public sealed interface ManifestEvent {
    */
   record MessagesDropped(long upTo) implements ManifestEvent {}
 
-  /** A channel starts reading at {@code startOffset}. */
-  record ChannelOpened(ChannelName channel, long startOffset) implements ManifestEvent {}
+  /**
+   * A channel starts reading at {@code startOffset}.
+   *
+   * @param revision the latest topic revision that the partition had seen; 0 in older data
+   */
+  record ChannelOpened(ChannelName channel, long startOffset, long revision)
+      implements ManifestEvent {}
 
-  record ChannelClosed(ChannelName channel) implements ManifestEvent {}
+  /** A channel was deleted; {@code revision} is as in {@link ChannelOpened}. */
+  record ChannelClosed(ChannelName channel, long revision) implements ManifestEvent {}
 
   /**
    * Messages starting at {@code offset} are withheld from channels, because the topic is paused or

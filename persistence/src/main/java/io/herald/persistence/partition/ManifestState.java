@@ -33,6 +33,7 @@ import java.util.TreeMap;
  * @param replaced obsolete segments whose data has not been deleted yet. An open segment here is
  *     the target of a compaction that may still complete, and must be retained
  * @param everSealedBytes total size of all segments ever sealed, including deleted ones
+ * @param revision the topic revision at which a channel was last opened or closed; 0 if unknown
  */
 public record ManifestState(
     long firstOffset,
@@ -43,10 +44,12 @@ public record ManifestState(
     long droppedTo,
     List<Segment> replaced,
     long everSealedBytes,
-    Restores restores) {
+    Restores restores,
+    long revision) {
 
   public static final ManifestState EMPTY =
-      new ManifestState(-1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE);
+      new ManifestState(
+          -1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE, 0);
 
   /** Whether the partition has been created. */
   public boolean exists() {
@@ -92,7 +95,16 @@ public record ManifestState(
     if (event instanceof PartitionCreated created) {
       long first = created.firstOffset();
       return new ManifestState(
-          first, segments, channels, first, keys, droppedTo, replaced, everSealedBytes, restores);
+          first,
+          segments,
+          channels,
+          first,
+          keys,
+          droppedTo,
+          replaced,
+          everSealedBytes,
+          restores,
+          revision);
     }
     if (event instanceof ManifestEvent.PartitionRestored restored) {
       Restores all = restores.with(restored);
@@ -105,7 +117,8 @@ public record ManifestState(
           droppedTo,
           replaced,
           everSealedBytes,
-          all);
+          all,
+          0); // the topic may have been restored to an earlier revision
     }
     if (event instanceof SegmentOpened opened) {
       List<Segment> more = new ArrayList<>(segments);
@@ -122,7 +135,8 @@ public record ManifestState(
           droppedTo,
           replaced,
           everSealedBytes + sealed.bytes(),
-          restores);
+          restores,
+          revision);
     }
     if (event instanceof PublishKeysKept kept) {
       return new ManifestState(
@@ -134,7 +148,8 @@ public record ManifestState(
           droppedTo,
           replaced,
           everSealedBytes,
-          restores);
+          restores,
+          revision);
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
@@ -148,12 +163,12 @@ public record ManifestState(
     if (event instanceof ChannelOpened opened) {
       Map<ChannelName, Long> more = new TreeMap<>(channels);
       more.put(opened.channel(), opened.startOffset());
-      return withChannels(more);
+      return withChannels(more, Math.max(revision, opened.revision()));
     }
     if (event instanceof ChannelClosed closed) {
       Map<ChannelName, Long> fewer = new TreeMap<>(channels);
       fewer.remove(closed.channel());
-      return withChannels(fewer);
+      return withChannels(fewer, Math.max(revision, closed.revision()));
     }
     if (event instanceof MessagesHeld held) {
       return new ManifestState(
@@ -165,7 +180,8 @@ public record ManifestState(
           droppedTo,
           replaced,
           everSealedBytes,
-          restores);
+          restores,
+          revision);
     }
     if (event == MessagesReleased.INSTANCE) {
       return new ManifestState(
@@ -177,7 +193,8 @@ public record ManifestState(
           droppedTo,
           replaced,
           everSealedBytes,
-          restores);
+          restores,
+          revision);
     }
     if (event instanceof MessagesDropped dropped) {
       long upTo = Math.max(droppedTo, dropped.upTo());
@@ -190,7 +207,8 @@ public record ManifestState(
           upTo,
           replaced,
           everSealedBytes,
-          restores);
+          restores,
+          revision);
     }
     throw new AssertionError("unhandled " + event);
   }
@@ -266,12 +284,22 @@ public record ManifestState(
         droppedTo,
         List.copyOf(gone),
         everSealedBytes,
-        restores);
+        restores,
+        revision);
   }
 
-  private ManifestState withChannels(Map<ChannelName, Long> changed) {
+  private ManifestState withChannels(Map<ChannelName, Long> changed, long newest) {
     Map<ChannelName, Long> all = Collections.unmodifiableMap(changed);
     return new ManifestState(
-        firstOffset, segments, all, heldFrom, keys, droppedTo, replaced, everSealedBytes, restores);
+        firstOffset,
+        segments,
+        all,
+        heldFrom,
+        keys,
+        droppedTo,
+        replaced,
+        everSealedBytes,
+        restores,
+        newest);
   }
 }

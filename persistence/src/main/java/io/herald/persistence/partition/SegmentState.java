@@ -11,6 +11,7 @@ import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.PartitionKeys;
 import io.herald.protocol.name.ChannelName;
 import java.io.NotSerializableException;
 import java.nio.BufferUnderflowException;
@@ -113,6 +114,9 @@ public record SegmentState(
       long headerBytes = 0;
       for (String json : headers.jsonByOffset().values()) {
         headerBytes += Integer.BYTES + json.getBytes(StandardCharsets.UTF_8).length;
+      }
+      for (PartitionKeys.Run run : headers.keys().runs()) {
+        headerBytes += 3 * Integer.BYTES + run.key().getBytes(StandardCharsets.UTF_8).length;
       }
       return HEAD_BYTES_MAX + framing + bodyBytes + headerBytes;
     }
@@ -288,7 +292,8 @@ public record SegmentState(
        *   count { address (from 0)  messages }
        *   count { offset - previous offset   key (16 bytes) }  [ baseOffset - keptFrom (signed), if any ]
        *   audience, empty = for all
-       *   count { offset - previous offset   headers (JSON) }, unless there are none
+       *   count { offset - previous offset   headers (JSON) }, unless there are no headers or keys
+       *   count { offset - end of previous run   messages   partition key }, unless there are none
        * </pre>
        */
       static final class BatchMetadataCodec {
@@ -321,6 +326,9 @@ public record SegmentState(
             out.text(entry.getValue());
             before = entry.getKey();
           }
+          if (!headers.keys().isEmpty()) {
+            PackedMessages.writeKeys(headers.keys(), baseOffset, out);
+          }
         }
 
         private static Headers decodeHeaders(VarintReader in, long baseOffset, int messages) {
@@ -337,7 +345,11 @@ public record SegmentState(
             }
             headers.put(offset, in.text());
           }
-          return new Headers(headers);
+          return new Headers(
+              headers,
+              in.isAtEnd()
+                  ? PartitionKeys.NONE
+                  : PackedMessages.readKeys(in, baseOffset, messages));
         }
 
         private static void encode(BatchMetadata.Publishers publishers, VarintWriter out) {

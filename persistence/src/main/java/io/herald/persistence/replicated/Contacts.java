@@ -22,6 +22,7 @@ final class Contacts {
   /** While this node has contact with all others, only every sixth call asks them. */
   private static final int POLLS_PER_REQUEST = 6;
 
+  private final Endpoint self;
   private final Function<Endpoint, CompletableFuture<Optional<NodeStatus>>> ask;
   private final Connectivity rule = new Connectivity();
   private final Set<Endpoint> asked = ConcurrentHashMap.newKeySet();
@@ -29,6 +30,10 @@ final class Contacts {
   /** The contact counts of the nodes that responded to their last request on the Raft port. */
   private final Map<Endpoint, Integer> reported = new ConcurrentHashMap<>();
 
+  /** The nodes whose connections to this one keep breaking. Only the caller can tell. */
+  private final Set<Endpoint> unstableThere = ConcurrentHashMap.newKeySet();
+
+  private volatile Set<Endpoint> unstable = Set.of();
   private volatile Supplier<Set<Endpoint>> reachable = Set::of;
   private int polls;
 
@@ -37,7 +42,8 @@ final class Contacts {
    *
    * @param ask requests a node's status; completes with empty if it does not respond
    */
-  Contacts(Function<Endpoint, CompletableFuture<Optional<NodeStatus>>> ask) {
+  Contacts(Endpoint self, Function<Endpoint, CompletableFuture<Optional<NodeStatus>>> ask) {
+    this.self = self;
     this.ask = ask;
   }
 
@@ -46,9 +52,18 @@ final class Contacts {
     reachable = nodes;
   }
 
-  /** The number of nodes that this one reaches on both ports. */
+  /** The number of nodes that this one reaches on both ports, over a stable link. */
   int count() {
-    return (int) reachable.get().stream().filter(reported::containsKey).count();
+    return (int)
+        reachable.get().stream()
+            .filter(reported::containsKey)
+            .filter(node -> !unstable.contains(node) && !unstableThere.contains(node))
+            .count();
+  }
+
+  /** The nodes to which this node's connections keep breaking. */
+  Set<Endpoint> unstable() {
+    return unstable;
   }
 
   /** Whether other nodes have contacts, but this one reaches them only on the Raft port. */
@@ -64,9 +79,11 @@ final class Contacts {
   /**
    * Asks each node separately, so that a silent one delays nothing. Does not block.
    *
+   * @param broken the nodes to which a connection has broken since the last call
    * @return the nodes that should lead instead of this one, best first
    */
-  List<Endpoint> poll(List<Endpoint> others) {
+  List<Endpoint> poll(List<Endpoint> others, Set<Endpoint> broken) {
+    unstable = rule.onBreaks(broken, System.nanoTime());
     reported.keySet().retainAll(others);
     int own = count();
     boolean isDue = ++polls % POLLS_PER_REQUEST == 0 || own < others.size();
@@ -83,6 +100,8 @@ final class Contacts {
 
   private void onStatus(Endpoint node, Optional<NodeStatus> status) {
     status.ifPresentOrElse(its -> reported.put(node, its.contacts()), () -> reported.remove(node));
+    boolean isUnstable = status.isPresent() && status.get().unstable().contains(self);
+    var unused = isUnstable ? unstableThere.add(node) : unstableThere.remove(node);
     asked.remove(node);
   }
 }

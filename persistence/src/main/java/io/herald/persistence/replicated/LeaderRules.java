@@ -1,12 +1,13 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
-import io.herald.persistence.leadership.Leadership.Listener;
-import io.herald.persistence.leadership.Ownership;
+import io.herald.cluster.leadership.Leadership.Listener;
+import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.replicated.raft.ProposalQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /**
@@ -34,8 +35,7 @@ final class LeaderRules {
   private CompletableFuture<?> stopped = CompletableFuture.completedFuture(null);
   private boolean isTransferring;
 
-  private record Term(long epoch, ProposalQueue queue, CompletableFuture<Done> lost)
-      implements Ownership {
+  private record Term(long epoch, ProposalQueue queue, AtomicBoolean isLost) implements Ownership {
     @Override
     public boolean isFencedByStore() {
       return true;
@@ -43,12 +43,7 @@ final class LeaderRules {
 
     @Override
     public boolean isValid() {
-      return !lost.isDone();
-    }
-
-    @Override
-    public void whenLost(Runnable task) {
-      var unused = lost.thenRun(task);
+      return !isLost.get();
     }
 
     @Override
@@ -117,7 +112,7 @@ final class LeaderRules {
     }
     if (ownership == null) {
       queue.open(term);
-      ownership = new Term(term, queue, new CompletableFuture<>());
+      ownership = new Term(term, queue, new AtomicBoolean());
     }
     if (listener != null && !isElected) {
       isElected = true;
@@ -136,7 +131,7 @@ final class LeaderRules {
   /** The ownership ends first, so that a writer knows why its write has failed. */
   private void endOwnership() {
     if (ownership != null) {
-      ownership.lost().complete(Done.getInstance());
+      ownership.isLost().set(true);
       ownership = null;
       queue.close();
     }

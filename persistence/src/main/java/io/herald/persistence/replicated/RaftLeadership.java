@@ -1,10 +1,10 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.config.DaemonThread;
 import io.herald.config.Endpoint;
-import io.herald.persistence.journal.DaemonThread;
-import io.herald.persistence.leadership.Leadership;
-import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.replicated.membership.KnownLeader;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;

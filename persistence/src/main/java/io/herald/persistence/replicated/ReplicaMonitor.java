@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated;
 
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.GroupStatus;
@@ -46,7 +47,7 @@ final class ReplicaMonitor {
   private final Map<Integer, Replica> replicas = new HashMap<>(); // by group
   private CompletableFuture<Map<Endpoint, NodeStatus>> poll; // null unless one is in progress
   private int measurements;
-  private volatile List<ReplicaStatus> statuses = List.of();
+  private volatile List<ReplicaSummary> statuses = List.of();
   private volatile Optional<String> lagging = Optional.of("replica lag has not been measured yet");
 
   /**
@@ -64,7 +65,7 @@ final class ReplicaMonitor {
   }
 
   /** The replicas that this node has or should have, by group. */
-  List<ReplicaStatus> statuses() {
+  List<ReplicaSummary> statuses() {
     return statuses;
   }
 
@@ -81,7 +82,7 @@ final class ReplicaMonitor {
       return;
     }
     Map<Endpoint, NodeStatus> answers = takeAnswers();
-    List<ReplicaStatus> measured = new ArrayList<>();
+    List<ReplicaSummary> measured = new ArrayList<>();
     List<String> behind = new ArrayList<>();
     Set<Endpoint> toAsk = new HashSet<>();
     for (LocalReplica group : groups) {
@@ -102,7 +103,7 @@ final class ReplicaMonitor {
     toAsk.remove(self);
     boolean isDue =
         ++measurements % MEASUREMENTS_PER_POLL == 0
-            || !measured.stream().allMatch(ReplicaStatus::inSync);
+            || !measured.stream().allMatch(ReplicaSummary::inSync);
     if (poll == null && isDue && !toAsk.isEmpty()) {
       poll = ask.apply(toAsk).exceptionally(failure -> Map.of());
     }
@@ -149,7 +150,7 @@ final class ReplicaMonitor {
       this.group = group;
     }
 
-    ReplicaStatus measure(List<GroupStatus> others) {
+    ReplicaSummary measure(List<GroupStatus> others) {
       long now = System.nanoTime();
       Optional<GroupStatus> own = group.part();
       RaftState raft = own.isPresent() ? RaftState.of(group) : RaftState.NONE;
@@ -176,7 +177,7 @@ final class ReplicaMonitor {
         progressedAt = now;
       }
       updateProblem(isInSync);
-      return new ReplicaStatus(
+      return new ReplicaSummary(
           group.number(),
           isVoter ? raft.role() : "learner",
           raft.term(),

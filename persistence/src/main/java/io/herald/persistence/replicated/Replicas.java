@@ -1,16 +1,16 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.membership.ReplicaReport;
+import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.config.DaemonThread;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.Backup;
-import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
-import io.herald.persistence.leadership.Leadership;
-import io.herald.persistence.leadership.TopicOrPartition;
-import io.herald.persistence.lease.PeerDisks;
-import io.herald.persistence.lease.RaftGroups;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.disk.StartupDiskCheck;
 import io.herald.persistence.replicated.membership.Admission;
@@ -31,6 +31,8 @@ import io.herald.persistence.replicated.raft.SlowDiskDetector;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
+import io.herald.persistence.replicated.status.PeerDisks;
+import io.herald.persistence.replicated.status.RaftGroups;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -44,11 +46,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -85,7 +85,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   /** After startup, a leader keeps a group for at least this long before it is balanced. */
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-  private static final long LOG_SECONDS = 5;
+  private static final long LOG_MILLIS = 5000;
 
   private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
   private static final long REPAIR_MILLIS = 500;
@@ -140,7 +140,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
             settings.self(), groups, nodes -> connections.async(() -> peers(statuses.ask(nodes))));
     this.leadership =
         new RaftLeadership(settings.self(), connections, this::others, this::statusOf);
-    this.contacts = new Contacts(node -> connections.async(() -> statusOf(node)));
+    this.contacts = new Contacts(settings.self(), node -> connections.async(() -> statusOf(node)));
   }
 
   /** Blocks; empty if the node does not respond or belongs to another cluster. */
@@ -179,6 +179,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, this::watch);
     repeat(monitoring, 0, ReplicaMonitor.INTERVAL_MILLIS, monitor::measure);
     repeat(monitoring, 0, Contacts.INTERVAL_MILLIS, this::checkContacts);
+    repeat(monitoring, LOG_MILLIS, LOG_MILLIS, this::logObstacle);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
   }
 
@@ -228,7 +229,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
                 .filter(LocalReplica::isQuarantined)
                 .map(LocalReplica::number)
                 .collect(Collectors.toSet()))
-        .with(leadership.localLeaders(), contacts.count());
+        .with(leadership.localLeaders(), contacts.count(), contacts.unstable());
   }
 
   private void createGroups(Cluster cluster) {
@@ -373,21 +374,20 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     return Admission.peers(settings.cluster(), identity.cluster().orElseThrow(), answers);
   }
 
-  /**
-   * Waits until the groups that this node needs have a leader and more than one member.
-   *
-   * @throws IllegalStateException with a message for the operator, if this node cannot be a member
-   */
-  public void awaitQuorum() throws InterruptedException {
-    while (true) {
-      try {
-        placed.get(LOG_SECONDS, TimeUnit.SECONDS);
-        return;
-      } catch (TimeoutException notYet) {
-        LOG.info("{}{}", obstacle(), Endpoint.unresolvedAmong(settings.members()));
-      } catch (ExecutionException refused) {
-        throw new IllegalStateException(refused.getCause().getMessage(), refused);
-      }
+  private void logObstacle() {
+    if (!placed.isDone()) {
+      LOG.info("{}{}", obstacle(), Endpoint.unresolvedAmong(settings.members()));
+    }
+  }
+
+  private String startingReason() {
+    return "this node is starting" + (admitted.isDone() ? "" : ". " + obstacle());
+  }
+
+  /** Throws an IllegalStateException while this node may not know all groups and their data. */
+  public void requireAdmitted() {
+    if (!admitted.isDone()) {
+      throw new IllegalStateException(startingReason());
     }
   }
 
@@ -534,7 +534,8 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
 
   /** Transfers this node's groups to a replica that more nodes can reach. */
   private void checkContacts() {
-    List<Endpoint> better = started.isDone() ? contacts.poll(others()) : List.of();
+    List<Endpoint> better =
+        started.isDone() ? contacts.poll(others(), connections.takeBroken()) : List.of();
     for (LocalReplica group : groups) {
       if (!better.isEmpty() && group.leads()) {
         List<RaftMember> targets =
@@ -558,7 +559,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     return leadership.tryTransfer(group.number(), group.others(), acceptsSlow, reason);
   }
 
-  /** Which node leads each group. It has no shards until {@link #awaitQuorum} has returned. */
+  /** Which node leads each group. It has no shards until this node knows its cluster. */
   public Leadership leadership() {
     return leadership;
   }
@@ -618,7 +619,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
    * @return completes with false if the node is not a member
    */
   public CompletionStage<Boolean> removeMember(Endpoint gone) {
-    return connections.async(() -> members.removeMember(gone));
+    return connections.async(() -> admittedMembers().removeMember(gone));
   }
 
   /**
@@ -629,7 +630,12 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
    *     an IllegalStateException for the operator if too few nodes would be left
    */
   public CompletionStage<Integer> remove(Endpoint node) {
-    return connections.async(() -> members.remove(node));
+    return connections.async(() -> admittedMembers().remove(node));
+  }
+
+  private GroupMembership admittedMembers() {
+    requireAdmitted();
+    return members;
   }
 
   private void leaderHasChanged() {
@@ -639,13 +645,16 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     }
   }
 
-  /** Completes when the groups have leaders and this node has joined all of its groups. */
+  /**
+   * Completes when the groups have leaders and this node has joined all of its groups. Fails with
+   * an IllegalStateException for the operator if this node cannot be a member.
+   */
   public CompletionStage<Done> whenComplete() {
-    return admitted.thenCombine(balanced, (done, too) -> done);
+    return placed.thenCompose(done -> balanced);
   }
 
   /** The replicas that this node has or should have; empty until it knows its cluster. */
-  public List<ReplicaStatus> replicaStatuses() {
+  public List<ReplicaSummary> replicaStatuses() {
     return monitor.statuses();
   }
 
@@ -703,8 +712,11 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     if (stopReason.isPresent()) {
       return stopReason;
     }
-    if (!started.isDone() || !groups.stream().allMatch(this::isAvailable)) {
-      List<Endpoint> silent = started.isDone() ? leadership.silentNodes() : List.of();
+    if (!balanced.isDone()) {
+      return Optional.of(startingReason());
+    }
+    if (!groups.stream().allMatch(this::isAvailable)) {
+      List<Endpoint> silent = leadership.silentNodes();
       return Optional.of(
           "this node has no Raft leader: a majority of the replica nodes must be"
               + " running with their data and be reachable"
@@ -761,7 +773,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   }
 
   @Override
-  public ComparisonResult compareReplicas(boolean isNew) {
+  public ReplicaReport compareReplicas(boolean isNew) {
     return comparison.run(isNew);
   }
 

@@ -43,6 +43,10 @@ public record Codec<T>(
       write((value << 1) ^ (value >> 63));
     }
 
+    public void flag(boolean value) {
+      unsigned(value ? 1 : 0);
+    }
+
     /** Writes 8 big-endian bytes, for numbers that are not usually small. */
     public void fixed(long value) {
       makeRoom(Long.BYTES);
@@ -96,6 +100,14 @@ public record Codec<T>(
         throw new IllegalArgumentException("negative number before byte " + position);
       }
       return value;
+    }
+
+    public boolean flag() {
+      long flag = unsigned();
+      if (flag > 1) {
+        throw new IllegalArgumentException("a boolean is 0 or 1, not " + flag);
+      }
+      return flag == 1;
     }
 
     public long signed() {

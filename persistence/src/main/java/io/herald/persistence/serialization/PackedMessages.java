@@ -4,6 +4,7 @@ import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.PartitionKeys;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
@@ -18,6 +19,8 @@ import java.util.Arrays;
  * </pre>
  */
 public final class PackedMessages {
+  private static final int KEY_RUN_BYTES = 4; // at least
+
   private PackedMessages() {}
 
   /** The number of bytes that {@link #writeBodies} writes. */
@@ -158,5 +161,40 @@ public final class PackedMessages {
     return size == count
         ? new Deferrals(offsets, dues)
         : new Deferrals(Arrays.copyOf(offsets, size), Arrays.copyOf(dues, size));
+  }
+
+  /**
+   * Writes partition keys as {@code count { gap after the previous run, messages, key }}.
+   *
+   * @param baseOffset the offset of the first message, at which the first gap starts
+   */
+  public static void writeKeys(PartitionKeys keys, long baseOffset, VarintWriter out) {
+    out.unsigned(keys.runs().size());
+    long end = baseOffset;
+    for (PartitionKeys.Run run : keys.runs()) {
+      out.unsigned(run.from() - end);
+      out.unsigned(run.to() - run.from());
+      out.text(run.key());
+      end = run.to();
+    }
+  }
+
+  /**
+   * Reads the output of {@link #writeKeys}.
+   *
+   * @throws IllegalArgumentException if a run is not within the {@code count} messages
+   */
+  public static PartitionKeys readKeys(VarintReader in, long baseOffset, int count) {
+    PartitionKeys.Builder keys = new PartitionKeys.Builder();
+    long end = baseOffset;
+    for (int runs = in.count(KEY_RUN_BYTES); runs > 0; runs--) {
+      long from = end + Math.min(in.unsigned(), count + 1L);
+      end = from + Math.min(in.unsigned(), count + 1L);
+      if (from < baseOffset || end <= from || end - baseOffset > count) {
+        throw new IllegalArgumentException("a partition key of messages that are not in the batch");
+      }
+      keys.add(from, end, in.text());
+    }
+    return keys.build();
   }
 }

@@ -23,10 +23,6 @@ public record TopicConfig(SettingValues topic, Map<ChannelName, SettingValues> c
     return channels.getOrDefault(channel, SettingValues.NONE);
   }
 
-  public boolean isEmpty() {
-    return topic.isEmpty() && channels.isEmpty();
-  }
-
   TopicConfig withTopic(SettingValues values) {
     return new TopicConfig(values, channels);
   }

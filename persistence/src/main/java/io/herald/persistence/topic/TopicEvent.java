@@ -16,8 +16,13 @@ public sealed interface TopicEvent {
 
   record ChannelDeleted(ChannelName channel) implements TopicEvent {}
 
-  /** The topic was given more partitions; {@code partitions} is the new total. */
-  record PartitionsAdded(int partitions) implements TopicEvent {}
+  /**
+   * The topic was given more partitions, or its keys were spread over those that it has.
+   *
+   * @param partitions the new total
+   * @param keepsKeys whether keys stay on their partitions
+   */
+  record PartitionsAdded(int partitions, boolean keepsKeys) implements TopicEvent {}
 
   /** The topic was paused or unpaused. */
   record TopicPaused(boolean paused) implements TopicEvent {}

@@ -1,13 +1,17 @@
 package io.herald.persistence.topic;
 
 /**
- * The options chosen when a topic is created.
+ * A topic's partitions, and how publishes are routed to them.
  *
  * @param partitions the number of partitions; 0 for the node's default
  * @param isOrdered whether each partition delivers in strict publish order, one message at a time
  *     per channel
+ * @param pinnedPartitions the number of partitions that keys stayed on when more were added; 0 if
+ *     keys use all partitions
+ * @param hasMovedKeys whether adding partitions has ever moved keys to other partitions
  */
-public record TopicSpec(int partitions, boolean isOrdered) {
+public record TopicSpec(
+    int partitions, boolean isOrdered, int pinnedPartitions, boolean hasMovedKeys) {
   /** Nothing is specified: the node's defaults apply. */
   public static final TopicSpec UNSPECIFIED = new TopicSpec(0, false);
 
@@ -17,16 +21,34 @@ public record TopicSpec(int partitions, boolean isOrdered) {
     }
   }
 
+  /** The options of a new topic. */
+  public TopicSpec(int partitions, boolean isOrdered) {
+    this(partitions, isOrdered, 0, false);
+  }
+
   public static TopicSpec of(int partitions) {
     return new TopicSpec(partitions, false);
   }
 
-  public TopicSpec withPartitions(int number) {
-    return new TopicSpec(number, isOrdered);
+  /** A copy with {@code total} partitions; unless keys are kept, they are spread over all. */
+  public TopicSpec expanded(int total, boolean keepsKeys) {
+    return keepsKeys
+        ? new TopicSpec(total, isOrdered, keyPartitions(), hasMovedKeys)
+        : new TopicSpec(total, isOrdered, 0, true);
+  }
+
+  /** The number of partitions that keys are hashed over. The rest get no messages with a key. */
+  public int keyPartitions() {
+    return pinnedPartitions == 0 ? partitions : pinnedPartitions;
+  }
+
+  /** The partition for a partition key or a client ID. */
+  public int partitionOf(String key) {
+    return Math.floorMod(key.hashCode(), keyPartitions());
   }
 
   /** A copy with {@code defaultPartitions} if the number is not specified. */
   public TopicSpec orDefault(int defaultPartitions) {
-    return partitions == 0 ? withPartitions(defaultPartitions) : this;
+    return partitions == 0 ? new TopicSpec(defaultPartitions, isOrdered) : this;
   }
 }

@@ -79,7 +79,7 @@ public record TopicState(
       return withChannels(fewer, config.withChannel(deleted.channel(), SettingValues.NONE));
     }
     if (event instanceof PartitionsAdded added) {
-      TopicSpec larger = spec.withPartitions(added.partitions());
+      TopicSpec larger = spec.expanded(added.partitions(), added.keepsKeys());
       return new TopicState(phase, incarnation, channels, paused, larger, config, revision + 1);
     }
     if (event instanceof TopicPaused topicPaused) {

@@ -102,7 +102,7 @@ class CursorRecordsTest extends GoldenFilesTest {
             0,
             CursorState.Counters.ZERO,
             changes);
-    CursorState state = CursorState.START.apply(flush);
+    CursorState state = CursorState.startingAt(0).apply(flush);
     assertThat(state.parked()).containsExactly(span);
     assertThat(state.unfinished()).isEqualTo(OffsetRanges.of(8, 9));
     assertThat(HexFormat.of().formatHex(serializer.toBinary(flush)))

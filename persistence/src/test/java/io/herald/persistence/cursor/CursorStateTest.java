@@ -28,6 +28,26 @@ class CursorStateTest {
   }
 
   @Test
+  void afterALostFlushOfAnOrderedChannelOnlyTheFloorAdvances() {
+    CursorState first = HALFWAY.apply(finishing(10, 30).numbered(1, 0));
+    CursorState lost =
+        first.apply(new ChannelPaused(false)).apply(finishing(11, 34).numbered(3, 2));
+    assertThat(lost.ackFloor()).isEqualTo(11);
+    assertThat(lost.acked()).isEqualTo(first.acked());
+    assertThat(lost.flushNumber()).isEqualTo(1);
+
+    CursorState resumed = lost.apply(finishing(11, 32).numbered(2, 1));
+    assertThat(resumed.acked().contains(32)).isTrue();
+    assertThat(resumed.flushNumber()).isEqualTo(2);
+  }
+
+  private static CursorAdvanced finishing(long floor, long offset) {
+    OffsetRanges none = OffsetRanges.EMPTY;
+    OffsetRanges finished = OffsetRanges.of(offset, offset + 1);
+    return new CursorAdvanced(floor, finished, 40, PendingMessages.EMPTY, none, none, 0, none, 40);
+  }
+
+  @Test
   void anAdvanceAddsFinishedOffsets() {
     CursorState advanced =
         HALFWAY.apply(
@@ -176,7 +196,7 @@ class CursorStateTest {
   @Test
   void unfinishedMessagesAreTheGapsBelowReadTo() {
     assertThat(HALFWAY.unfinished()).isEqualTo(OffsetRanges.of(10, 12, 15, 20, 25, 40));
-    assertThat(CursorState.START.unfinished().isEmpty()).isTrue();
+    assertThat(CursorState.startingAt(0).unfinished().isEmpty()).isTrue();
   }
 
   @Test
@@ -247,7 +267,7 @@ class CursorStateTest {
   @Test
   void theDroppedCountNeverDecreases() {
     CursorState counted =
-        CursorState.START
+        CursorState.startingAt(0)
             .apply(dropped(3))
             .apply(dropped(2)) // from an earlier flush that was written again
             .apply(

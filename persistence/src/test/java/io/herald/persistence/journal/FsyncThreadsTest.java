@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.config.DaemonThread;
 import io.herald.testkit.Await;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;

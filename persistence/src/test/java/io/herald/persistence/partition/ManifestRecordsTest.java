@@ -47,8 +47,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
             "SegmentsCarriedOver",
             new SegmentsCarriedOver(BASE, BASE + 2500, -1, 300, 1_800_000_000_000L, INDEX, 0)),
         Map.entry("CarryOverStarted", new ManifestEvent.CarryOverStarted(-7)),
-        Map.entry("ChannelOpened", new ChannelOpened(new ChannelName("a"), BASE + 7)),
-        Map.entry("ChannelClosed", new ChannelClosed(new ChannelName("a"))),
+        Map.entry("ChannelOpened", new ChannelOpened(new ChannelName("a"), BASE + 7, 0)),
+        Map.entry("ChannelClosed", new ChannelClosed(new ChannelName("a"), 0)),
         Map.entry("MessagesHeld", new MessagesHeld(BASE + 9)),
         Map.entry("MessagesReleased", MessagesReleased.INSTANCE),
         Map.entry("PublishKeysKept", new PublishKeysKept(KEYS)),
@@ -66,7 +66,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 BASE,
                 List.of(),
                 0,
-                Restores.NONE)),
+                Restores.NONE,
+                0)),
         Map.entry(
             "SegmentState", new SegmentState(BASE + 2500, 300_000, 25, INDEX, 1234, 6, KEYS)));
   }

@@ -96,16 +96,17 @@ class ManifestStateTest {
             .apply(new SegmentDeleted(1))
             .apply(new MessagesHeld(350))
             .apply(MessagesReleased.INSTANCE)
-            .apply(new ChannelOpened(A, 300));
+            .apply(new ChannelOpened(A, 300, 0));
     assertThat(later.droppedTo()).isEqualTo(200);
   }
 
   @Test
   void channelsCanBeOpenedAndClosed() {
-    ManifestState two = after(new ChannelOpened(B, 5), new ChannelOpened(A, 9));
+    ManifestState two = after(new ChannelOpened(B, 5, 0), new ChannelOpened(A, 9, 0));
     assertThat(two.channels()).isEqualTo(Map.of(A, 9L, B, 5L));
-    assertThat(two.apply(new ChannelClosed(A)).channels()).isEqualTo(Map.of(B, 5L));
-    assertThat(two.apply(new ChannelClosed(A)).apply(new ChannelClosed(A)).channels()).hasSize(1);
+    assertThat(two.apply(new ChannelClosed(A, 0)).channels()).isEqualTo(Map.of(B, 5L));
+    assertThat(two.apply(new ChannelClosed(A, 0)).apply(new ChannelClosed(A, 0)).channels())
+        .hasSize(1);
     assertThat(two.channels()).as("states never change").hasSize(2);
   }
 

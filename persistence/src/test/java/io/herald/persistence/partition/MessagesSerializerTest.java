@@ -73,8 +73,14 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void headersRoundTrip() throws IOException {
-    Headers headers = Headers.ofFirst("{\"a\":\"ü\"}").shifted(7001);
+  void headersAndPartitionKeysRoundTrip() throws IOException {
+    Headers json = Headers.ofFirst("{\"a\":\"ü\"}");
+    assertRoundTrip(json.shifted(7001));
+    assertRoundTrip(json.withKey("José", 2).shifted(7000));
+    assertRoundTrip(Headers.NONE.withKey("José", 1).shifted(7001));
+  }
+
+  private void assertRoundTrip(Headers headers) throws IOException {
     BatchMetadata known = batchOf().metadata();
     MessageBatch batch =
         batch()

@@ -3,8 +3,10 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.Endpoint;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -40,6 +42,22 @@ class ConnectivityTest {
   void aDeadNodeMovesNothingEvenIfThisNodeNoticesItFirst() {
     for (int second = 0; second < 60; second++) {
       assertThat(poll(second, 1, Map.of(C, second < 4 ? 2 : 1))).isEmpty();
+    }
+  }
+
+  @Test
+  void aLinkIsUnstableWhileItsConnectionsKeepBreaking() {
+    for (int second = 0; second < 120; second++) {
+      Set<Endpoint> broken = new HashSet<>();
+      if (second <= 64 && second % 8 == 0) {
+        broken.add(B);
+      }
+      if (second % 20 == 0) { // restarts
+        broken.add(C);
+      }
+      assertThat(connectivity.onBreaks(broken, TimeUnit.SECONDS.toNanos(second)))
+          .as("second %d", second)
+          .isEqualTo(second >= 24 && second <= 94 ? Set.of(B) : Set.of());
     }
   }
 

@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
-import io.herald.persistence.leadership.Leadership;
-import io.herald.persistence.leadership.Ownership;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.replicated.raft.GroupState;
 import io.herald.persistence.replicated.raft.Proposal;
 import io.herald.persistence.replicated.raft.ProposalQueue;

@@ -90,7 +90,12 @@ class ReplicaMembersTest extends ThreeMachines {
     awaitAll();
     awaitEvents(machines[2], "one");
     try (Machine late = new Machine(old, gone, before, changeBytesMax)) {
-      assertThatThrownBy(late.replicas()::awaitQuorum)
+      assertThatThrownBy(
+              () ->
+                  late.replicas()
+                      .whenComplete()
+                      .toCompletableFuture()
+                      .get(LIMIT_SECONDS, TimeUnit.SECONDS))
           .hasMessageContaining("(" + gone + ") has been removed");
     }
 
@@ -399,7 +404,7 @@ class ReplicaMembersTest extends ThreeMachines {
     assertThat(machines[1].replicas().removeMember(members.get(0)))
         .failsWithin(LIMIT)
         .withThrowableThat()
-        .withMessageContaining("has no leader");
+        .withMessageContaining("this node is starting");
     assertThatThrownBy(() -> machines[1].replicas().allIds(List.of(ID)))
         .hasMessageContaining("no replica of one of the Raft groups is responding");
     assertThat(machines[1].store().damaged()).containsKey(ID);

@@ -3,9 +3,9 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreCopy.Position;
-import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.membership.Placement;

@@ -6,15 +6,16 @@ import akka.Done;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.Leadership.Leader;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.RepairReport;
-import io.herald.persistence.leadership.Leadership;
-import io.herald.persistence.leadership.Leadership.Leader;
-import io.herald.persistence.leadership.Ownership;
-import io.herald.persistence.lease.PeerDisks;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
+import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
@@ -284,7 +285,7 @@ class ReplicasTest extends ThreeMachines {
     return Await.until(
         "all groups have leaders",
         replicas::unavailableReason,
-        trouble -> !trouble.orElse("").contains("has no Raft leader"));
+        trouble -> !trouble.orElse("").matches(".*(has no Raft leader|is starting).*"));
   }
 
   @Test
@@ -496,7 +497,7 @@ class ReplicasTest extends ThreeMachines {
     machines[follower].disk().stall();
     store(2, "two");
     Await.until("it lags", LIMIT, replicas::lagReason, Optional::isPresent);
-    ReplicaStatus stalled =
+    ReplicaSummary stalled =
         Await.until(
             "it is stalled",
             LIMIT,
@@ -512,8 +513,8 @@ class ReplicasTest extends ThreeMachines {
   }
 
   private boolean isInSync(int machine) {
-    List<ReplicaStatus> replicas = machines[machine].replicas().replicaStatuses();
-    return !replicas.isEmpty() && replicas.stream().allMatch(ReplicaStatus::inSync);
+    List<ReplicaSummary> replicas = machines[machine].replicas().replicaStatuses();
+    return !replicas.isEmpty() && replicas.stream().allMatch(ReplicaSummary::inSync);
   }
 
   /** That thread needs the log's lock, so it must not be joined while holding the lock. */

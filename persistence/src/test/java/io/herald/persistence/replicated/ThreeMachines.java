@@ -2,10 +2,9 @@ package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.membership.ReplicaReport;
 import io.herald.config.Endpoint;
-import io.herald.persistence.leadership.TopicOrPartition;
-import io.herald.persistence.lease.RaftGroups;
-import io.herald.persistence.lease.RaftGroups.ComparisonResult;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.Placement;
@@ -169,21 +168,16 @@ abstract class ThreeMachines {
     List<String> all = new ArrayList<>();
     for (Machine machine : machines) {
       var unused = machine.replicas().compareReplicas(true);
-      ComparisonResult found =
+      ReplicaReport found =
           Await.until(
               "all is compared",
               () -> machine.replicas().compareReplicas(false),
-              RaftGroups.ComparisonResult::isComplete);
-      assertThat(found.silent()).isEmpty();
-      for (RaftGroups.ReplicaDifference each : found.differences()) {
+              ReplicaReport::isComplete);
+      assertThat(found.unreachable()).isEmpty();
+      for (ReplicaReport.Difference each : found.differences()) {
         all.add(
             "%s %s %d to %d: %s"
-                .formatted(
-                    each.node(),
-                    each.persistenceId(),
-                    each.fromEvent(),
-                    each.toEvent(),
-                    each.what()));
+                .formatted(each.node(), each.log(), each.fromEvent(), each.toEvent(), each.what()));
       }
     }
     return all;

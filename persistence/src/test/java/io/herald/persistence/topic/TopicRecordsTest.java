@@ -33,7 +33,7 @@ class TopicRecordsTest extends GoldenFilesTest {
         entry("TopicCreated", new TopicCreated(1_800_000_000_000L, new TopicSpec(3, true))),
         entry("ChannelCreated", new ChannelCreated(A)),
         entry("ChannelDeleted", new ChannelDeleted(new ChannelName("archive.2"))),
-        entry("PartitionsAdded", new PartitionsAdded(300)),
+        entry("PartitionsAdded", new PartitionsAdded(300, false)),
         entry("TopicPaused", new TopicPaused(true)),
         entry("TopicDeleted", TopicDeleted.INSTANCE),
         entry("TopicConfigured", new TopicConfigured(VALUES)),
@@ -85,10 +85,16 @@ class TopicRecordsTest extends GoldenFilesTest {
             new TopicState(
                 Phase.LIVE, 7, Set.of(A, B), true, TopicSpec.of(3), TopicConfig.NONE, 5));
     assertThat(used.channels()).containsExactly(A, B);
-    assertThat(used.apply(new PartitionsAdded(5)))
+    assertThat(used.apply(new PartitionsAdded(5, true)))
         .isEqualTo(
             new TopicState(
-                Phase.LIVE, 7, Set.of(A, B), true, TopicSpec.of(5), TopicConfig.NONE, 6));
+                Phase.LIVE,
+                7,
+                Set.of(A, B),
+                true,
+                new TopicSpec(5, false, 3, false),
+                TopicConfig.NONE,
+                6));
     assertThat(used.apply(new ChannelDeleted(B)).channels()).containsExactly(A);
     assertThat(used.apply(new TopicPaused(false)).paused()).isFalse();
     assertThat(created.channels()).as("states never change").isEmpty();

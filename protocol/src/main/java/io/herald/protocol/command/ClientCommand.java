@@ -33,13 +33,52 @@ public sealed interface ClientCommand {
   /** Sends the secret that an auth server checks. */
   record Auth(byte[] array, int from, int length) implements ClientCommand {}
 
-  record Sub(TopicName topic, ChannelName channel) implements ClientCommand {}
+  /** Stands for a partition number in a command that has none. */
+  int NO_PARTITION = -1;
+
+  /**
+   * The number of partitions that a client can name. A lookup can list only one node for each
+   * number, so it adds multiples of this value for the same partition of other independent nodes.
+   */
+  int PARTITION_NUMBERS = 1024;
+
+  /**
+   * Subscribes to a channel. The other components are extensions of Youzan's NSQ.
+   *
+   * @param partition the only partition to consume, or {@link #NO_PARTITION} for all
+   * @param start where the channel should continue, such as {@code timestamp:1795685400}; empty =
+   *     at its current position
+   */
+  record Sub(TopicName topic, ChannelName channel, Sub.Kind kind, int partition, String start)
+      implements ClientCommand {
+    /** The command. */
+    public enum Kind {
+      SUB,
+      /** Frames include the message's position, and the consumer may choose where to start. */
+      SUB_ADVANCED,
+      /** Frames include the message's position, and the channel becomes ordered. */
+      SUB_ORDERED
+    }
+
+    /** Whether only Youzan's clients send this form. They expect binary message IDs. */
+    public boolean isYouzan() {
+      return kind != Sub.Kind.SUB || partition != NO_PARTITION;
+    }
+  }
+
+  /** Creates a topic that has at least the given partition (Youzan's NSQ). */
+  record CreateTopic(TopicName topic, int partition) implements ClientCommand {
+    @Override
+    public String word() {
+      return "INTERNAL_CREATE_TOPIC";
+    }
+  }
 
   /**
    * Publishes {@code count} messages atomically. Starting at {@code from}, each is an int32 size
    * followed by its bytes.
    *
-   * @param headers the messages' headers, by zero-based index
+   * @param headers the messages' headers and partition key, by zero-based index
    * @param traceId if present, the reply includes this ID and the location of the first message
    *     (Youzan's NSQ)
    * @param prefix the prefix before each message body
@@ -47,7 +86,7 @@ public sealed interface ClientCommand {
    * @param bodyBytes the sum of the sizes
    */
   record Publish(
-      Kind kind,
+      Publish.Kind kind,
       TopicName topic,
       PublishOptions options,
       Headers headers,
@@ -79,6 +118,13 @@ public sealed interface ClientCommand {
     @Override
     public String word() {
       return kind.name();
+    }
+
+    /** The error code if the messages cannot be stored. */
+    public ErrorCode failure() {
+      return options.partition() == NO_PARTITION
+          ? kind.failure()
+          : ErrorCode.E_FAILED_ON_NOT_WRITABLE;
     }
 
     /**
@@ -124,13 +170,35 @@ public sealed interface ClientCommand {
    * instead.
    *
    * <pre>
-   *   REQ 000015c579c3f000 90000 why=no+such+customer
+   *   REQ 000015c579c3f000 90000 reason=no+such+customer
    *   REQ 000015c579c3f000 0 dead=no+such+customer
    * </pre>
    *
    * @param why the failure reason; empty = none given
    */
-  record Req(long id, long delayMillis, String why, boolean isDead) implements ClientCommand {}
+  record Req(long id, long delayMillis, String why, boolean isDead) implements ClientCommand {
+    /**
+     * Why a value of {@code dead} is rejected, over TCP and HTTP; empty if it is valid. A client
+     * that takes the option for a flag would dead-letter the messages that it wants to retry.
+     */
+    public static Optional<String> deadProblem(String value) {
+      return value.equalsIgnoreCase("false") || value.equals("0")
+          ? Optional.of("dead: the value is a failure reason, not a flag; to requeue, omit dead")
+          : Optional.empty();
+    }
+  }
+
+  /**
+   * A REQ with an invalid option. It fails without closing the connection, like any REQ.
+   *
+   * @param problem what is wrong, in printable characters
+   */
+  record InvalidReq(long id, String problem) implements ClientCommand {
+    @Override
+    public String word() {
+      return "REQ";
+    }
+  }
 
   /** Resets a message's timeout. */
   record Touch(long id) implements ClientCommand {}
@@ -142,21 +210,20 @@ public sealed interface ClientCommand {
   record Nop() implements ClientCommand {}
 
   /**
-   * Herald's options for PUB, MPUB and DPUB. They follow the topic name, in any order, and nsqd
-   * ignores them. Clients that do not validate topic names, such as go-nsq, can send them as part
-   * of the name.
-   *
-   * <pre>
-   *   PUB topic once=order-17 key=customer-5
-   * </pre>
+   * The options that select the partition of a publish; see {@link PublishParameters}.
    *
    * @param partitionKey the partition key, or empty for none. Messages with the same key go to the
    *     same partition
    * @param once the deduplication key, if any. A later publish with the same key is not stored
+   * @param partition the partition number after the topic (Youzan's NSQ), or {@link #NO_PARTITION}
    */
-  record PublishOptions(String partitionKey, Optional<DedupKey> once) {
+  record PublishOptions(String partitionKey, Optional<DedupKey> once, int partition) {
     /** No options, as in nearly every command. */
     public static final PublishOptions NONE = new PublishOptions("", Optional.empty());
+
+    public PublishOptions(String partitionKey, Optional<DedupKey> once) {
+      this(partitionKey, once, NO_PARTITION);
+    }
   }
 
   /** The data that precedes each message body in a command. It counts toward the body size. */
@@ -174,8 +241,6 @@ public sealed interface ClientCommand {
      * Youzan's clients send with PUB_EXT.
      */
     TRACE_ID;
-
-    private static final String TRACE_ID_HEADER = "##trace_id";
 
     /** The number of bytes before the body. */
     int bytes(byte[] array, int at) {
@@ -225,7 +290,7 @@ public sealed interface ClientCommand {
       }
       if (this == TRACE_ID) {
         String number = Long.toUnsignedString(ByteBuffer.wrap(array, at, bytes).getLong());
-        return "{\"" + TRACE_ID_HEADER + "\":\"" + number + "\"}";
+        return "{\"" + Headers.YOUZAN_TRACE_ID + "\":\"" + number + "\"}";
       }
       try {
         ByteBuffer content = ByteBuffer.wrap(array, at + Short.BYTES, bytes - Short.BYTES);
@@ -234,19 +299,6 @@ public sealed interface ClientCommand {
       } catch (CharacterCodingException | IllegalArgumentException broken) {
         throw new ProtocolException(
             ErrorCode.E_INVALID_JSON_HEADER, command + " headers must be a JSON object");
-      }
-    }
-
-    /** The trace ID in a message's headers; empty if there is none. */
-    static OptionalLong traceId(String json) {
-      if (!json.contains(TRACE_ID_HEADER)) { // the common case
-        return OptionalLong.empty();
-      }
-      try {
-        String number = Headers.parse(json).getOrDefault(TRACE_ID_HEADER, "");
-        return OptionalLong.of(Long.parseUnsignedLong(number));
-      } catch (NumberFormatException noNumber) {
-        return OptionalLong.empty();
       }
     }
   }

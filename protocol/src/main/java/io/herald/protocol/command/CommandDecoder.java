@@ -5,6 +5,7 @@ import io.herald.protocol.command.ClientCommand.BodyPrefix;
 import io.herald.protocol.command.ClientCommand.Cls;
 import io.herald.protocol.command.ClientCommand.Fin;
 import io.herald.protocol.command.ClientCommand.Identify;
+import io.herald.protocol.command.ClientCommand.InvalidReq;
 import io.herald.protocol.command.ClientCommand.Nop;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.ClientCommand.Publish.Kind;
@@ -15,15 +16,17 @@ import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.command.ClientCommand.Touch;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
-import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.Printable;
 import java.net.URLDecoder;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -65,10 +68,32 @@ public final class CommandDecoder {
    * A partially received publish.
    *
    * @param kind determines the error code if it is rejected
-   * @param bodyBytes the body size known so far
+   * @param bodyBytes the body size known so far, including the headers that options add
    */
   public record Unfinished(
-      String command, Kind kind, TopicName topic, BodyPrefix prefix, int bodyBytes, int messages) {}
+      String command,
+      Kind kind,
+      TopicName topic,
+      boolean hasHeaders,
+      int bodyBytes,
+      int messages) {}
+
+  /**
+   * What follows the topic name in a publish.
+   *
+   * @param firstBare the index of the first token that is not an option, which is a DPUB's delay or
+   *     another publish's partition
+   */
+  private record Arguments(PublishParameters parameters, int firstBare) {}
+
+  /**
+   * A publish whose line is valid, and is not parsed again until its body is complete. Keeping the
+   * parsed options instead would take memory that is not charged.
+   *
+   * @param lineBytes the size of its line, LF included
+   * @param sharedBytes the size of the headers that its options add to each message
+   */
+  private record AwaitedBody(Word word, int lineBytes, int sharedBytes) {}
 
   /**
    * Maximum body size of IDENTIFY and AUTH, which unauthenticated clients can send. nsqd applies
@@ -98,7 +123,10 @@ public final class CommandDecoder {
     IDENTIFY,
     AUTH,
     SUB,
-    CLS;
+    CLS,
+    SUB_ORDERED,
+    SUB_ADVANCED,
+    INTERNAL_CREATE_TOPIC;
 
     private static final Word[] ALL = values();
 
@@ -118,16 +146,14 @@ public final class CommandDecoder {
     }
   }
 
-  /** The options of {@link PublishOptions}, which follow the command and the topic. */
-  private static final byte[] ONCE = ascii("once=");
-
-  private static final byte[] KEY = ascii("key=");
+  /** The first token after the command and the topic. */
   private static final int FIRST_OPTION = 2;
 
-  /** The options of {@link Req}. */
-  private static final byte[] WHY = ascii("why=");
+  /** The options of {@link Req}; {@code why} is the former name of {@code reason}. */
+  private static final List<String> REQ_OPTIONS = List.of("reason", "why", "dead");
 
-  private static final byte[] DEAD = ascii("dead=");
+  /** The commands that are followed by a message ID. */
+  private static final List<Word> WITH_ID = List.of(Word.FIN, Word.REQ, Word.TOUCH);
 
   private final Limits limits;
 
@@ -136,8 +162,10 @@ public final class CommandDecoder {
   private final MpubScan mpubScan = new MpubScan();
 
   private Unfinished unfinished;
+  private AwaitedBody awaited; // null if there is none
   private TopicName lastTopic; // null before the first
   private byte[] lastPubLine; // a PUB of lastTopic without options, LF included
+  private boolean hasBinaryIds; // since one of Youzan's forms of SUB
 
   public CommandDecoder(Limits limits) {
     this.limits = limits;
@@ -159,11 +187,13 @@ public final class CommandDecoder {
 
   /** Removes and returns the unparsed bytes, which must be decrypted or decompressed first. */
   public byte[] takeRest() {
+    awaited = null;
     return input.takeRest();
   }
 
   /** Drops the unparsed bytes. */
   public void discard() {
+    awaited = null;
     input.consumeTo(input.end);
     retain();
   }
@@ -194,6 +224,12 @@ public final class CommandDecoder {
    */
   public ClientCommand next(SessionPhase phase) throws ProtocolException {
     unfinished = null;
+    if (awaited != null) {
+      if (!hasBody(awaited.word(), input.at + awaited.lineBytes(), awaited.sharedBytes())) {
+        return null;
+      }
+      awaited = null;
+    }
     Fin fin = phase == SessionPhase.CONNECTED ? null : plainFin();
     if (fin != null) {
       return fin;
@@ -202,7 +238,7 @@ public final class CommandDecoder {
     if (pub != null) {
       return pub;
     }
-    int lineEnd = input.lineEnd(limits.lineBytesMax());
+    int lineEnd = hasBinaryIds ? lineEndAfterId() : lineEnd();
     if (lineEnd < 0) {
       return null;
     }
@@ -214,6 +250,41 @@ public final class CommandDecoder {
       mpubScan.reset();
     }
     return command;
+  }
+
+  /** As in nsqd, a line that is too long gets no reply, unless its publish options are to blame. */
+  private int lineEnd() throws ProtocolException {
+    try {
+      return input.lineEnd(limits.lineBytesMax());
+    } catch (ProtocolException tooLong) {
+      line.split(input.array, input.at, input.at + limits.lineBytesMax());
+      if (line.text(0).contains("PUB") && line.count > FIRST_OPTION) {
+        throw new ProtocolException(
+            ErrorCode.E_BAD_OPTION, printable(line.text(0)) + " " + tooLong.getMessage());
+      }
+      throw tooLong;
+    }
+  }
+
+  /**
+   * Like {@link #lineEnd}, but skips a binary message ID, which may contain spaces and line ends.
+   * Once the line is complete, the ID is replaced with its usual text form.
+   */
+  private int lineEndAfterId() throws ProtocolException {
+    for (Word word : WITH_ID) {
+      int idAt = input.at + word.bytes.length + 1;
+      if (idAt <= input.end
+          && Arrays.equals(input.array, input.at, idAt - 1, word.bytes, 0, word.bytes.length)
+          && input.array[idAt - 1] == ' ') {
+        input.searched = Math.max(input.searched, idAt + MessageId.LENGTH - input.at);
+        int lineEnd = lineEnd();
+        if (lineEnd >= 0) {
+          MessageId.encode(ByteBuffer.wrap(input.array).getLong(idAt), input.array, idAt);
+        }
+        return lineEnd;
+      }
+    }
+    return lineEnd();
   }
 
   /**
@@ -275,9 +346,14 @@ public final class CommandDecoder {
           case TOUCH -> new Touch(heldId(word, phase, 2));
           case REQ -> req(phase);
           case RDY -> rdy(phase);
-          case SUB -> sub(phase);
+          case SUB -> sub(word, Sub.Kind.SUB, phase);
+          case SUB_ORDERED -> sub(word, Sub.Kind.SUB_ORDERED, phase);
+          case SUB_ADVANCED -> sub(word, Sub.Kind.SUB_ADVANCED, phase);
+          case INTERNAL_CREATE_TOPIC -> createTopic(word);
           case CLS -> {
-            require(phase == SessionPhase.SUBSCRIBED, word);
+            if (phase != SessionPhase.SUBSCRIBED) { // nsqjs ends every publisher like this
+              throw ProtocolException.harmless(ErrorCode.E_INVALID, "cannot CLS in current state");
+            }
             yield new Cls();
           }
           default -> new Nop();
@@ -315,12 +391,30 @@ public final class CommandDecoder {
     }
     String why = "";
     boolean isDead = false;
+    boolean hasOption = false;
     for (int token = 3; token < line.count; token++) {
-      isDead |= line.startsWith(token, DEAD);
-      if (isDead || line.startsWith(token, WHY)) {
-        String option = line.text(token);
-        why = decoded(option.substring(option.indexOf('=') + 1));
-      }
+      String option = line.text(token);
+      int equals = option.indexOf('=');
+      String name = equals < 0 ? option : option.substring(0, equals);
+      if (equals >= 0 && REQ_OPTIONS.contains(name)) {
+        hasOption = true;
+        String value = decoded(option.substring(equals + 1));
+        if (name.equals("dead")) {
+          Optional<String> problem = Req.deadProblem(value);
+          if (problem.isPresent()) {
+            return new InvalidReq(id, problem.get());
+          }
+          isDead = true;
+        }
+        if (why.isEmpty() || !name.equals("dead")) { // dead=true reason=TEXT means TEXT
+          why = value;
+        }
+      } else if (equals >= 0 || REQ_OPTIONS.contains(name) || (hasOption && !name.isEmpty())) {
+        return new InvalidReq(
+            id,
+            "unknown option \"%s\"; use reason=TEXT or dead=TEXT, URL-encoded"
+                .formatted(printable(name)));
+      } // other words are ignored, as in nsqd
     }
     return new Req(id, delayMillis, why, isDead); // the channel caps it at --max-req-timeout
   }
@@ -333,38 +427,67 @@ public final class CommandDecoder {
     }
   }
 
-  private ClientCommand sub(SessionPhase phase) throws ProtocolException {
-    require(phase == SessionPhase.CONNECTED, Word.SUB);
-    requireParameters(Word.SUB, 3);
+  private ClientCommand sub(Word word, Sub.Kind kind, SessionPhase phase) throws ProtocolException {
+    require(phase == SessionPhase.CONNECTED, word);
+    requireParameters(word, 3);
     String channel = line.text(2);
-    TopicName topic = topic(Word.SUB);
+    TopicName topic = topic(word);
     if (!ChannelName.isValid(channel)) {
       throw new ProtocolException(
           ErrorCode.E_BAD_CHANNEL, "SUB channel name \"" + printable(channel) + "\" is not valid");
     }
-    return new Sub(topic, new ChannelName(channel));
+    int partition = line.partition(3) % ClientCommand.PARTITION_NUMBERS; // keeps NO_PARTITION
+    String start = kind == Sub.Kind.SUB_ADVANCED && line.count > 4 ? line.text(4) : "";
+    Sub sub = new Sub(topic, new ChannelName(channel), kind, partition, start);
+    hasBinaryIds = sub.isYouzan();
+    return sub;
+  }
+
+  private ClientCommand createTopic(Word word) throws ProtocolException {
+    requireParameters(word, 3);
+    int partition = line.partition(2);
+    if (partition < 0 || partition >= ClientCommand.PARTITION_NUMBERS) {
+      throw invalid(word + " partition must be 0 to " + (ClientCommand.PARTITION_NUMBERS - 1));
+    }
+    return new ClientCommand.CreateTopic(topic(word), partition);
   }
 
   private ClientCommand publish(Word word, int bodyAt) throws ProtocolException {
-    int plainCount = word.kind == Kind.DPUB ? 3 : 2;
-    requireParameters(word, plainCount);
-    TopicName topic = topic(word);
-    PublishOptions options = options(word, plainCount);
-    long delayMillis = word.kind == Kind.DPUB ? delayMillis(word) : 0;
+    requireParameters(word, word.kind == Kind.DPUB ? 3 : 2);
+    try {
+      return publish(word, topic(word), arguments(word), bodyAt);
+    } catch (PublishParameters.Invalid option) {
+      throw new ProtocolException(option.code(), word + " " + option.getMessage());
+    }
+  }
+
+  private Publish publish(Word word, TopicName topic, Arguments arguments, int bodyAt)
+      throws ProtocolException, PublishParameters.Invalid {
+    PublishParameters parameters = arguments.parameters();
+    String shared =
+        parameters.hasHeaders() ? parameters.headersJson(Map.of(), limits.headerBytesMax()) : "";
+    long delayMillis = word.kind == Kind.DPUB ? delayMillis(word, arguments.firstBare()) : 0;
     boolean isMpub = word.kind == Kind.MPUB;
-    if (isMpub ? !hasAllMessages(word, bodyAt) : !hasMessage(word, bodyAt)) {
+    int sharedBytes =
+        isMpub && !shared.isEmpty() ? shared.getBytes(StandardCharsets.UTF_8).length : 0;
+    if (!hasBody(word, bodyAt, sharedBytes)) {
+      awaited = new AwaitedBody(word, bodyAt - input.at, sharedBytes);
       return null;
     }
     int from = isMpub ? bodyAt + 8 : bodyAt; // after the body size and the count
     int count = isMpub ? mpubScan.count : 1;
     int bytes = isMpub ? mpubScan.bodyBytes : input.int32(bodyAt);
     input.consumeTo(from + 4 * count + bytes);
-    Headers headers = word.prefix == BodyPrefix.NOTHING ? Headers.NONE : headers(word, count, from);
+    Headers headers =
+        word.prefix == BodyPrefix.NOTHING
+            ? Headers.ofAll(shared, count)
+            : headers(word, count, from, parameters);
+    PublishOptions options = options(word, arguments);
     return new Publish(
         word.kind,
         topic,
         options,
-        headers,
+        headers.withKey(options.partitionKey(), count),
         headers.isEmpty() ? OptionalLong.empty() : traceId(word, headers),
         word.prefix,
         delayMillis,
@@ -374,8 +497,15 @@ public final class CommandDecoder {
         bytes);
   }
 
-  private long delayMillis(Word word) throws ProtocolException {
-    int delayAt = firstNonOption();
+  private PublishOptions options(Word word, Arguments arguments) {
+    PublishOptions options = arguments.parameters().options();
+    return word.kind == Kind.DPUB
+        ? options
+        : new PublishOptions(
+            options.partitionKey(), options.once(), line.partition(arguments.firstBare()));
+  }
+
+  private long delayMillis(Word word, int delayAt) throws ProtocolException {
     long delayMillis = line.number(delayAt);
     if (delayMillis < 0) {
       throw invalid(word + " could not parse timeout " + printable(line.text(delayAt)));
@@ -385,6 +515,12 @@ public final class CommandDecoder {
           "%s timeout %d out of range 0-%d".formatted(word, delayMillis, limits.deferMillisMax()));
     }
     return delayMillis;
+  }
+
+  private boolean hasBody(Word word, int bodyAt, int sharedBytes) throws ProtocolException {
+    return word.kind == Kind.MPUB
+        ? hasAllMessages(word, bodyAt, sharedBytes)
+        : hasMessage(word, bodyAt);
   }
 
   private boolean hasMessage(Word word, int bodyAt) throws ProtocolException {
@@ -403,31 +539,51 @@ public final class CommandDecoder {
     }
     boolean isWhole = input.has(bodyAt + 4, size);
     unfinished =
-        isWhole ? null : new Unfinished(word.name(), word.kind, lastTopic, word.prefix, size, 1);
+        isWhole
+            ? null
+            : new Unfinished(
+                word.name(), word.kind, lastTopic, word.prefix != BodyPrefix.NOTHING, size, 1);
     return isWhole;
   }
 
-  private boolean hasAllMessages(Word word, int bodyAt) throws ProtocolException {
+  /** Scans an MPUB. The shared headers count toward its size once for each message. */
+  private boolean hasAllMessages(Word word, int bodyAt, int sharedBytes) throws ProtocolException {
     int bodySize = bodySize(word, bodyAt, limits.bodyBytesMax());
     if (bodySize < 0) {
       return false;
     }
     boolean isWhole = mpubScan.advance(input, bodyAt + 4, limits, word.prefix);
+    long bytes = Math.max(bodySize, mpubScan.neededBytes);
+    if (sharedBytes > 0) {
+      long headerBytes = (long) mpubScan.count * sharedBytes;
+      bytes = Math.max(bytes, mpubScan.bodyBytes) + headerBytes;
+      if (bytes > limits.bodyBytesMax()) {
+        throw new ProtocolException(
+            ErrorCode.E_BAD_BODY,
+            "%s body too big %d > %d, counting the headers of each message"
+                .formatted(word, bytes, limits.bodyBytesMax()));
+      }
+    }
     if (!isWhole && mpubScan.count > 0) {
-      int bytes = Math.max(bodySize, mpubScan.neededBytes);
+      boolean hasHeaders = word.prefix != BodyPrefix.NOTHING || sharedBytes > 0;
       unfinished =
-          new Unfinished(word.name(), word.kind, lastTopic, word.prefix, bytes, mpubScan.count);
+          new Unfinished(
+              word.name(), word.kind, lastTopic, hasHeaders, (int) bytes, mpubScan.count);
     }
     return isWhole;
   }
 
   /** The headers of the messages starting at {@code firstAt}, all of which have arrived. */
-  private Headers headers(Word word, int count, int firstAt) throws ProtocolException {
+  private Headers headers(Word word, int count, int firstAt, PublishParameters parameters)
+      throws ProtocolException, PublishParameters.Invalid {
     NavigableMap<Long, String> headers = new TreeMap<>();
     int at = firstAt;
     for (long n = 0; n < count; n++) {
       int size = input.int32(at);
       String json = word.prefix.json(word.name(), input.array, at + 4, size, limits);
+      if (parameters.hasHeaders()) {
+        json = parameters.headersJson(Headers.parse(json), limits.headerBytesMax());
+      }
       if (!json.isEmpty()) {
         headers.put(n, json);
       }
@@ -438,7 +594,7 @@ public final class CommandDecoder {
 
   private static OptionalLong traceId(Word word, Headers headers) {
     return switch (word) {
-      case PUB_EXT, PUB_TRACE -> BodyPrefix.traceId(headers.of(0));
+      case PUB_EXT, PUB_TRACE -> Headers.youzanTraceId(headers.of(0));
       case MPUB_TRACE -> OptionalLong.of(0);
       default -> OptionalLong.empty();
     };
@@ -505,44 +661,28 @@ public final class CommandDecoder {
     return lastTopic;
   }
 
-  /** Reads the options and ignores any other extra tokens. */
-  private PublishOptions options(Word word, int plainCount) throws ProtocolException {
-    PublishOptions options = PublishOptions.NONE;
-    if (line.count == plainCount) {
-      return options;
-    }
-    for (int token = FIRST_OPTION; token < line.count; token++) {
-      if (line.startsWith(token, ONCE)) {
-        DedupKey once = DedupKey.of(option(word, token, ONCE));
-        options = new PublishOptions(options.partitionKey(), Optional.of(once));
-      } else if (line.startsWith(token, KEY)) {
-        options = new PublishOptions(option(word, token, KEY), options.once());
-      }
-    }
-    return options;
-  }
-
-  private String option(Word word, int token, byte[] name) throws ProtocolException {
-    String key = line.text(token).substring(name.length);
-    if (!DedupKey.isValid(key)) {
-      String what = new String(name, StandardCharsets.US_ASCII);
-      throw new ProtocolException(
-          ErrorCode.E_BAD_KEY, word + " " + what + " must be " + DedupKey.RULE);
-    }
-    return key;
-  }
-
   /**
-   * The index of the first non-option token after the topic or, if all are options, of the first
-   * token after it.
+   * Reads the options. Bare tokens are ignored, as in nsqd. After an option, however, only one
+   * number is allowed (a delay or Youzan's partition), because any other token is the rest of a
+   * value with a space.
    */
-  private int firstNonOption() {
+  private Arguments arguments(Word word) throws ProtocolException, PublishParameters.Invalid {
+    PublishParameters parameters = new PublishParameters();
+    int firstBare = 0;
+    boolean hasOption = false;
     for (int token = FIRST_OPTION; token < line.count; token++) {
-      if (!line.startsWith(token, ONCE) && !line.startsWith(token, KEY)) {
-        return token;
+      if (parameters.addToken(input.array, line.starts[token], line.ends[token])) {
+        hasOption = true;
+      } else if (!hasOption || line.length(token) > 0) {
+        if (hasOption && (firstBare > 0 || line.number(token) < 0)) {
+          throw new ProtocolException(
+              ErrorCode.E_BAD_OPTION,
+              word + " " + printable(line.text(token)) + ": not an option; write a space as %20");
+        }
+        firstBare = firstBare > 0 ? firstBare : token;
       }
     }
-    return FIRST_OPTION;
+    return new Arguments(parameters, firstBare > 0 ? firstBare : FIRST_OPTION);
   }
 
   private void requireParameters(Word word, int count) throws ProtocolException {
@@ -637,15 +777,13 @@ public final class CommandDecoder {
     }
   }
 
-  /**
-   * One command line, split at each single space; tokens are ranges of the input, not copies.
-   * Tokens after the fifth are ignored (NSQ protocol, commands).
-   */
+  /** One command line, split at each single space; tokens are ranges of the input, not copies. */
   static final class CommandLine {
-    private static final int TOKENS_MAX = 5;
+    /** Room for more tokens is released after each chunk, because it is not charged. */
+    private static final int TOKENS_KEPT = 8;
 
-    private final int[] starts = new int[TOKENS_MAX];
-    private final int[] ends = new int[TOKENS_MAX];
+    private int[] starts = new int[TOKENS_KEPT];
+    private int[] ends = new int[TOKENS_KEPT];
     private byte[] array = new byte[0];
     private int count;
 
@@ -654,8 +792,12 @@ public final class CommandDecoder {
       array = source;
       count = 0;
       int start = from;
-      for (int at = from; at <= to && count < TOKENS_MAX; at++) {
+      for (int at = from; at <= to; at++) {
         if (at == to || source[at] == ' ') {
+          if (count == starts.length) {
+            starts = Arrays.copyOf(starts, 2 * count);
+            ends = Arrays.copyOf(ends, 2 * count);
+          }
           starts[count] = start;
           ends[count] = at;
           count++;
@@ -667,6 +809,10 @@ public final class CommandDecoder {
     /** Releases the input, which may have been a large publish. */
     void forget() {
       array = InputBuffer.EMPTY;
+      if (starts.length > TOKENS_KEPT) {
+        starts = new int[TOKENS_KEPT];
+        ends = new int[TOKENS_KEPT];
+      }
     }
 
     int length(int token) {
@@ -682,13 +828,15 @@ public final class CommandDecoder {
       throw invalid("invalid command " + printable(text(0)));
     }
 
-    boolean startsWith(int token, byte[] word) {
-      int end = starts[token] + word.length;
-      return end <= ends[token] && Arrays.equals(array, starts[token], end, word, 0, word.length);
-    }
-
     String text(int token) {
       return new String(array, starts[token], length(token), StandardCharsets.UTF_8);
+    }
+
+    /** The partition number in a token. Like nsqd, ignores a token that is not a number. */
+    int partition(int token) {
+      return token < count && length(token) > 0
+          ? (int) Math.min(number(token), Integer.MAX_VALUE)
+          : ClientCommand.NO_PARTITION;
     }
 
     /**

@@ -45,6 +45,7 @@ import java.util.Optional;
  * @param attempts the number of deliveries, from 1 to 65,535
  * @param reason a human-readable description of the last failure
  * @param at time of the last failure, in milliseconds
+ * @param key the partition key of the original message; empty = none, and absent from the JSON
  * @param body the original body, at least one byte
  * @param rounds the number of times the message has been dead-lettered, starting at 1
  * @param first the first failure of the same body, if it happened elsewhere
@@ -57,6 +58,7 @@ public record DeadLetter(
     int attempts,
     String reason,
     Instant at,
+    String key,
     byte[] body,
     int rounds,
     Optional<DeadLetter> first) {
@@ -105,6 +107,7 @@ public record DeadLetter(
         attempts,
         reason,
         at,
+        "",
         before.map(DeadLetter::body).orElse(failed),
         before.map(DeadLetter::rounds).orElse(0) + 1,
         before.map(letter -> letter.first().orElse(letter)));
@@ -117,12 +120,21 @@ public record DeadLetter(
 
   private DeadLetter inRound(int round) {
     return new DeadLetter(
-        topic, channel, id, timestampNanos, attempts, reason, at, body, round, first);
+        topic, channel, id, timestampNanos, attempts, reason, at, key, body, round, first);
+  }
+
+  /** This dead letter with the partition key of its message; empty = none. */
+  public DeadLetter withKey(String ofMessage) {
+    return new DeadLetter(
+        topic, channel, id, timestampNanos, attempts, reason, at, ofMessage, body, rounds, first);
   }
 
   /** Returns the body of the message in the dead-letter topic. */
   public byte[] toJson() {
     ObjectNode json = story();
+    if (!key.isEmpty()) {
+      json.put("key", key);
+    }
     if (rounds > 1) {
       json.put("rounds", rounds);
     }
@@ -174,19 +186,22 @@ public record DeadLetter(
           read.has("body")
               ? read.path("body").asText().getBytes(StandardCharsets.UTF_8)
               : Base64.getDecoder().decode(read.path("body_base64").asText());
+      String key = read.path("key").asText();
       int rounds = read.path("rounds").asInt(1);
       Optional<DeadLetter> first =
           read.has("first")
-              ? Optional.of(story(read.path("first"), body, 1, Optional.empty()))
+              ? Optional.of(story(read.path("first"), key, body, 1, Optional.empty()))
               : Optional.empty();
-      return body.length == 0 ? Optional.empty() : Optional.of(story(read, body, rounds, first));
+      return body.length == 0
+          ? Optional.empty()
+          : Optional.of(story(read, key, body, rounds, first));
     } catch (IOException | RuntimeException notALetter) {
       return Optional.empty();
     }
   }
 
   private static DeadLetter story(
-      JsonNode read, byte[] body, int rounds, Optional<DeadLetter> first) {
+      JsonNode read, String key, byte[] body, int rounds, Optional<DeadLetter> first) {
     byte[] digits = read.path("id").asText().getBytes(StandardCharsets.UTF_8);
     long id = digits.length == MessageId.LENGTH ? MessageId.decode(digits, 0) : MessageId.NONE;
     if (id == MessageId.NONE) {
@@ -200,6 +215,7 @@ public record DeadLetter(
         read.path("attempts").asInt(),
         read.path("reason").asText(),
         Instant.parse(read.path("at").asText()),
+        key,
         body,
         rounds,
         first);

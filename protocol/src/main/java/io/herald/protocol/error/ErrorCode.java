@@ -17,10 +17,12 @@ public enum ErrorCode {
   E_BAD_CHANNEL,
   /** A message that is empty or too large. */
   E_BAD_MESSAGE,
-  /** Headers that are too large or not a JSON object (Youzan's NSQ). */
+  /** Headers that are too large or malformed (Youzan's NSQ). */
   E_INVALID_JSON_HEADER,
   /** An invalid deduplication key or partition key (Herald only). */
   E_BAD_KEY,
+  /** An unknown or malformed publish option (Herald only). */
+  E_BAD_OPTION,
   /** IDENTIFY failed, for example because it requested both deflate and snappy. */
   E_IDENTIFY_FAILED,
   /** SUB was rejected, for example because there are too many consumers. */
@@ -31,9 +33,18 @@ public enum ErrorCode {
   E_MPUB_FAILED,
   /** DPUB failed. */
   E_DPUB_FAILED,
+  /** The partition that the command names does not exist (Youzan's NSQ). */
+  E_TOPIC_NOT_EXIST,
+  /**
+   * A publish to a numbered partition failed (Youzan's NSQ). Unlike {@link #E_PUB_FAILED}, it makes
+   * Youzan's clients look up the topic again.
+   */
+  E_FAILED_ON_NOT_WRITABLE,
+  /** INTERNAL_CREATE_TOPIC failed (Youzan's NSQ). */
+  E_CREATE_TOPIC_FAILED,
   /** FIN for a message that is not in flight on this connection. */
   E_FIN_FAILED,
-  /** REQ for a message that is not in flight on this connection. */
+  /** REQ for a message that is not in flight on this connection, or with an invalid option. */
   E_REQ_FAILED,
   /** TOUCH for a message that is not in flight on this connection. */
   E_TOUCH_FAILED,

@@ -7,7 +7,9 @@ public enum FrameType {
   ERROR(1),
   MESSAGE(2),
   /** A message for a consumer that has identified with {@code headers} (Herald only). */
-  MESSAGE_WITH_HEADERS(3);
+  MESSAGE_WITH_HEADERS(3),
+  /** A message for a consumer that has identified with {@code partition_keys} (Herald only). */
+  MESSAGE_WITH_KEY(4);
 
   private final int code;
 
@@ -15,7 +17,7 @@ public enum FrameType {
     this.code = code;
   }
 
-  /** The number on the wire, from 0 to 3. */
+  /** The number on the wire, from 0 to 4. */
   public int code() {
     return code;
   }

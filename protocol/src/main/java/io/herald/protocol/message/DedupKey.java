@@ -10,20 +10,24 @@ import java.security.NoSuchAlgorithmException;
  * It holds 128 bits of the key's SHA-256 hash, so its size does not depend on the key's length.
  */
 public record DedupKey(long high, long low) {
-  /** Maximum length of a key, in characters. */
-  public static final int LENGTH_MAX = 255;
+  /** Maximum size of a deduplication key or a partition key, in bytes of UTF-8. */
+  public static final int BYTES_MAX = 255;
 
-  /** The rule for keys, as error messages quote it. */
-  public static final String RULE = "1 to " + LENGTH_MAX + " printable ASCII characters, no space";
-
-  private static final char FIRST_PRINTABLE = '!';
-  private static final char LAST_PRINTABLE = '~';
+  /** The rule for both kinds of keys, as error messages quote it. */
+  public static final String RULE =
+      "1 to " + BYTES_MAX + " bytes of UTF-8, without control characters";
 
   /** Whether {@code text} may be used as a key; see {@link #RULE}. */
   public static boolean isValid(String text) {
-    return !text.isEmpty()
-        && text.length() <= LENGTH_MAX
-        && text.chars().allMatch(c -> c >= FIRST_PRINTABLE && c <= LAST_PRINTABLE);
+    for (int at = 0; at < text.length(); ) {
+      int character = text.codePointAt(at);
+      if (Character.isISOControl(character)
+          || Character.getType(character) == Character.SURROGATE) {
+        return false;
+      }
+      at += Character.charCount(character);
+    }
+    return !text.isEmpty() && text.getBytes(StandardCharsets.UTF_8).length <= BYTES_MAX;
   }
 
   /** The partition that this key maps to. */
@@ -34,7 +38,7 @@ public record DedupKey(long high, long low) {
   /** Hashes the given key, which must be valid. */
   public static DedupKey of(String text) {
     try {
-      byte[] bytes = text.getBytes(StandardCharsets.US_ASCII);
+      byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
       ByteBuffer digest = ByteBuffer.wrap(MessageDigest.getInstance("SHA-256").digest(bytes));
       return new DedupKey(digest.getLong(), digest.getLong());
     } catch (NoSuchAlgorithmException impossible) {

@@ -12,21 +12,25 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Message headers: key-value pairs that accompany the body. A message's headers are a JSON object,
- * which is stored and delivered exactly as published. Most messages have none. Offsets are
- * partition offsets, or zero-based indexes until offsets have been assigned. Immutable.
+ * What accompanies the bodies of some messages: their headers and their partition keys. A message's
+ * headers are a JSON object, which is stored and delivered exactly as published. Most messages have
+ * neither. Offsets are partition offsets, or zero-based indexes until offsets have been assigned.
+ * Immutable.
  *
  * @param jsonByOffset the headers by offset, omitting messages that have none
+ * @param keys the partition keys that the publishers specified
  * @param sizeBytes approximate memory usage
  */
-public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
+public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys keys, int sizeBytes) {
   public static final Headers NONE = new Headers(Collections.emptyNavigableMap());
 
   /** The form in which a consumer receives headers. */
@@ -40,8 +44,41 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
      * Every message has a field for headers, which may be empty (Youzan's NSQ, {@code
      * extend_support}).
      */
-    ALWAYS
+    ALWAYS,
+    /** Like {@link #IF_ANY}, with the partition key, if any (Herald, {@code partition_keys}). */
+    WITH_KEY,
+    /** No headers, and a binary ID that ends with the trace ID (Youzan's NSQ). */
+    BINARY,
+    /** Like {@link #BINARY}, with the field of {@link #ALWAYS}. */
+    BINARY_HEADERS,
+    /** Like {@link #BINARY}, with the message's position before its body. */
+    POSITION,
+    /** Like {@link #POSITION}, with the field of {@link #ALWAYS} before the position. */
+    POSITION_HEADERS;
+
+    /** The layout for Youzan's forms of SUB, for a client that has negotiated this one. */
+    public Layout binary(boolean withPosition) {
+      if (this == NONE) {
+        return withPosition ? POSITION : BINARY;
+      }
+      return withPosition ? POSITION_HEADERS : BINARY_HEADERS;
+    }
+
+    boolean hasHeaders() {
+      return this != NONE && this != BINARY && this != POSITION;
+    }
+
+    boolean hasBinaryId() {
+      return this == BINARY || this == BINARY_HEADERS || hasPosition();
+    }
+
+    boolean hasPosition() {
+      return this == POSITION || this == POSITION_HEADERS;
+    }
   }
+
+  /** The header in which Youzan's clients send a trace ID, as an unsigned decimal number. */
+  public static final String YOUZAN_TRACE_ID = "##trace_id";
 
   /** Maximum size of a message's headers, because Youzan's clients read a two-byte length. */
   public static final int BYTES_MAX = 0xffff;
@@ -58,62 +95,110 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
   private static final ObjectMapper MAPPER =
       new ObjectMapper(JSON).enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
 
+  /** Headers of messages without partition keys. */
   public Headers(NavigableMap<Long, String> jsonByOffset) {
+    this(jsonByOffset, PartitionKeys.NONE);
+  }
+
+  public Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys keys) {
     this(
         jsonByOffset,
-        jsonByOffset.values().stream().mapToInt(json -> OVERHEAD_BYTES + json.length()).sum());
+        keys,
+        jsonByOffset.values().stream().mapToInt(json -> OVERHEAD_BYTES + json.length()).sum()
+            + keys.sizeBytes());
   }
 
   /** The headers of the message at offset 0; none if the JSON is empty. */
   public static Headers ofFirst(String json) {
-    return json.isEmpty() ? NONE : new Headers(new TreeMap<>(Map.of(0L, json)));
+    return ofAll(json, 1);
   }
 
+  /** The same headers for the first {@code count} messages; none if the JSON is empty. */
+  public static Headers ofAll(String json, int count) {
+    if (json.isEmpty()) {
+      return NONE;
+    }
+    NavigableMap<Long, String> all = new TreeMap<>();
+    for (long offset = 0; offset < count; offset++) {
+      all.put(offset, json);
+    }
+    return new Headers(all);
+  }
+
+  /** These headers, with one partition key for the first {@code count} messages; empty = none. */
+  public Headers withKey(String key, int count) {
+    if (key.isEmpty()) {
+      return this;
+    }
+    PartitionKeys all = new PartitionKeys(List.of(new PartitionKeys.Run(0, count, key)));
+    return new Headers(jsonByOffset, all, sizeBytes - keys.sizeBytes() + all.sizeBytes());
+  }
+
+  /** Whether no message has headers or a partition key. */
   public boolean isEmpty() {
     return sizeBytes == 0; // called for every message
   }
 
   /** The headers of a message as JSON; empty if it has none. */
   public String of(long offset) {
-    return isEmpty() ? "" : jsonByOffset.getOrDefault(offset, "");
+    return jsonByOffset.isEmpty() ? "" : jsonByOffset.getOrDefault(offset, "");
   }
 
-  /** The headers of the messages in {@code [from, to)}. */
+  /** The partition key of a message; empty if it has none. */
+  public String keyOf(long offset) {
+    return keys.of(offset);
+  }
+
+  /** The headers and keys of the messages in {@code [from, to)}. */
   public Headers within(long from, long to) {
-    NavigableMap<Long, String> some = jsonByOffset.subMap(from, true, to, false);
-    return some.isEmpty() ? NONE : new Headers(new TreeMap<>(some));
+    if (isEmpty()) {
+      return NONE;
+    }
+    Headers some =
+        new Headers(
+            new TreeMap<>(jsonByOffset.subMap(from, true, to, false)), keys.within(from, to));
+    return some.isEmpty() ? NONE : some;
   }
 
-  /** The same headers with {@code distance} added to each offset. */
+  /** The same headers and keys with {@code distance} added to each offset. */
   public Headers shifted(long distance) {
     if (isEmpty() || distance == 0) {
       return this;
     }
-    NavigableMap<Long, String> moved = new TreeMap<>();
-    jsonByOffset.forEach((offset, json) -> moved.put(offset + distance, json));
-    return new Headers(moved, sizeBytes);
+    Builder moved = new Builder();
+    moved.add(this, distance);
+    return moved.build();
   }
 
-  /** Collects the headers of several messages. */
+  /** Collects the headers and keys of several messages, in the order of their offsets. */
   public static final class Builder {
     private final NavigableMap<Long, String> jsonByOffset = new TreeMap<>();
-    private int sizeBytes;
+    private PartitionKeys.Builder keys; // null until a message has a key
+    private int jsonBytes;
 
-    /** Adds headers, with {@code distance} added to each offset. */
+    /** Adds headers and keys, with {@code distance} added to each offset. */
     public void add(Headers more, long distance) {
-      if (!more.isEmpty()) {
-        more.jsonByOffset.forEach((offset, json) -> jsonByOffset.put(offset + distance, json));
-        sizeBytes += more.sizeBytes();
+      if (more.isEmpty()) {
+        return;
+      }
+      more.jsonByOffset.forEach((offset, json) -> jsonByOffset.put(offset + distance, json));
+      jsonBytes += more.sizeBytes - more.keys.sizeBytes();
+      for (PartitionKeys.Run run : more.keys.runs()) {
+        keys = keys == null ? new PartitionKeys.Builder() : keys;
+        keys.add(run.from() + distance, run.to() + distance, run.key());
       }
     }
 
     public int sizeBytes() {
-      return sizeBytes;
+      return jsonBytes + (keys == null ? 0 : keys.sizeBytes());
     }
 
-    /** The collected headers; the builder must not be used afterward. */
+    /** The collected headers and keys; the builder must not be used afterward. */
     public Headers build() {
-      return sizeBytes == 0 ? NONE : new Headers(jsonByOffset, sizeBytes);
+      return sizeBytes() == 0
+          ? NONE
+          : new Headers(
+              jsonByOffset, keys == null ? PartitionKeys.NONE : keys.build(), sizeBytes());
     }
   }
 
@@ -168,6 +253,18 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, int sizeBytes) {
   public static String traceId(Map<String, String> byName) {
     Matcher parent = TRACEPARENT.matcher(byName.getOrDefault("traceparent", ""));
     return parent.lookingAt() ? parent.group(1) : "";
+  }
+
+  /** The value of {@link #YOUZAN_TRACE_ID} in a message's headers; empty if there is none. */
+  public static OptionalLong youzanTraceId(String json) {
+    if (!json.contains(YOUZAN_TRACE_ID)) { // the common case
+      return OptionalLong.empty();
+    }
+    try {
+      return OptionalLong.of(Long.parseUnsignedLong(parse(json).getOrDefault(YOUZAN_TRACE_ID, "")));
+    } catch (IllegalArgumentException noNumber) {
+      return OptionalLong.empty();
+    }
   }
 
   /** Serializes key-value pairs as JSON; empty if there are none. */

@@ -64,7 +64,15 @@ public record MessageBatch(
 
   /** The address that the message at {@code offset} came from; empty = unknown. */
   public String publisher(long offset) {
-    return metadata.publishers().of((int) (offset - baseOffset));
+    return PublishMetadata.addressOf(metadata.publishers().of((int) (offset - baseOffset)));
+  }
+
+  /**
+   * The client ID of a message's publisher or, if it sent none, its IP address; empty = unknown.
+   * Unlike the address, it stays the same when the client reconnects.
+   */
+  public String publisherName(long offset) {
+    return PublishMetadata.nameOf(metadata.publishers().of((int) (offset - baseOffset)));
   }
 
   /**
@@ -355,7 +363,10 @@ public record MessageBatch(
       }
     }
 
-    /** The address that sent each message of a batch, run-length encoded. Immutable. */
+    /**
+     * Who sent each message of a batch, run-length encoded. An address may include a client ID; see
+     * {@link PublishMetadata#publisher}. Immutable.
+     */
     public static final class Publishers {
       public static final Publishers UNKNOWN = new Publishers(List.of(), new int[0]);
 
@@ -417,12 +428,9 @@ public record MessageBatch(
 
       /** The address of the message with this index in the batch; empty = unknown. */
       public String of(int index) {
-        for (int n = 0; n < addresses.size(); n++) {
-          if (index < ends[n]) {
-            return addresses.get(n);
-          }
-        }
-        return "";
+        int found = Arrays.binarySearch(ends, 0, addresses.size(), index + 1);
+        int run = found >= 0 ? found : -found - 1;
+        return run < addresses.size() ? addresses.get(run) : "";
       }
 
       /** The publishers of all but the first {@code passed} messages. */

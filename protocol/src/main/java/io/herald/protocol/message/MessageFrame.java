@@ -30,6 +30,7 @@ public final class MessageFrame {
 
   private static final int TYPE = FrameType.MESSAGE.code();
   private static final byte JSON_HEADERS = 4;
+  private static final byte NO_HEADERS = 0;
 
   private static final int TYPE_AT = 4;
   private static final int TIMESTAMP_AT = 8;
@@ -100,31 +101,92 @@ public final class MessageFrame {
    *   type 3 │ … │ id │ 4 │ length (2) │ headers … │ body …     headers, IF_ANY
    * </pre>
    *
+   * <p>{@link Layout#WITH_KEY} is like IF_ANY, except that a message with a partition key has type
+   * 4: the field of ALWAYS, and then {@code length (4) │ key}. In the layouts for Youzan's clients,
+   * the ID is {@code id (8) │ trace id (8)}, and the position before the body is {@code offset (8)
+   * │ size (4)}. Their offset plus size is the next message's offset, so the size is always 1.
+   *
    * @param firstOffset the offset of the message whose frame is at {@code from}
    */
   public static byte[] withHeaders(
       byte[] frames, int from, int count, long firstOffset, Headers headers, Layout layout) {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
+    boolean isIfAny = layout == Layout.IF_ANY || layout == Layout.WITH_KEY;
+    int emptyField = layout.hasHeaders() && !isIfAny ? 1 : 0;
+    int position = layout.hasPosition() ? Long.BYTES + Integer.BYTES : 0;
     int at = from;
     for (int n = 0; n < count; n++) {
-      byte[] json = headers.of(firstOffset + n).getBytes(StandardCharsets.UTF_8);
+      String stored = headers.of(firstOffset + n);
+      // Empty headers are not stored, and GetJsonExt() in Youzan's Go client fails without any.
+      String text = stored.isEmpty() && layout.hasBinaryId() ? "{}" : stored;
+      byte[] json = (layout.hasHeaders() ? text : "").getBytes(StandardCharsets.UTF_8);
       int end = next(frames, at);
-      int inserted = json.length > 0 ? 3 + json.length : layout == Layout.ALWAYS ? 1 : 0;
-      FrameType type =
-          json.length > 0 && layout == Layout.IF_ANY
-              ? FrameType.MESSAGE_WITH_HEADERS
-              : FrameType.MESSAGE;
+      String keyText = layout == Layout.WITH_KEY ? headers.keyOf(firstOffset + n) : "";
+      byte[] key = keyText.isEmpty() ? null : keyText.getBytes(StandardCharsets.UTF_8);
+      int field = json.length > 0 ? 3 + json.length : key == null ? emptyField : 1;
+      int inserted = field + position + (key == null ? 0 : Integer.BYTES + key.length);
+      FrameType extended =
+          key == null ? FrameType.MESSAGE_WITH_HEADERS : FrameType.MESSAGE_WITH_KEY;
+      FrameType type = isIfAny && inserted > 0 ? extended : FrameType.MESSAGE;
       ByteBuffer head = ByteBuffer.allocate(HEADER_BYTES + inserted);
       head.putInt(end - at - TYPE_AT + inserted).putInt(type.code());
       head.put(frames, at + TIMESTAMP_AT, HEADER_BYTES - TIMESTAMP_AT);
+      if (layout.hasBinaryId()) {
+        head.putLong(ID_AT, id(frames, at));
+        head.putLong(ID_AT + Long.BYTES, Headers.youzanTraceId(text).orElse(0));
+      }
       if (json.length > 0) {
         head.put(JSON_HEADERS).putShort((short) json.length).put(json);
+      }
+      if (key != null) {
+        head.position(HEADER_BYTES + field).putInt(key.length).put(key);
+      } else if (position > 0) {
+        head.position(HEADER_BYTES + field).putLong(firstOffset + n).putInt(1);
       }
       all.writeBytes(head.array());
       all.write(frames, at + HEADER_BYTES, end - at - HEADER_BYTES);
       at = end;
     }
     return all.toByteArray();
+  }
+
+  /** The {@link FrameType#code} of the frame at {@code at}. */
+  public static int type(byte[] frames, int at) {
+    return (int) INT.get(frames, at + TYPE_AT);
+  }
+
+  /** Whether frames with this {@link FrameType#code} are messages. */
+  public static boolean isMessage(int type) {
+    return type == TYPE
+        || type == FrameType.MESSAGE_WITH_HEADERS.code()
+        || type == FrameType.MESSAGE_WITH_KEY.code();
+  }
+
+  /**
+   * What a frame in the {@link Layout#WITH_KEY} layout has between its ID and its body.
+   *
+   * @param headers as JSON; empty = none
+   * @param key the partition key; empty = none
+   */
+  public record Extras(String headers, String key) {
+    private static final Extras NONE = new Extras("", "");
+
+    /** Reads from the position after the ID, and leaves the buffer at the body. */
+    public static Extras read(int type, ByteBuffer frame) {
+      if (type == TYPE) {
+        return NONE;
+      }
+      String headers =
+          frame.get() == NO_HEADERS ? "" : text(frame, Short.toUnsignedInt(frame.getShort()));
+      boolean hasKey = type == FrameType.MESSAGE_WITH_KEY.code();
+      return new Extras(headers, hasKey ? text(frame, frame.getInt()) : "");
+    }
+
+    private static String text(ByteBuffer frame, int length) {
+      byte[] text = new byte[length];
+      frame.get(text);
+      return new String(text, StandardCharsets.UTF_8);
+    }
   }
 
   /** A copy of the frame at {@code at} with a new attempt count, for a redelivery. */

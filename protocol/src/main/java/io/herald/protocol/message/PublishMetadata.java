@@ -1,20 +1,56 @@
 package io.herald.protocol.message;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.herald.protocol.name.ChannelName;
 import java.util.Optional;
 
 /**
- * Metadata shared by the messages of one append. Only the headers are per message.
+ * Metadata shared by the messages of one append. Only the headers and partition keys are per
+ * message.
  *
- * @param publisher the client's address, such as {@code 10.0.0.7:53124}; empty = unknown
+ * @param publisher the client's address, such as {@code 10.0.0.7:53124}, and after a line break its
+ *     client ID if it has one; empty = unknown
  * @param key the deduplication key, if any. A later publish with the same key is not stored
  * @param audience the only channel that gets the messages; empty = all channels
- * @param headers the messages' headers, by zero-based index
+ * @param headers the messages' headers and partition keys, by zero-based index
  */
 public record PublishMetadata(
     String publisher, Optional<DedupKey> key, Optional<ChannelName> audience, Headers headers) {
   public static final PublishMetadata UNKNOWN =
       new PublishMetadata("", Optional.empty(), Optional.empty(), Headers.NONE);
+
+  /** Longer client IDs are truncated, because every batch stores them. */
+  private static final int CLIENT_ID_BYTES_MAX = 128;
+
+  private static final char BEFORE_CLIENT_ID = '\n';
+
+  /** Metadata with only the client's address and its ID from IDENTIFY, which may be empty. */
+  public static PublishMetadata of(String address, String clientId) {
+    if (clientId.isEmpty() || clientId.equals(nameOf(address))) {
+      return of(address);
+    }
+    byte[] bytes = clientId.getBytes(UTF_8); // so that the ID is the same once it has been stored
+    String stored = new String(bytes, 0, Math.min(bytes.length, CLIENT_ID_BYTES_MAX), UTF_8);
+    return of(address + BEFORE_CLIENT_ID + stored);
+  }
+
+  /** The address in a {@link #publisher}. */
+  static String addressOf(String publisher) {
+    int end = publisher.indexOf(BEFORE_CLIENT_ID);
+    return end < 0 ? publisher : publisher.substring(0, end);
+  }
+
+  /** The client ID in a {@link #publisher} or, if it has none, its IP address. */
+  static String nameOf(String publisher) {
+    int end = publisher.indexOf(BEFORE_CLIENT_ID);
+    if (end >= 0) {
+      return publisher.substring(end + 1);
+    }
+    int port = publisher.lastIndexOf(':');
+    int bracket = publisher.startsWith("[") ? 1 : 0;
+    return port <= bracket ? publisher : publisher.substring(bracket, port - bracket);
+  }
 
   /** Metadata with only the client's address. */
   public static PublishMetadata of(String publisher) {

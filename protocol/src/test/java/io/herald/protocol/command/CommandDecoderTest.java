@@ -9,9 +9,11 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.message.DedupKey;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -103,7 +105,7 @@ class CommandDecoderTest {
             "DPUB t 5000 two",
             "MPUB t#ephemeral 2/3 [a, bc]",
             "Nop[]",
-            "Sub[topic=t, channel=c]");
+            "Sub[topic=t, channel=c, kind=SUB, partition=-1, start=]");
     assertThat(
             decoded(
                 SUBSCRIBED,
@@ -128,13 +130,15 @@ class CommandDecoderTest {
   void everyCommandTypeIsParsedOrRejected() {
     List<String> words =
         Arrays.stream(ClientCommand.class.getPermittedSubclasses())
+            .filter(kind -> kind != ClientCommand.InvalidReq.class)
             .flatMap(
                 kind ->
                     kind == Publish.class
                         ? Arrays.stream(Publish.Kind.values()).map(Enum::name)
                         : Stream.of(kind.getSimpleName().toUpperCase(Locale.ROOT)))
+            .map(word -> word.replace("CREATETOPIC", "INTERNAL_CREATE_TOPIC"))
             .toList();
-    assertThat(words).hasSize(12);
+    assertThat(words).hasSize(13);
     for (String word : words) {
       assertThat(decoded(CONNECTED, line(word)).toString()).doesNotContain("invalid command");
       assertThat(decoded(CONNECTED, line(word.toLowerCase(Locale.ROOT))))
@@ -184,7 +188,7 @@ class CommandDecoderTest {
   @Test
   void namesAreCheckedRightAfterTheParameterCount() {
     assertThat(decoded(CONNECTED, line("SUB", "a b", "c", "!")))
-        .containsExactly("Sub[topic=a, channel=b]");
+        .containsExactly("Sub[topic=a, channel=b, kind=SUB, partition=-1, start=]");
     assertThat(decoded(CONNECTED, line("SUB", "!", "?")))
         .containsExactly("E_BAD_TOPIC SUB topic name \"!\" is not valid");
     assertThat(decoded(CONNECTED, line("SUB", "t", "?")))
@@ -260,7 +264,8 @@ class CommandDecoderTest {
   @Test
   void aLineEndsWithLfOrCrLfAndSurplusParametersAreIgnored() {
     assertThat(decoded(CONNECTED, bytes("NOP\r\nSUB t c more and more\r\nNOP x\n")))
-        .containsExactly("Nop[]", "Sub[topic=t, channel=c]", "Nop[]");
+        .containsExactly(
+            "Nop[]", "Sub[topic=t, channel=c, kind=SUB, partition=-1, start=]", "Nop[]");
     assertThat(decoded(CONNECTED, bytes("NOP\r\r\n")))
         .containsExactly("E_INVALID invalid command NOP ");
   }
@@ -272,6 +277,12 @@ class CommandDecoderTest {
     List<String> closed = List.of("closed: command line longer than 80 bytes");
     assertThat(decoded(CONNECTED, bytes("x".repeat(80)))).isEqualTo(closed);
     assertThat(decoded(CONNECTED, bytes("NOP " + "x".repeat(76) + "\n"))).isEqualTo(closed);
+  }
+
+  @Test
+  void optionsThatMakeALineTooLongGetAnError() {
+    assertThat(decoded(CONNECTED, bytes("PUB t header.a=" + "x".repeat(80))))
+        .containsExactly("E_BAD_OPTION PUB command line longer than 80 bytes");
   }
 
   @Test
@@ -297,17 +308,71 @@ class CommandDecoderTest {
     assertThat(
             decoded(
                 SUBSCRIBED,
-                line("REQ", ID, "7", "why=caf%C3%A9+shut"),
+                line("REQ", ID, "7", "reason=caf%C3%A9+shut"),
+                line("REQ", ID, "7", "dead=true", "reason=x"),
+                line("REQ", ID, "7", "reason=x", "dead=true", ""),
                 line("REQ", ID, "7", "dead=a=b"),
                 line("REQ", ID, "7", "dead="),
                 line("REQ", ID, "7", "why=100%"),
                 line("REQ", ID, "7", "anything")))
         .containsExactly(
             req + "café shut, isDead=false]",
+            req + "x, isDead=true]",
+            req + "x, isDead=true]",
             req + "a=b, isDead=true]",
             req + ", isDead=true]",
             req + "100%, isDead=false]",
             req + ", isDead=false]");
+  }
+
+  @Test
+  void anUnknownReqOptionIsReported() {
+    String invalid =
+        "InvalidReq[id="
+            + HELD
+            + ", problem=unknown option \"%s\"; use reason=TEXT or dead=TEXT, URL-encoded]";
+    assertThat(
+            decoded(
+                SUBSCRIBED,
+                line("REQ", ID, "7", "daed=x"),
+                line("REQ", ID, "7", "dead"),
+                line("REQ", ID, "7", "reason=not", "encoded")))
+        .containsExactly(
+            invalid.formatted("daed"), invalid.formatted("dead"), invalid.formatted("encoded"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"dead=false", "dead=False", "dead=0", "reason=x dead=false"})
+  void deadIsNotAFlag(String options) {
+    assertThat(decoded(SUBSCRIBED, raw("REQ " + ID + " 0 " + options)))
+        .singleElement()
+        .asString()
+        .startsWith("InvalidReq")
+        .contains("the value is a failure reason");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"PUB", "MPUB"})
+  void optionsAreNotParsedForEveryChunkOfTheBody(String word) throws ProtocolException {
+    var decoder =
+        new CommandDecoder(new CommandDecoder.Limits(16_384, 4096, 1 << 20, 16_384, 1, 0));
+    int bytes = 2000;
+    String value = "v".repeat(8000);
+    byte[] body = ByteBuffer.allocate(bytes).putInt(1).putInt(bytes - 8).array();
+    byte[] all = withBody(body, word, "t", "header.h=" + value);
+    decoder.feed(all, 0, all.length - bytes);
+    assertThat(decoder.next(CONNECTED)).isNull();
+    var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    long before = threads.getCurrentThreadAllocatedBytes();
+    ClientCommand command = null;
+    for (byte each : body) {
+      decoder.retain();
+      decoder.feed(new byte[] {each}, 0, 1);
+      command = decoder.next(CONNECTED);
+    }
+    assertThat(threads.getCurrentThreadAllocatedBytes() - before)
+        .isLessThan((long) bytes * value.length() / 2);
+    assertThat(((Publish) command).headers().of(0)).contains(value);
   }
 
   @Test
@@ -370,12 +435,14 @@ class CommandDecoderTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"once=", "once=\u00e4", "key=", "key=\u0001", "once=a\tb"})
+  @ValueSource(strings = {"once=", "once=%0A", "key=", "key=\u0001", "once=a\tb"})
   void anInvalidKeyIsRejectedWithTheRule(String option) {
-    String name = option.substring(0, option.indexOf('=') + 1);
+    String name = option.substring(0, option.indexOf('='));
     assertThat(decoded(CONNECTED, withBody(bytes("one"), "PUB", "t", option)))
         .containsExactly(
-            "E_BAD_KEY PUB " + name + " must be 1 to 255 printable ASCII characters, no space");
+            "E_BAD_KEY PUB "
+                + name
+                + ": must be 1 to 255 bytes of UTF-8, without control characters");
   }
 
   @Test

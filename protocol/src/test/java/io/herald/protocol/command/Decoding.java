@@ -78,7 +78,7 @@ final class Decoding {
   }
 
   private static String headers(Headers headers) {
-    return headers.isEmpty() ? "" : " " + headers.jsonByOffset();
+    return headers.jsonByOffset().isEmpty() ? "" : " " + headers.jsonByOffset();
   }
 
   private static String options(Publish publish) {

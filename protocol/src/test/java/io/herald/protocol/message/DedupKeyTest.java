@@ -13,9 +13,15 @@ class DedupKeyTest {
     assertThat(DedupKey.isValid("order-17/~")).isTrue();
     assertThat(DedupKey.isValid("x".repeat(255))).isTrue();
     assertThat(DedupKey.isValid("x".repeat(256))).isFalse();
-    for (String text : new String[] {"", "a b", "a\n", "\u007f", "\u00e4", "\u0000"}) {
+    assertThat(DedupKey.isValid("José 😀")).isTrue();
+    for (String text : new String[] {"", "a\n", "\u007f", "ä".repeat(128), "\ud83d", "\u0000"}) {
       assertThat(DedupKey.isValid(text)).as(text).isFalse();
     }
+  }
+
+  @Test
+  void keysThatDifferOnlyInAnAccentAreDifferent() {
+    assertThat(DedupKey.of("José")).isNotEqualTo(DedupKey.of("Josè"));
   }
 
   @Test

@@ -99,6 +99,29 @@ class MessageFrameTest {
 
   @Test
   void frameTypesHaveNsqsNumbers() {
-    assertThat(Arrays.stream(FrameType.values()).map(FrameType::code)).containsExactly(0, 1, 2, 3);
+    assertThat(Arrays.stream(FrameType.values()).map(FrameType::code))
+        .containsExactly(0, 1, 2, 3, 4);
+  }
+
+  @Test
+  void aKeyFollowsTheHeadersOnlyIfTheConsumerAskedForIt() {
+    byte[] plain = frame("hey");
+    Headers keyed = Headers.NONE.withKey("k", 1);
+    assertThat(MessageFrame.withHeaders(plain, 0, 1, 0, keyed, Headers.Layout.IF_ANY))
+        .isEqualTo(plain);
+    assertThat(MessageFrame.withHeaders(plain, 0, 1, 1, keyed, Headers.Layout.WITH_KEY))
+        .isEqualTo(plain);
+    assertThat(
+            HexFormat.of()
+                .formatHex(
+                    MessageFrame.withHeaders(plain, 0, 1, 0, keyed, Headers.Layout.WITH_KEY)))
+        .startsWith("00000027" + "00000004")
+        .endsWith("00" + "00000001" + "6b" + "686579");
+    Headers both = Headers.ofFirst("{}").withKey("k", 1);
+    assertThat(
+            HexFormat.of()
+                .formatHex(MessageFrame.withHeaders(plain, 0, 1, 0, both, Headers.Layout.WITH_KEY)))
+        .startsWith("0000002b" + "00000004")
+        .endsWith("04" + "0002" + "7b7d" + "00000001" + "6b" + "686579");
   }
 }

@@ -14,6 +14,7 @@ import java.util.Map;
  *     for broker messages, the 16-digit NSQ ID and the publish time
  * @param timestampNanos when it was published or written, in nanoseconds since the epoch
  * @param attempts the number of deliveries, including this one
+ * @param key the partition key, which orders the items that share it; empty = none
  * @param headers key-value pairs that accompany the body
  * @param body the payload
  * @param receipt receives the outcome
@@ -26,6 +27,7 @@ public record Item(
     String id,
     long timestampNanos,
     int attempts,
+    String key,
     Map<String, String> headers,
     byte[] body,
     Receipt receipt,
@@ -39,7 +41,7 @@ public record Item(
       Map<String, String> headers,
       byte[] body,
       Receipt receipt) {
-    this(topic, id, timestampNanos, attempts, headers, body, receipt, false);
+    this(topic, id, timestampNanos, attempts, "", headers, body, receipt, false);
   }
 
   public Item(
@@ -48,20 +50,25 @@ public record Item(
   }
 
   public Item withBody(byte[] changed) {
-    return new Item(topic, id, timestampNanos, attempts, headers, changed, receipt, isWrapped);
+    return new Item(topic, id, timestampNanos, attempts, key, headers, changed, receipt, isWrapped);
   }
 
   /** A copy whose body is a JSON object that wraps the previous body. */
   public Item wrappedIn(byte[] object) {
-    return new Item(topic, id, timestampNanos, attempts, headers, object, receipt, true);
+    return new Item(topic, id, timestampNanos, attempts, key, headers, object, receipt, true);
   }
 
   public Item withHeaders(Map<String, String> changed) {
-    return new Item(topic, id, timestampNanos, attempts, changed, body, receipt, isWrapped);
+    return new Item(topic, id, timestampNanos, attempts, key, changed, body, receipt, isWrapped);
   }
 
   public Item withTopic(String changed) {
-    return new Item(changed, id, timestampNanos, attempts, headers, body, receipt, isWrapped);
+    return new Item(changed, id, timestampNanos, attempts, key, headers, body, receipt, isWrapped);
+  }
+
+  public Item withKey(String changed) {
+    return new Item(
+        topic, id, timestampNanos, attempts, changed, headers, body, receipt, isWrapped);
   }
 
   public String text() {

@@ -57,9 +57,14 @@ public interface Output {
     return 1_000;
   }
 
-  /** Maximum concurrent writes; with more than one, ordering is not preserved. */
+  /** Maximum concurrent writes; with more than one, only items with the same key stay in order. */
   default int parallelism() {
     return 1;
+  }
+
+  /** Whether a write must wait for earlier writes that contain one of its keys. */
+  default boolean needsKeyOrder() {
+    return parallelism() > 1;
   }
 
   /**

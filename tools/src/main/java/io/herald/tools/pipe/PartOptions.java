@@ -18,8 +18,11 @@ public final class PartOptions {
    * as in the NSQ utilities.
    */
   public static CommandLine commandLine(Object part) {
-    return new CommandLine(part)
-        .registerConverter(Duration.class, GoDuration::parse)
+    CommandLine line = new CommandLine(part);
+    if (part instanceof ServerOptions.User user) {
+      user.server().ifPresent(server -> line.addMixin(ServerOptions.MIXIN, server));
+    }
+    return line.registerConverter(Duration.class, GoDuration::parse)
         .registerConverter(
             Pattern.class, text -> new RegexSet(RegexSet.FROM_OPERATOR).compile(text))
         .registerConverter(HostPort.class, HostPort::parse)

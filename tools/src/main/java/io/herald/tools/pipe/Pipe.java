@@ -11,13 +11,16 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
@@ -29,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * Moves items from an input through steps to an output. An item is acknowledged only after the
  * output has stored it. Failed items are retried later; permanently rejected items are returned to
  * the input, which saves them. While the output is unreachable, the pipe holds its items and
- * retries.
+ * retries. Items with the same key are written in the order in which the input offers them.
  */
 public final class Pipe implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Pipe.class);
@@ -60,6 +63,10 @@ public final class Pipe implements AutoCloseable {
   private final List<Step> steps;
   private final Output output;
   private final Feed feed = new Feed();
+
+  /** The newest unfinished write of each key. */
+  private final Map<String, CompletableFuture<Done>> writes = new ConcurrentHashMap<>();
+
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LongAdder received = new LongAdder();
   private final LongAdder stored = new LongAdder();
@@ -162,7 +169,7 @@ public final class Pipe implements AutoCloseable {
         .filter(items -> !items.isEmpty())
         .mapConcat(this::inBatches)
         .batchWeighted(output.batchMax(), this::weight, ArrayList<Item>::new, Pipe::joined)
-        .mapAsyncUnordered(output.parallelism(), items -> write(items, BACKOFF_MIN))
+        .mapAsyncUnordered(output.parallelism(), this::writeInKeyOrder)
         .runWith(Sink.ignore(), system)
         .whenComplete(this::end);
   }
@@ -292,6 +299,29 @@ public final class Pipe implements AutoCloseable {
   private static List<Item> joined(List<Item> items, List<Item> more) {
     items.addAll(more);
     return items;
+  }
+
+  /** Writes items once the earlier writes of their keys have ended, including any retries. */
+  private CompletionStage<Done> writeInKeyOrder(List<Item> items) {
+    if (!output.needsKeyOrder()) {
+      return write(items, BACKOFF_MIN);
+    }
+    CompletableFuture<Done> own = new CompletableFuture<>();
+    Set<CompletableFuture<Done>> earlier = new HashSet<>();
+    for (Item item : items) {
+      CompletableFuture<Done> previous = item.key().isEmpty() ? null : writes.put(item.key(), own);
+      if (previous != null && !previous.equals(own)) {
+        earlier.add(previous);
+      }
+    }
+    return CompletableFuture.allOf(earlier.toArray(CompletableFuture<?>[]::new))
+        .thenCompose(done -> write(items, BACKOFF_MIN))
+        .thenApply(
+            done -> { // a failure ends the pipe, and the later writes never start
+              items.forEach(item -> writes.remove(item.key(), own));
+              own.complete(done);
+              return done;
+            });
   }
 
   private CompletionStage<Done> write(List<Item> items, Duration pause) {

@@ -175,6 +175,12 @@ public final class ElasticsearchOutput implements Output {
     return parallel;
   }
 
+  /** Each message is a separate document, so the order of writes has no effect. */
+  @Override
+  public boolean needsKeyOrder() {
+    return false;
+  }
+
   @Override
   public CompletionStage<List<Failure>> write(List<Item> items) {
     List<Action> actions = new ArrayList<>(items.size());

@@ -3,6 +3,7 @@ package io.herald.tools.sink;
 import static io.herald.tools.pipe.PartOptions.require;
 import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.http.ResponseDeadline;
@@ -52,6 +53,9 @@ public final class HttpOutput implements Output {
 
   /** The prefix that maps a message header to an HTTP header, as in POST /pub. */
   private static final String HEADER_PREFIX = "X-Nsqext-";
+
+  /** The request header with the partition key, which is percent-encoded UTF-8. */
+  private static final String KEY_HEADER = "Herald-Key";
 
   /** Other names are not valid in HTTP. */
   private static final Pattern HEADER_NAME = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");
@@ -309,6 +313,9 @@ public final class HttpOutput implements Output {
                 request.setHeader(HEADER_PREFIX + name, text);
               }
             });
+    if (!item.key().isEmpty()) {
+      request.setHeader(KEY_HEADER, escaped(item.key().getBytes(UTF_8)).replace("+", "%20"));
+    }
     fixedHeaders.forEach(each -> request.setHeader(each.getKey(), each.getValue()));
     long start = System.nanoTime();
     return ResponseDeadline.to(client, request.build(), BodyHandlers.discarding())

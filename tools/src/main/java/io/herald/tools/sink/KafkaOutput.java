@@ -67,8 +67,8 @@ public final class KafkaOutput extends BlockingOutput {
       names = "--key",
       paramLabel = "FIELD",
       description = {
-        "JSON field to use as the record key, such as user.id. Messages with the same key go to",
-        "the same partition. Without a key, Kafka chooses the partition."
+        "JSON field to use as the record key, such as user.id (default: the message's partition key).",
+        "Messages with the same key go to the same partition. Without a key, Kafka chooses the partition."
       })
   private String key;
 
@@ -164,7 +164,10 @@ public final class KafkaOutput extends BlockingOutput {
   }
 
   private byte[] key(Item item) {
-    String text = keyPath == null ? null : keyPath.text(JsonBody.find(item));
+    if (keyPath == null) {
+      return item.key().isEmpty() ? null : item.key().getBytes(UTF_8);
+    }
+    String text = keyPath.text(JsonBody.find(item));
     return text == null ? null : text.getBytes(UTF_8);
   }
 

@@ -8,10 +8,12 @@ import io.herald.client.Producer;
 import io.herald.client.Publication;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
+import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.source.BrokerOptions;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import picocli.CommandLine.Command;
@@ -21,8 +23,8 @@ import picocli.CommandLine.Parameters;
 
 /** Publishes to another cluster, or to other topics of the same one. */
 @Command(name = "topic", description = "Publish messages to other brokers or topics.")
-public final class TopicOutput implements Output {
-  /** Batches are pipelined while earlier ones await their OK; they stay in order. */
+public final class TopicOutput implements Output, ServerOptions.User {
+  /** Batches are pipelined while earlier ones await their OK, unless they share a key. */
   private static final int BATCHES = 4;
 
   @Mixin private final BrokerOptions to;
@@ -52,7 +54,7 @@ public final class TopicOutput implements Output {
   private Producer producer; // null until opened
 
   public TopicOutput() {
-    this("pipe", new BrokerOptions(), null, new ArrayList<>());
+    this("pipe", BrokerOptions.of(new ServerOptions()), null, new ArrayList<>());
   }
 
   /**
@@ -67,6 +69,11 @@ public final class TopicOutput implements Output {
   }
 
   @Override
+  public Optional<ServerOptions> server() {
+    return to.server();
+  }
+
+  @Override
   public void check() {
     to.check();
   }
@@ -75,8 +82,7 @@ public final class TopicOutput implements Output {
   public void open() {
     check();
     producer =
-        to.producer(
-                BrokerOptions.with(ClientSettings.DEFAULTS.with(USER_AGENT, userAgent), options))
+        to.producer(to.connect(ClientSettings.DEFAULTS.with(USER_AGENT, userAgent), options))
             .start();
   }
 
@@ -98,6 +104,7 @@ public final class TopicOutput implements Output {
     try {
       Publication plain =
           Publication.of(topic == null ? item.topic() : topic, item.body())
+              .withPartitionKey(item.key())
               .withHeaders(item.headers());
       return producer.send(once ? plain.withDedupKey(item.topic() + ":" + item.id()) : plain);
     } catch (IllegalArgumentException e) { // such as an empty message

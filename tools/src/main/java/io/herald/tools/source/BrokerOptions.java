@@ -8,10 +8,12 @@ import io.herald.client.Lookup;
 import io.herald.client.Producer;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
-import java.net.Socket;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import picocli.CommandLine.Option;
 
 /** The addresses of brokers or lookup services, with the flags of the NSQ utilities. */
@@ -20,9 +22,7 @@ public final class BrokerOptions {
   public static final String SETTING_HELP =
       "Client setting, as in go-nsq; repeatable. auth_secret,@FILE reads the secret from a file.";
 
-  private static final String LOCAL_BROKER = "127.0.0.1:4150";
-  private static final String LOCAL_LOOKUP = "127.0.0.1:4161";
-  private static final int CONNECT_MILLIS = 2000;
+  private static final Duration DISCOVERY_TIMEOUT = Duration.ofSeconds(10);
 
   @Option(
       names = "--nsqd-tcp-address",
@@ -38,7 +38,15 @@ public final class BrokerOptions {
               + " repeatable.")
   private final List<String> lookups = new ArrayList<>();
 
-  private String assumed = ""; // the default broker, if none was given
+  private ServerOptions server; // null for an NSQ tool
+  private boolean isConnected; // whether the addresses come from the server
+
+  /** The brokers that a Herald node reports. */
+  public static BrokerOptions of(ServerOptions server) {
+    BrokerOptions options = new BrokerOptions();
+    options.server = server;
+    return options;
+  }
 
   public static BrokerOptions of(List<String> brokers, List<String> lookups) {
     BrokerOptions options = new BrokerOptions();
@@ -55,60 +63,51 @@ public final class BrokerOptions {
     return lookups;
   }
 
-  /** Defaults to the local node if no address is given. */
-  public void orLocal() {
-    if (brokers.isEmpty() && lookups.isEmpty()) {
-      assume(LOCAL_BROKER);
+  /** The options that apply if no NSQ address is given; empty for an NSQ tool. */
+  public Optional<ServerOptions> server() {
+    return Optional.ofNullable(server);
+  }
+
+  /** Whether {@link #connect} has yet to ask the server for addresses. */
+  boolean usesServer() {
+    return server != null && brokers.isEmpty() && lookups.isEmpty();
+  }
+
+  /** Uses the server as the lookup, so that topics can be listed. */
+  ClientSettings connectToLookups(ClientSettings defaults, List<String> options) {
+    if (!usesServer()) {
+      return with(defaults, options);
     }
+    isConnected = true;
+    server.servers().forEach(each -> lookups.add(each.url()));
+    return with(server.applyTo(defaults), options);
   }
 
   /**
-   * If no address is given, defaults to the local node and its peers, because each may hold part of
-   * a topic.
+   * Determines the addresses, and returns the settings for connecting to them. A single node is
+   * reached under the host name that the user gave, because its broadcast address may not resolve
+   * here. Otherwise the server is the lookup, also if it is not running yet.
+   *
+   * @param options the values of {@code --consumer-opt} or {@code --producer-opt}
    */
-  public void orLocalNodes() {
-    orNodesOf(LOCAL_BROKER, LOCAL_LOOKUP);
-  }
-
-  void orNodesOf(String broker, String lookup) {
-    if (brokers.isEmpty() && lookups.isEmpty()) {
-      if (hasOthers(lookup)) {
-        lookups.add(lookup);
-      } else {
-        assume(broker);
-      }
+  public ClientSettings connect(ClientSettings defaults, List<String> options) {
+    boolean isOne = usesServer() && server.servers().size() == 1;
+    ClientSettings settings = connectToLookups(defaults, options);
+    List<String> nodes = isOne ? nodes(lookups.get(0), settings) : List.of();
+    if (nodes.size() == 1) {
+      String host = server.servers().get(0).address().host();
+      lookups.clear();
+      brokers.add(new HostPort(host, HostPort.parse(nodes.get(0)).port()).toString());
     }
+    return settings;
   }
 
-  /**
-   * Fails if the default local broker is not running, because the user may have intended a
-   * different broker.
-   */
-  public void requireRunning() {
-    if (assumed.isEmpty()) {
-      return;
-    }
-    try (Socket socket = new Socket()) {
-      socket.connect(HostPort.parse(assumed).toConnect(), CONNECT_MILLIS);
-    } catch (IOException unreachable) {
-      throw new IllegalArgumentException(
-          assumed
-              + " is unreachable; choose another node with --nsqd-tcp-address=HOST:PORT or"
-              + " --lookupd-http-address=HOST:PORT",
-          unreachable);
-    }
-  }
-
-  private void assume(String broker) {
-    brokers.add(broker);
-    assumed = broker;
-  }
-
-  private static boolean hasOthers(String lookup) {
+  private static List<String> nodes(String lookup, ClientSettings settings) {
     try {
-      return new Lookup(lookup, ClientSettings.DEFAULTS).brokersToPublish().size() > 1;
-    } catch (IOException none) {
-      return false;
+      ClientSettings brief = settings.with(ClientSettings.LOOKUPD_POLL_TIMEOUT, DISCOVERY_TIMEOUT);
+      return List.copyOf(new Lookup(lookup, brief).brokersToPublish().keySet());
+    } catch (IOException unreachable) {
+      return List.of(); // the client logs the reason and retries
     }
   }
 
@@ -135,6 +134,13 @@ public final class BrokerOptions {
 
   /** Rejects invalid combinations, with the same messages as the NSQ utilities. */
   public void check() {
+    if (usesServer()) {
+      var unused = server.applyTo(ClientSettings.DEFAULTS);
+      return;
+    }
+    require(
+        server == null || !server.isNamed() || isConnected,
+        "use --server or an NSQ address, not both");
     require(
         !brokers.isEmpty() || !lookups.isEmpty(),
         "--nsqd-tcp-address or --lookupd-http-address required");

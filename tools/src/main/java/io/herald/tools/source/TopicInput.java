@@ -18,6 +18,7 @@ import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.LogThrottle;
 import io.herald.tools.pipe.Receipt;
+import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,6 +26,8 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -41,10 +44,10 @@ import picocli.CommandLine.Parameters;
  * rejects permanently goes to the channel's dead-letter topic.
  */
 @Command(name = "topic", description = "Consume messages of one or more topics.")
-public final class TopicInput implements Input {
+public final class TopicInput implements Input, ServerOptions.User {
   private static final Logger LOG = LoggerFactory.getLogger(TopicInput.class);
 
-  @Mixin private BrokerOptions from;
+  @Mixin private final BrokerOptions from;
 
   @Parameters(paramLabel = "TOPIC", description = "Same as --topic.")
   private final List<String> named = new ArrayList<>();
@@ -101,6 +104,16 @@ public final class TopicInput implements Input {
   }
 
   public TopicInput(String tool, String channel) {
+    this(tool, channel, new BrokerOptions());
+  }
+
+  /** Creates the input of a pipe, which also accepts {@code --server}. */
+  public TopicInput() {
+    this("pipe", "pipe", BrokerOptions.of(new ServerOptions()));
+  }
+
+  private TopicInput(String tool, String channel, BrokerOptions from) {
+    this.from = from;
     this.channel = channel;
     this.userAgent = tool;
   }
@@ -116,8 +129,9 @@ public final class TopicInput implements Input {
     return all;
   }
 
-  public BrokerOptions from() {
-    return from;
+  @Override
+  public Optional<ServerOptions> server() {
+    return from.server();
   }
 
   public void lookupTimeout(Duration limit) {
@@ -137,13 +151,15 @@ public final class TopicInput implements Input {
   /** Consumes without a pipe; {@code handler} is called on one thread per topic. */
   public void start(BatchHandler handler) {
     check();
+    ClientSettings defaults =
+        ClientSettings.DEFAULTS
+            .with(MAX_IN_FLIGHT, maxInFlight)
+            .with(LOOKUPD_POLL_TIMEOUT, lookupTimeout)
+            .with(USER_AGENT, userAgent);
     settings =
-        BrokerOptions.with(
-            ClientSettings.DEFAULTS
-                .with(MAX_IN_FLIGHT, maxInFlight)
-                .with(LOOKUPD_POLL_TIMEOUT, lookupTimeout)
-                .with(USER_AGENT, userAgent),
-            consumerOptions);
+        pattern == null
+            ? from.connect(defaults, consumerOptions)
+            : from.connectToLookups(defaults, consumerOptions);
     topics().forEach(topic -> consume(topic, handler));
     if (pattern != null) {
       Thread thread = new Thread(() -> discover(handler), "herald-topics");
@@ -157,7 +173,7 @@ public final class TopicInput implements Input {
     from.check();
     require(!topics().isEmpty() || pattern != null, "--topic or --topic-pattern required");
     require(
-        pattern == null || !from.lookups().isEmpty(),
+        pattern == null || from.usesServer() || !from.lookups().isEmpty(),
         "--topic-pattern needs --lookupd-http-address");
     for (String topic : topics()) {
       require(TopicName.isValid(topic), "--topic " + topic + " is invalid");
@@ -177,15 +193,27 @@ public final class TopicInput implements Input {
       message.finishLater();
       items.add(
           new Item(
-              message.topic(),
-              id(message),
-              message.timestampNanos(),
-              message.attempts(),
-              message.headers(),
-              message.body(),
-              new Held(message)));
+                  message.topic(),
+                  id(message),
+                  message.timestampNanos(),
+                  message.attempts(),
+                  message.headers(),
+                  message.body(),
+                  new Held(message))
+              .withKey(key(message)));
     }
     feed.offer(rank.value(), items);
+  }
+
+  /**
+   * An ordered topic orders messages without a key by their partition. Only a key can take that
+   * order to another topic or to Kafka, so they get one that names the partition.
+   */
+  private static String key(Message message) {
+    OptionalInt partition = message.orderedPartition();
+    return message.partitionKey().isEmpty() && partition.isPresent()
+        ? "partition-" + partition.getAsInt()
+        : message.partitionKey();
   }
 
   /**

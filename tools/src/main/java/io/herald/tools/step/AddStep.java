@@ -44,6 +44,14 @@ public final class AddStep implements Step {
   private String topicField;
 
   @Option(
+      names = "--key",
+      paramLabel = "FIELD",
+      arity = "0..1",
+      fallbackValue = "key",
+      description = "Add the partition key, if the message has one (default field: key).")
+  private String keyField;
+
+  @Option(
       names = "--field",
       paramLabel = "NAME=VALUE",
       description = "Add a field with a fixed value; repeatable.")
@@ -55,8 +63,8 @@ public final class AddStep implements Step {
       fields.put(hostField, InetAddress.getLocalHost().getHostName());
     }
     require(
-        !fields.isEmpty() || timeField != null || topicField != null,
-        "add: --host, --time, --topic or --field required");
+        !fields.isEmpty() || timeField != null || topicField != null || keyField != null,
+        "add: --host, --time, --topic, --key or --field required");
   }
 
   @Override
@@ -71,6 +79,9 @@ public final class AddStep implements Step {
     }
     if (topicField != null) {
       add(object, topicField, item.topic());
+    }
+    if (keyField != null && !item.key().isEmpty()) {
+      add(object, keyField, item.key());
     }
     for (Map.Entry<String, String> field : fields.entrySet()) {
       add(object, field.getKey(), field.getValue());

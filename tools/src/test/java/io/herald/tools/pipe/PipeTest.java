@@ -287,4 +287,36 @@ class PipeTest {
         .hasMessage("no key");
     assertThat(passed).isEmpty();
   }
+
+  @Test
+  void aRetriedWriteIsOvertakenOnlyByOtherKeys() throws Exception {
+    List<String> started = new CopyOnWriteArrayList<>();
+    CompletableFuture<List<Output.Failure>> firstWrite = new CompletableFuture<>();
+    Output output =
+        new Output() {
+          @Override
+          public CompletionStage<List<Failure>> write(List<Item> items) {
+            started.add(items.get(0).text());
+            return started.size() == 1 ? firstWrite : CompletableFuture.completedStage(List.of());
+          }
+
+          @Override
+          public int batchMax() {
+            return 1;
+          }
+
+          @Override
+          public int parallelism() {
+            return 10;
+          }
+        };
+    Step evenAndOdd = item -> Optional.of(item.withKey("k" + Integer.parseInt(item.text()) % 2));
+    try (Pipe pipe =
+        Pipe.start(system, new Some(0, "", 6, Receipt.NONE), List.of(evenAndOdd), output)) {
+      Await.until("the odd items", pipe::stats, stats -> stats.stored() >= 3);
+      firstWrite.completeExceptionally(new IOException("unreachable"));
+      pipe.ended().toCompletableFuture().join();
+    }
+    assertThat(started).containsExactly("0", "1", "3", "5", "0", "2", "4");
+  }
 }

@@ -99,18 +99,20 @@ class HttpOutputTest {
   }
 
   @Test
-  void headersAreForwardedIfValidInHttp() throws Exception {
+  void theKeyAndHeadersThatAreValidInHttpAreForwarded() throws Exception {
     HttpOutput output = output("/");
     output.open();
     output
         .write(
             List.of(
                 NumberedInput.item(0, "message", Receipt.NONE)
+                    .withKey("José 5+")
                     .withHeaders(Map.of("tenant", "shop 1", "no name", "x", "city", "Köln"))))
         .toCompletableFuture()
         .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     assertThat(headers.keySet()).filteredOn(name -> name.startsWith("X-")).hasSize(1);
     assertThat(headers).containsEntry("X-nsqext-tenant", List.of("shop 1"));
+    assertThat(headers.getFirst("Herald-Key")).isEqualTo("Jos%C3%A9%205%2B");
   }
 
   /** The JDK's timeout only covers the response headers. */

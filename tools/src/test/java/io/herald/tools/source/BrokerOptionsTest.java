@@ -2,13 +2,15 @@ package io.herald.tools.source;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
+import io.herald.client.ClientSettings;
+import io.herald.tools.pipe.ServerOptions;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
 
 class BrokerOptionsTest {
   private static final String ONE = "{\"broadcast_address\":\"a\",\"tcp_port\":4150}";
@@ -16,19 +18,22 @@ class BrokerOptionsTest {
 
   @Test
   void aTopicIsReadFromAllNodesIfTheOneHereKnowsOthers() throws Exception {
-    assertThat(chosen(ONE).brokers()).containsExactly("here:4150");
+    assertThat(chosen(ONE).brokers()).containsExactly("127.0.0.1:4150");
     BrokerOptions several = chosen(ONE + "," + OTHER);
     assertThat(several.brokers()).isEmpty();
     assertThat(several.lookups()).hasSize(1);
   }
 
   @Test
-  void explainsHowToChooseANodeIfNoneRunsLocally() {
-    BrokerOptions nothingGiven = BrokerOptions.of(List.of(), List.of());
-    nothingGiven.orNodesOf("127.0.0.1:1", "127.0.0.1:1");
-    assertThatThrownBy(nothingGiven::requireRunning)
-        .hasMessageStartingWith("127.0.0.1:1 is unreachable; choose another node with --nsqd-tcp");
-    BrokerOptions.of(List.of("127.0.0.1:1"), List.of()).requireRunning(); // which may start later
+  void aServerThatIsNotRunningYetBecomesTheLookup() {
+    assertThat(connected("127.0.0.1:1").lookups()).containsExactly("http://127.0.0.1:1");
+  }
+
+  private static BrokerOptions connected(String server) {
+    BrokerOptions options =
+        BrokerOptions.of(CommandLine.populateCommand(new ServerOptions(), "-s", server));
+    var unused = options.connect(ClientSettings.DEFAULTS, List.of());
+    return options;
   }
 
   private static BrokerOptions chosen(String producers) throws Exception {
@@ -44,9 +49,7 @@ class BrokerOptionsTest {
         });
     lookup.start();
     try {
-      BrokerOptions options = BrokerOptions.of(List.of(), List.of());
-      options.orNodesOf("here:4150", "127.0.0.1:" + lookup.getAddress().getPort());
-      return options;
+      return connected("127.0.0.1:" + lookup.getAddress().getPort());
     } finally {
       lookup.stop(0);
     }

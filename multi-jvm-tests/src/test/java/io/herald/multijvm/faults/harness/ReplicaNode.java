@@ -123,7 +123,7 @@ public final class ReplicaNode {
 
   /** The option that makes a {@code herald} command use this node's HTTP API. */
   public String httpOption() {
-    return "--http=" + NodeAddresses.text(addresses.http());
+    return "--server=" + NodeAddresses.text(addresses.http());
   }
 
   public HttpProbe http() {

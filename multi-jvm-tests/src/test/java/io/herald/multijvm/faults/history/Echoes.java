@@ -8,8 +8,8 @@ import java.util.TreeMap;
 
 /**
  * Infers when the nodes were making progress. FIN, REQ and TOUCH have no response, and elapsed time
- * proves little on a busy machine. But if a message published after some instant reaches a consumer
- * (an echo), the store, the partition and the connection have all run since then.
+ * proves little on a busy machine. But if a published after some instant reaches a consumer (an
+ * echo), the store, the partition and the connection have all run since then.
  */
 final class Echoes {
   private static final int OFFSET_DIGITS = 12;
@@ -21,7 +21,7 @@ final class Echoes {
     }
   }
 
-  /** For each publish time, the first arrival of a message published at or after it. */
+  /** For each publish time, the first arrival of a published at or after it. */
   private final Map<Way, NavigableMap<Long, Long>> arrivals = new HashMap<>();
 
   Echoes(History history) {
@@ -44,8 +44,8 @@ final class Echoes {
   }
 
   /**
-   * The first arrival, on the receipt's route, of a message published after this time; the maximum
-   * value if there was none.
+   * The first arrival, on the receipt's route, of a published after this time; the maximum value if
+   * there was none.
    */
   long after(long time, Receipt receipt) {
     Map.Entry<Long, Long> first = arrivals.get(Way.of(receipt)).higherEntry(time);

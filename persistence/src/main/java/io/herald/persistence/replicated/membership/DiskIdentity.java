@@ -108,7 +108,8 @@ public record DiskIdentity(
         parts,
         quarantined,
         Map.of(),
-        0);
+        0,
+        Set.of());
   }
 
   /**

@@ -18,6 +18,7 @@ import java.util.Set;
  * @param quarantined the groups whose replica on this node is damaged and has no vote
  * @param leaders the leaders that its replicas know of, by group
  * @param contacts the number of nodes that it reaches on both ports
+ * @param unstable the nodes to which its connections keep breaking
  */
 public record NodeStatus(
     String name,
@@ -29,10 +30,26 @@ public record NodeStatus(
     List<GroupStatus> parts,
     Set<Integer> quarantined,
     Map<Integer, KnownLeader> leaders,
-    int contacts) {
-  public NodeStatus with(Map<Integer, KnownLeader> known, int contactCount) {
+    int contacts,
+    Set<Endpoint> unstable) {
+  /** Accepts the status of a node that does not report unstable links. */
+  public NodeStatus {
+    unstable = unstable == null ? Set.of() : unstable;
+  }
+
+  public NodeStatus with(Map<Integer, KnownLeader> known, int count, Set<Endpoint> breaking) {
     return new NodeStatus(
-        name, self, zone, changeBytesMax, disk, cluster, parts, quarantined, known, contactCount);
+        name,
+        self,
+        zone,
+        changeBytesMax,
+        disk,
+        cluster,
+        parts,
+        quarantined,
+        known,
+        count,
+        breaking);
   }
 
   /** The statuses of the replicas of one group. */

@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.StoreChange;
-import io.herald.persistence.leadership.TopicOrPartition;
 import io.herald.persistence.partition.PartitionId;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;

@@ -130,7 +130,7 @@ public final class ProposalQueue {
     passBarriers();
   }
 
-  /** See {@link io.herald.persistence.leadership.Ownership#awaitWrites}. */
+  /** See {@link io.herald.cluster.leadership.Ownership#awaitWrites}. */
   public CompletableFuture<Done> awaitWrites() {
     var passed = new CompletableFuture<Done>();
     synchronized (this) {

@@ -1,9 +1,9 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.membership.ReplicaReport;
+import io.herald.cluster.membership.ReplicaReport.Difference;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.LogChecksum;
-import io.herald.persistence.lease.RaftGroups.ComparisonResult;
-import io.herald.persistence.lease.RaftGroups.ReplicaDifference;
 import io.herald.persistence.replicated.membership.RaftMember;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -37,7 +37,7 @@ public final class ReplicaComparison {
   private final Endpoint self;
   private final List<LocalReplica> groups;
   private final Executor thread; // may be busy for hours
-  private ComparisonResult last = new ComparisonResult(true, List.of(), List.of());
+  private ReplicaReport last = new ReplicaReport(true, List.of(), List.of());
 
   /** Thrown when the node has not yet applied a required Raft log entry. */
   public static final class BehindException extends IOException {
@@ -99,10 +99,10 @@ public final class ReplicaComparison {
     this.thread = thread;
   }
 
-  /** See {@link io.herald.persistence.lease.RaftGroups#compareReplicas}. */
-  public synchronized ComparisonResult run(boolean isNew) {
+  /** See {@link io.herald.persistence.replicated.status.RaftGroups#compareReplicas}. */
+  public synchronized ReplicaReport run(boolean isNew) {
     if (isNew && last.isComplete()) {
-      last = new ComparisonResult(false, List.of(), List.of());
+      last = new ReplicaReport(false, List.of(), List.of());
       thread.execute(this::compareAll);
     }
     return last;
@@ -194,7 +194,7 @@ public final class ReplicaComparison {
       try {
         first = local.piece(id, from, Long.MAX_VALUE, index);
       } catch (IOException damaged) {
-        report(new ReplicaDifference(self(), id, from, 0, -1, -1, damaged.getMessage()));
+        report(Difference.of(self(), id, from, 0, -1, -1, damaged.getMessage()));
         return 0;
       }
       mine = first;
@@ -205,7 +205,7 @@ public final class ReplicaComparison {
                 TIMEOUT_NANOS,
                 BehindException.class::isInstance);
       } catch (StateMachineException damaged) {
-        report(new ReplicaDifference(name(remote), id, from, 0, -1, -1, damaged.getMessage()));
+        report(Difference.of(name(remote), id, from, 0, -1, -1, damaged.getMessage()));
         return 0;
       }
     }
@@ -224,19 +224,19 @@ public final class ReplicaComparison {
    * Describes a difference. Each segment event starts with the offset of its first message and the
    * message count.
    */
-  private static ReplicaDifference difference(
+  private static Difference difference(
       String node, String id, long from, LogChecksum events, String what) {
     boolean hasOffsets = id.startsWith("segment|");
     long first = hasOffsets ? events.begin().getLong(0) : -1;
     long last = hasOffsets ? events.end().getLong(0) + events.end().getInt(Long.BYTES) - 1 : -1;
-    return new ReplicaDifference(node, id, from, events.to(), first, last, what);
+    return Difference.of(node, id, from, events.to(), first, last, what);
   }
 
-  private void report(ReplicaDifference difference) {
+  private void report(Difference difference) {
     LOG.error(
         "Replicas differ: {} on {}, from event {}: {}. Run herald verify --replicas"
             + " to list all differences",
-        difference.persistenceId(),
+        difference.log(),
         difference.node(),
         difference.fromEvent(),
         difference.what());
@@ -244,11 +244,11 @@ public final class ReplicaComparison {
   }
 
   private synchronized void addResult(
-      boolean isComplete, Optional<String> silent, Optional<ReplicaDifference> difference) {
+      boolean isComplete, Optional<String> silent, Optional<Difference> difference) {
     last =
-        new ComparisonResult(
+        new ReplicaReport(
             isComplete,
-            Stream.concat(last.silent().stream(), silent.stream()).distinct().toList(),
+            Stream.concat(last.unreachable().stream(), silent.stream()).distinct().toList(),
             Stream.concat(last.differences().stream(), difference.stream())
                 .distinct() // this node is compared with each of the others
                 .limit(DIFFERENCES_MAX)

@@ -1,8 +1,8 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.config.DaemonThread;
 import io.herald.config.Endpoint;
 import io.herald.persistence.LocalBackupPart;
-import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.PrivateDirectory;

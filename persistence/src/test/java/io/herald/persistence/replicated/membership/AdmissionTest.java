@@ -75,7 +75,8 @@ class AdmissionTest {
                 List.of(theirs),
                 Set.of(),
                 Map.of(),
-                0));
+                0,
+                Set.of()));
 
     assertThat(Admission.next(self, Optional.of(own), List.of(theirs), true)).isEqualTo(Step.LEAVE);
     assertThat(Admission.peers("herald", cluster, answers)).isEmpty();
@@ -137,7 +138,8 @@ class AdmissionTest {
         List.of(),
         quarantined,
         Map.of(),
-        0);
+        0,
+        Set.of());
   }
 
   private static RaftMember member(int number) {

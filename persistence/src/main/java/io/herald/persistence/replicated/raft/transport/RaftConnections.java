@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated.raft.transport;
 
+import io.herald.config.DaemonThread;
 import io.herald.config.Endpoint;
-import io.herald.persistence.journal.DaemonThread;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.settings.RaftTls;
@@ -33,6 +33,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import jdk.net.ExtendedSocketOptions;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
 import org.slf4j.Logger;
@@ -81,6 +82,7 @@ public final class RaftConnections implements AutoCloseable {
    */
   static final int HANDSHAKES_MAX = 64;
 
+  private static final int KEEPALIVE_SECONDS = 1;
   private static final int CONNECTIONS_MAX = 2000;
   private static final int MESSAGE_BYTES = 64 << 20;
   private static final int HEAD_BYTES = 5;
@@ -127,6 +129,7 @@ public final class RaftConnections implements AutoCloseable {
   private final BlockingQueue<Connection> handshakes = new LinkedBlockingQueue<>();
   private final Map<Endpoint, Deque<Connection>> idle = new ConcurrentHashMap<>();
   private final Set<Endpoint> refusing = ConcurrentHashMap.newKeySet();
+  private final Set<Endpoint> broken = ConcurrentHashMap.newKeySet();
 
   /** Nodes whose address last resolved to a different node, each with an explanatory message. */
   private final Map<Endpoint, String> misdirected = new ConcurrentHashMap<>();
@@ -179,6 +182,9 @@ public final class RaftConnections implements AutoCloseable {
         answer = connection.read(messageBytesMax);
       } catch (IOException | RuntimeException failure) {
         connection.close();
+        if (!connection.isAborted && !Thread.currentThread().isInterrupted()) {
+          broken.add(node);
+        }
         // A restart of the peer closes all idle connections in the pool.
         boolean isStale = old != null && !connection.isAborted;
         if (isStale && !Thread.currentThread().isInterrupted()) {
@@ -241,6 +247,13 @@ public final class RaftConnections implements AutoCloseable {
     } catch (RejectedExecutionException | OutOfMemoryError noThread) {
       return CompletableFuture.failedFuture(new IOException(noThread));
     }
+  }
+
+  /** The nodes that have closed or reset a connection since the last call of this method. */
+  public Set<Endpoint> takeBroken() {
+    Set<Endpoint> taken = Set.copyOf(broken);
+    broken.removeAll(taken);
+    return taken;
   }
 
   /** Whether a node refused the last connection, meaning that nothing is listening on its port. */
@@ -422,6 +435,12 @@ public final class RaftConnections implements AutoCloseable {
       endAfter(limit);
       open.add(this);
       channel.socket().setTcpNoDelay(true);
+      // If a firewall resets only the peer's end, this end would wait for the call's timeout.
+      channel.socket().setKeepAlive(true);
+      if (channel.supportedOptions().contains(ExtendedSocketOptions.TCP_KEEPIDLE)) {
+        channel.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, KEEPALIVE_SECONDS);
+        channel.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, KEEPALIVE_SECONDS);
+      }
     }
 
     void endAfter(Duration limit) {

@@ -1,0 +1,127 @@
+package io.herald.apps.admin;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.PrintStream;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+/** Lists the messages of a channel that are in one state, from all nodes. */
+final class ChannelMessages {
+  static final String LIMIT = "Maximum number of messages, 1 to 1000. [${DEFAULT-VALUE}]";
+
+  private static final int LIMIT_MAX = 1000;
+
+  private ChannelMessages() {}
+
+  /**
+   * The JSON output.
+   *
+   * @param total the number of messages in this state, regardless of any filters
+   */
+  private record Listed(String topic, String channel, long total, List<JsonNode> messages) {}
+
+  /** Prints the first messages; {@code target} is a request for {@code /channel/peek}. */
+  static void print(
+      PrintStream out,
+      NodeOptions node,
+      Subject channel,
+      RequestTarget target,
+      String state,
+      int limit)
+      throws NodeException {
+    node.require(limit >= 1 && limit <= LIMIT_MAX, "--limit=" + limit + ": must be 1 to 1000");
+    RequestTarget first =
+        target
+            .with("state", state)
+            .with("limit", limit)
+            .with("body", node.isJson() ? "full" : null);
+    NodeResponses responses = node.ask(first);
+    List<JsonNode> messages = new ArrayList<>();
+    long total = 0;
+    for (var each : responses.byNode().entrySet()) {
+      JsonNode page = each.getValue();
+      total += page.path("total").asLong();
+      int enough = messages.size() + limit;
+      page.path("messages").forEach(messages::add);
+      while (messages.size() < enough && page.path("more").asBoolean()) {
+        RequestTarget next = first.with("skip", page.path("next").asText());
+        page = node.ask(next, each.getKey()).byNode().values().iterator().next();
+        page.path("messages").forEach(messages::add);
+      }
+    }
+    if (responses.byNode().size() > 1) {
+      messages.sort(Comparator.comparingLong(message -> message.path("timestamp").asLong()));
+    }
+    List<JsonNode> shown = messages.subList(0, Math.min(limit, messages.size()));
+    Listed listed = new Listed(channel.topic(), channel.channel(), total, shown);
+    node.print(out, listed, lines(listed, state));
+    responses.requireAll();
+  }
+
+  /** Says that clients have probably discarded messages, how to prevent it and how to list them. */
+  static String gaveUpWarning(Subject channel, long count) {
+    return ("Consumers of %1$s/%2$s have probably discarded %3$s after five attempts. Set"
+            + " MaxAttempts (go-nsq) or max_tries (pynsq) to 0. List the latest ones with:"
+            + " herald channel peek %1$s %2$s --state=gave_up")
+        .formatted(channel.topic(), channel.channel(), TextTable.count(count, "message"));
+  }
+
+  /** A message; {@code state} is empty unless ordering prevents its delivery. */
+  private record Row(
+      String id,
+      Instant at,
+      String state,
+      long attempts,
+      String key,
+      String client,
+      String reason,
+      String body) {
+    static Row of(JsonNode message, String timeField) {
+      return new Row(
+          message.path("id").asText(),
+          message.has(timeField) ? Instant.parse(message.path(timeField).asText()) : null,
+          message.path("state").asText().replaceFirst("^(?!blocked|waiting_for_key).*", ""),
+          message.path("attempts").asLong(),
+          message.path("key").asText(""),
+          message.path("client_id").asText(""),
+          message.path("reason").asText(""),
+          TextTable.preview(message.path("body").asText(), message.path("body_encoding").asText()));
+    }
+  }
+
+  private static List<String> lines(Listed listed, String state) {
+    List<String> lines = new ArrayList<>(table(listed.messages(), state).filled().lines());
+    String kind =
+        switch (state) {
+          case "dead" -> "dead letter";
+          case "inflight" -> "in-flight message";
+          default -> state.replace('_', '-') + " message";
+        };
+    lines.add(
+        listed.total() == 0 && listed.messages().isEmpty()
+            ? "no " + kind + "s"
+            : listed.messages().size() + " of " + TextTable.count(listed.total(), kind));
+    return lines;
+  }
+
+  private static TextTable table(List<JsonNode> messages, String state) {
+    return switch (state) {
+      case "dead" ->
+          rows(messages, "dead_lettered_at")
+              .only("ID", "DEAD-LETTERED=AT", "ATTEMPTS", "REASON", "BODY");
+      case "deferred" ->
+          rows(messages, "deferred_until").only("ID", "DUE=AT", "ATTEMPTS", "KEY", "BODY");
+      case "inflight" ->
+          rows(messages, "deadline").only("ID", "DEADLINE=AT", "ATTEMPTS", "CLIENT", "BODY");
+      default ->
+          rows(messages, "published_at")
+              .only("ID", "PUBLISHED=AT", "STATE", "ATTEMPTS", "KEY", "BODY");
+    };
+  }
+
+  private static TextTable rows(List<JsonNode> messages, String timeField) {
+    return TextTable.of(messages.stream().map(each -> Row.of(each, timeField)).toList());
+  }
+}

@@ -1,0 +1,69 @@
+package io.herald.apps.admin;
+
+import io.herald.http.response.ResponseBodies.DeadLetterReasons;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code herald dead-letters}: lists a channel's dead letters, or counts them by reason. */
+@Command(name = "dead-letters", description = "List a channel's dead letters with their reasons.")
+public final class DeadLettersCommand implements Callable<Integer> {
+  private final PrintStream out;
+
+  @Mixin private Subject.OfChannel channel;
+
+  @Option(
+      names = {"-n", "--limit"},
+      paramLabel = "N",
+      defaultValue = "20",
+      description = ChannelMessages.LIMIT)
+  private int limit;
+
+  @Option(names = "--by-reason", description = "Count the dead letters for each reason instead.")
+  private boolean byReason;
+
+  @ArgGroup(exclusive = false, validate = false, heading = DeadLetterFilter.HEADING, order = 10)
+  private DeadLetterFilter filter = new DeadLetterFilter();
+
+  @Mixin private NodeOptions node;
+
+  public DeadLettersCommand(PrintStream out) {
+    this.out = out;
+  }
+
+  @Override
+  public Integer call() throws NodeException {
+    Subject subject = channel.subject();
+    if (byReason) {
+      node.require(filter.isEmpty(), "--by-reason counts all dead letters; omit the filters");
+      node.print(
+          out,
+          node.ask(subject.at("/channel/dead/reasons")),
+          DeadLetterReasons.class,
+          DeadLetterReasons::plus,
+          DeadLettersCommand::lines);
+    } else {
+      RequestTarget target = filter.addTo(subject.at("/channel/peek"));
+      ChannelMessages.print(out, node, subject, target, "dead", limit);
+    }
+    return 0;
+  }
+
+  private static List<String> lines(DeadLetterReasons all) {
+    List<String> lines =
+        new ArrayList<>(
+            TextTable.of(all.reasons()).only("COUNT", "LAST=LAST AT", "REASON").lines());
+    if (all.other() > 0) {
+      lines.add(all.other() + " with other reasons");
+    }
+    if (!all.isComplete()) {
+      lines.add("only the oldest of " + all.total() + " dead letters were counted");
+    }
+    return lines.isEmpty() ? List.of("no dead letters") : lines;
+  }
+}

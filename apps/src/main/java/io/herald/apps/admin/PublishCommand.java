@@ -1,0 +1,216 @@
+package io.herald.apps.admin;
+
+import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.herald.http.response.HeraldJson;
+import io.herald.protocol.message.MessageId;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * {@code herald publish}: publishes over HTTP. The lines that are waiting on standard input form
+ * one batch, so a file costs one request per batch, and a slow writer's line is sent immediately.
+ */
+@Command(
+    name = "publish",
+    description = {
+      "Publish a message, or each line of standard input, and print the IDs.",
+      "Creates the topic if it does not exist. Empty lines are skipped."
+    })
+public final class PublishCommand implements Callable<Integer> {
+  private static final int READ_BYTES = 64 << 10;
+  private static final int BATCH_BYTES = 512 << 10;
+
+  /** The most input to hold in memory. It is larger than any node accepts by default. */
+  private static final int HELD_BYTES_MAX = 32 << 20;
+
+  /** The most input to hold as separate lines: the limit of an atomic publish. */
+  private static final int ATOMIC_BYTES_MAX = 5 << 20;
+
+  private final InputStream in;
+  private final PrintStream out;
+
+  @Mixin private Subject.OfTopic topic;
+
+  @Parameters(
+      index = "1",
+      paramLabel = "BODY",
+      arity = "0..1",
+      description =
+          "The message; - is all of standard input as one message. [one message per line of"
+              + " standard input]")
+  private String body;
+
+  private static final class Attributes {
+    @Option(
+        names = "--key",
+        paramLabel = "KEY",
+        description = "Messages with the same key go to the same partition.")
+    private String key;
+
+    @Option(
+        names = {"-H", "--header"},
+        paramLabel = "NAME=VALUE",
+        description = "A header of each message; repeatable.")
+    private Map<String, String> headers = new LinkedHashMap<>();
+
+    @Option(
+        names = "--delay",
+        paramLabel = "DURATION",
+        converter = Human.DurationOption.class,
+        description = "Delay delivery, for example by 90s or 1h30m.")
+    private Duration delay;
+
+    @Option(
+        names = {"--once", "--idempotency-key"},
+        paramLabel = "KEY",
+        description =
+            "Store nothing if this key was used before. Several lines are one atomic publish of"
+                + " up to 5 MiB.")
+    private String once;
+  }
+
+  @ArgGroup(exclusive = false, validate = false, heading = "%nMessage:%n", order = 10)
+  private Attributes message = new Attributes();
+
+  @Option(
+      names = "--delimiter",
+      paramLabel = "BYTE",
+      description = "The byte that ends a line. [line feed]")
+  private String delimiter = "\n";
+
+  @Option(
+      names = {"-q", "--quiet"},
+      description = "Do not print the IDs.")
+  private boolean quiet;
+
+  @Option(names = "--json", description = "Print one JSON object per message.")
+  private boolean json;
+
+  @Mixin private HttpOptions node;
+
+  private final List<byte[]> lines = new ArrayList<>();
+  private int linesBytes; // as a request body
+  private long published;
+
+  public PublishCommand(InputStream in, PrintStream out) {
+    this.in = in;
+    this.out = out;
+  }
+
+  @Override
+  public Integer call() throws NodeException {
+    byte[] separator = delimiter.getBytes(UTF_8);
+    node.require(separator.length == 1, "--delimiter must be a single byte");
+    node.require(!"".equals(message.once), "the idempotency key must not be empty");
+    RequestTarget target = target(body == null ? "/mpub?binary=true" : "/pub");
+    try {
+      if (body == null) {
+        publishLines(target, separator[0]);
+      } else {
+        byte[] bytes = body.equals("-") ? in.readNBytes(HELD_BYTES_MAX + 1) : body.getBytes(UTF_8);
+        node.require(bytes.length > 0, "the message is empty");
+        node.require(bytes.length <= HELD_BYTES_MAX, "the message is larger than 32 MiB");
+        print(node.client().publish(target, bytes, message.once != null), 1);
+      }
+    } catch (IOException unreadable) {
+      throw new NodeException("standard input cannot be read: " + unreadable.getMessage());
+    } catch (NodeException failure) {
+      String before = " (after " + TextTable.count(published, "stored message") + ")";
+      throw published == 0 ? failure : new NodeException(failure.getMessage() + before, failure);
+    }
+    return 0;
+  }
+
+  private RequestTarget target(String path) {
+    RequestTarget target =
+        topic
+            .subject()
+            .at(path)
+            .with("key", message.key)
+            .with("once", message.once)
+            .with("defer", message.delay == null ? null : Long.valueOf(message.delay.toMillis()));
+    for (Map.Entry<String, String> header : message.headers.entrySet()) {
+      target = target.with("header." + header.getKey(), header.getValue());
+    }
+    return target;
+  }
+
+  private void publishLines(RequestTarget target, byte separator)
+      throws IOException, NodeException {
+    ByteArrayOutputStream line = new ByteArrayOutputStream();
+    byte[] buffer = new byte[READ_BYTES];
+    for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
+      int start = 0;
+      for (int i = 0; i < length; i++) {
+        if (buffer[i] == separator) {
+          line.write(buffer, start, i - start);
+          start = i + 1;
+          add(line);
+        }
+      }
+      line.write(buffer, start, length - start);
+      node.require(line.size() <= HELD_BYTES_MAX, "a line is longer than 32 MiB");
+      if (message.once == null && (linesBytes >= BATCH_BYTES || in.available() == 0)) {
+        send(target);
+      }
+    }
+    add(line);
+    send(target);
+  }
+
+  private void add(ByteArrayOutputStream line) {
+    if (line.size() > 0) {
+      lines.add(line.toByteArray());
+      linesBytes += Integer.BYTES + line.size();
+      line.reset();
+      node.require(
+          message.once == null || linesBytes + Integer.BYTES <= ATOMIC_BYTES_MAX,
+          "an idempotency key covers at most 5 MiB of lines; nothing was published");
+    }
+  }
+
+  private void send(RequestTarget target) throws NodeException {
+    if (!lines.isEmpty()) {
+      ByteBuffer batch = ByteBuffer.allocate(Integer.BYTES + linesBytes).putInt(lines.size());
+      lines.forEach(line -> batch.putInt(line.length).put(line));
+      print(node.client().publish(target, batch.array(), message.once != null), lines.size());
+      lines.clear();
+      linesBytes = 0;
+    }
+  }
+
+  private record Printed(@JsonInclude(NON_EMPTY) String id, boolean isDuplicate) {}
+
+  /** The IDs of a batch are consecutive. The size of a duplicate's original is unknown. */
+  private void print(NodeClient.Published first, int count) {
+    published += count;
+    StringBuilder text = new StringBuilder();
+    for (int i = 0; !quiet && i < (first.isDuplicate() ? 1 : count); i++) {
+      String id = first.id() == MessageId.NONE ? "" : MessageId.toString(first.id() + i);
+      if (json) {
+        text.append(HeraldJson.text(new Printed(id, first.isDuplicate()))).append('\n');
+      } else if (!id.isEmpty()) { // nsqd does not report IDs
+        text.append(id).append(first.isDuplicate() ? " duplicate\n" : "\n");
+      }
+    }
+    out.writeBytes(text.toString().getBytes(UTF_8));
+    out.flush();
+  }
+}

@@ -1,0 +1,51 @@
+package io.herald.apps.admin;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.HttpError;
+import io.herald.tools.pipe.HostPort;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * Explains an error response in the user's terms. It names the node only if another node could
+ * respond differently, and the endpoint only if the response explains nothing.
+ */
+final class Rejection {
+  private Rejection() {}
+
+  static NodeException of(HostPort node, RequestTarget target, int status, byte[] body) {
+    JsonNode json = json(body);
+    String message = json.path("message").asText();
+    String code = json.path("code").asText(message); // nsqd's format has the code as its message
+    String sentence = json.has("code") ? message : new HttpError(status, message).sentence();
+    List<String> topics = target.values("topic");
+    List<String> channels = target.values("channel");
+    String where = target.values("cluster").isEmpty() ? " on " + node : "";
+    int httpsPort = json.path("https_port").asInt();
+    String problem;
+    if (code.equals("TOPIC_NOT_FOUND") && topics.size() == 1) {
+      problem = new Subject(topics.get(0), "").missing() + where;
+    } else if (code.equals("CHANNEL_NOT_FOUND") && topics.size() == 1 && channels.size() == 1) {
+      problem = new Subject(topics.get(0), channels.get(0)).missing() + where;
+    } else if (sentence.isEmpty() || code.matches("NOT_FOUND|METHOD_NOT_ALLOWED")) {
+      problem =
+          "%s returned %d for %s%s"
+              .formatted(node, status, target.path(), sentence.isEmpty() ? "" : ": " + sentence);
+    } else {
+      boolean isAboutRequest = List.of(400, 404, 409, 413).contains(status);
+      problem = isAboutRequest ? sentence : node + ": " + sentence;
+    }
+    return NodeException.rejected(
+        status, code, problem + (httpsPort == 0 ? "" : " (HTTPS is on port " + httpsPort + ")"));
+  }
+
+  private static JsonNode json(byte[] body) {
+    try {
+      return HeraldJson.MAPPER.readTree(body);
+    } catch (IOException notJson) {
+      return MissingNode.getInstance();
+    }
+  }
+}

@@ -1,0 +1,94 @@
+package io.herald.apps.admin;
+
+import io.herald.http.response.HeraldJson;
+import io.herald.tools.StopSignals;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code herald stat}: prints a channel's statistics periodically. */
+@Command(name = "stat", description = "Print a channel's rates and depth every few seconds.")
+public final class StatCommand implements Callable<Integer> {
+  private static final int LINES_PER_TITLE = 25;
+  private static final String LINE = "%7s %7s %10s %9s %9s %10s %10s %9s%n";
+
+  private final PrintStream out;
+
+  @Mixin private Subject.OfChannel channel;
+
+  @Option(
+      names = "--interval",
+      paramLabel = "DURATION",
+      defaultValue = "2s",
+      converter = Human.DurationOption.class,
+      description = "Time between lines. [${DEFAULT-VALUE}]")
+  private Duration interval;
+
+  @Option(
+      names = {"-n", "--count"},
+      paramLabel = "N",
+      description = "Exit after this many lines.")
+  private long count = Long.MAX_VALUE;
+
+  @Mixin private NodeOptions node;
+
+  public StatCommand(PrintStream out) {
+    this.out = out;
+  }
+
+  @Override
+  public Integer call() throws NodeException, InterruptedException {
+    node.require(!interval.isZero(), "--interval must be positive");
+    node.require(count > 0, "--count must be 1 or more");
+    Traffic traffic = read(null);
+    StopSignals signals = StopSignals.install();
+    signals.started();
+    for (long line = 0; line < count && !out.checkError(); line++) {
+      if (line % LINES_PER_TITLE == 0 && !node.isJson()) {
+        out.printf(
+            LINE,
+            "IN/S",
+            "OUT/S",
+            "DEPTH",
+            "IN FLIGHT",
+            "DEFERRED",
+            "REQUEUED",
+            "TIMED OUT",
+            "CONSUMERS");
+      }
+      if (signals.await(interval)) {
+        break;
+      }
+      traffic = read(traffic);
+      print(traffic.channels().get(0));
+    }
+    traffic.responses().requireAll();
+    return 0;
+  }
+
+  private Traffic read(Traffic before) throws NodeException {
+    Traffic now = Traffic.read(node, channel.subject(), before);
+    now.requireKnown(node, channel.subject());
+    return now;
+  }
+
+  private void print(Traffic.Channel now) {
+    if (node.isJson()) {
+      out.println(HeraldJson.text(now));
+      return;
+    }
+    out.printf(
+        LINE,
+        Human.rate(now.inRate()),
+        Human.rate(now.outRate()),
+        now.depth(),
+        now.inFlight(),
+        now.deferred(),
+        now.requeued(),
+        now.timedOut(),
+        now.consumers());
+  }
+}

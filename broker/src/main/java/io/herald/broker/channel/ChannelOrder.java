@@ -1,0 +1,188 @@
+package io.herald.broker.channel;
+
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.KeyOrder;
+import io.herald.broker.delivery.Order;
+import io.herald.config.ChannelSettings;
+import io.herald.config.ChannelSettings.OnFailure;
+import io.herald.config.NodeClock;
+import io.herald.config.OrderBy;
+import io.herald.protocol.message.MessageBatch;
+import java.time.Duration;
+
+/**
+ * Rereads messages for {@link KeyOrder}, which holds only their offsets: to learn their keys after
+ * recovery or a change of the setting, and to expire those that are blocked or wait for their key.
+ * It does not retain message bodies. Runs in its {@link Channel}.
+ */
+final class ChannelOrder {
+  private static final int ROUND_MAX = 8192;
+
+  private final ChannelContext context;
+  private final ChannelLedger ledger;
+  private final KeyOrder order;
+  private final Learning learning = new Learning();
+  private final Expiring expiring = new Expiring();
+  private final MessageFetch keyFetch;
+  private final MessageFetch ageFetch;
+  private final ExpiryClock expiry = new ExpiryClock();
+  private OrderBy by = OrderBy.NONE;
+  private OrderingKeys keys = OrderingKeys.of(by);
+
+  ChannelOrder(ChannelContext context, ChannelLedger ledger) {
+    this.context = context;
+    this.ledger = ledger;
+    this.order = ledger.order();
+    this.keyFetch = new MessageFetch(context, learning);
+    this.ageFetch = new MessageFetch(context, expiring);
+  }
+
+  /** The order of a channel with these settings. A volatile channel has no flush to wait for. */
+  static Order of(ChannelSpec spec, ChannelSettings settings) {
+    boolean isSet = settings.orderBy().isSet();
+    return new Order(
+        settings.effectiveOrderBy(spec.isOrdered()),
+        isSet && !spec.isVolatile(),
+        settings.orderOnFailure() == OnFailure.BLOCK);
+  }
+
+  void configure(ChannelSettings settings) {
+    Order next = of(context.spec(), settings);
+    if (!next.by().equals(by)) {
+      by = next.by();
+      keys = OrderingKeys.of(by);
+      learning.isObsolete = true;
+    }
+    order.configure(next);
+  }
+
+  void ttl(Duration ttl) {
+    expiry.ttl(ttl);
+  }
+
+  long hash(MessageBatch batch, long offset) {
+    return keys.hash(batch, offset);
+  }
+
+  /** Starts the reads that are necessary and not in progress. */
+  void proceed(long now) {
+    if (!keyFetch.isBusy()) {
+      learning.begin();
+    }
+    if (nextWakeMillis() <= now) {
+      ageFetch.begin(expiring.next(now));
+    }
+  }
+
+  /** Checks the other messages now, because one has expired. */
+  void foundExpired() {
+    expiry.foundExpired();
+  }
+
+  /** When {@link #proceed} must next be called, even without an event. */
+  long nextWakeMillis() {
+    return ageFetch.isBusy() || ledger.isPaused()
+        ? Long.MAX_VALUE
+        : expiry.nextMillis(false, order.stalledCount() > 0);
+  }
+
+  void release() {
+    keyFetch.closeStream();
+    ageFetch.closeStream();
+  }
+
+  private final class Learning implements MessageFetch.Receiver {
+    private long[] offsets = {};
+    private long[] hashes = {};
+    private int count;
+    private boolean isObsolete;
+
+    void begin() {
+      long[] unknown = order.unknown(ROUND_MAX);
+      if (unknown.length > 0) {
+        offsets = unknown;
+        hashes = new long[unknown.length];
+        count = 0;
+        isObsolete = false;
+        keyFetch.begin(unknown);
+      }
+    }
+
+    @Override
+    public void take(long offset, MessageBatch batch, int position) {
+      boolean isForIt = batch.metadata().isFor(context.spec().name());
+      hashes[count++] = isForIt ? hash(batch, offset) : KeyOrder.NO_KEY;
+    }
+
+    @Override
+    public void lost(long offset) {
+      hashes[count++] = KeyOrder.NO_KEY;
+    }
+
+    @Override
+    public void unreadable(long offset) {
+      // The rest of the round stays unknown and is read again.
+    }
+
+    @Override
+    public void roundEnded() {
+      order.learn(offsets, hashes, isObsolete ? 0 : count);
+      offsets = new long[0];
+      hashes = offsets;
+    }
+  }
+
+  /**
+   * Checks messages from the oldest one on, until it finds one that is too young. Rounds start with
+   * one message and double, because usually none has expired.
+   */
+  private final class Expiring implements MessageFetch.Receiver {
+    private long from;
+    private int size = 1;
+    private boolean isDone;
+
+    long[] next(long now) {
+      long[] offsets = order.stalled(from, size);
+      isDone = offsets.length < size;
+      if (offsets.length == 0) {
+        restart(now);
+      } else {
+        from = offsets[offsets.length - 1] + 1;
+        size = Math.min(2 * size, ROUND_MAX);
+      }
+      return offsets;
+    }
+
+    @Override
+    public void take(long offset, MessageBatch batch, int position) {
+      long now = NodeClock.millis();
+      // A deferred message can be younger than the ones that follow it.
+      isDone |=
+          !order.expire(offset, batch.deliverableMillis(offset), now)
+              && !order.isExpired(batch.publishedMillis(), now);
+    }
+
+    @Override
+    public void lost(long offset) {
+      order.lose(offset);
+    }
+
+    @Override
+    public void unreadable(long offset) {
+      isDone = true;
+    }
+
+    @Override
+    public void roundEnded() {
+      if (isDone) {
+        restart(NodeClock.millis());
+      }
+    }
+
+    private void restart(long now) {
+      from = 0;
+      size = 1;
+      expiry.checkedWaiting(now);
+    }
+  }
+}

@@ -1,0 +1,194 @@
+package io.herald.broker.channel;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonPointer;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import io.herald.config.OrderBy;
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.text.UntrustedJson;
+import java.io.IOException;
+import java.lang.ref.WeakReference;
+import java.util.Map;
+
+/**
+ * Extracts the ordering keys of messages, as a channel's {@code order-by} setting specifies. Not
+ * thread-safe: it remembers its position in the last batch.
+ *
+ * <p>In headers and JSON bodies, a key is a non-empty string, a number or a boolean, compared as
+ * text, so {@code 7} and {@code "7"} are one key. Parsing stops at the first matching field. It
+ * takes time proportional to the bytes before that field, and builds no tree.
+ */
+public final class OrderingKeys {
+  /** The hash of a message without a key. */
+  public static final long NO_KEY = 0;
+
+  /** Names a message's publisher, in place of the client that sent it. */
+  static final String PUBLISHER_HEADER = "herald-publisher";
+
+  /** Longer keys are truncated, which can only merge two keys. */
+  static final int KEY_CHARS_MAX = 1024;
+
+  private static final long PARTITION_KEY = 1;
+
+  /** Numbers are never converted, so their length need not be limited. */
+  private static final JsonFactory JSON =
+      UntrustedJson.factory()
+          .setStreamReadConstraints(
+              StreamReadConstraints.builder().maxNumberLength(Integer.MAX_VALUE).build());
+
+  private final OrderBy orderBy;
+  private final JsonPointer field;
+
+  /** Weak, because the batch is charged to the cache that holds it. */
+  private WeakReference<MessageBatch> lastBatch = new WeakReference<>(null);
+
+  private long lastOffset;
+  private int lastPosition;
+
+  private OrderingKeys(OrderBy orderBy) {
+    this.orderBy = orderBy;
+    this.field =
+        switch (orderBy.kind()) {
+          case JSON -> orderBy.pointer();
+          case PUBLISHER -> JsonPointer.empty().appendProperty(PUBLISHER_HEADER);
+          default -> JsonPointer.empty().appendProperty(orderBy.name());
+        };
+  }
+
+  public static OrderingKeys of(OrderBy orderBy) {
+    return new OrderingKeys(orderBy);
+  }
+
+  /**
+   * A 64-bit hash of a message's key, or {@link #NO_KEY}. A collision only serializes two keys.
+   * Fastest for ascending offsets of one batch.
+   */
+  public long hash(MessageBatch batch, long offset) {
+    return orderBy.kind() == OrderBy.Kind.PARTITION ? PARTITION_KEY : hash(text(batch, offset));
+  }
+
+  /** FNV-1a, followed by a mixing step so that the low bits can index a hash table. */
+  private static long hash(String key) {
+    if (key.isEmpty()) {
+      return NO_KEY;
+    }
+    long hash = 0xcbf29ce484222325L;
+    for (int at = 0; at < key.length(); at++) {
+      hash = (hash ^ key.charAt(at)) * 0x100000001b3L;
+    }
+    hash = (hash ^ (hash >>> 32)) * 0x9e3779b97f4a7c15L;
+    hash ^= hash >>> 32;
+    return hash == NO_KEY ? 1 : hash;
+  }
+
+  /** A message's key; empty if it has none, or if the channel is ordered by partition. */
+  public String text(MessageBatch batch, long offset) {
+    return switch (orderBy.kind()) {
+      case NONE, PARTITION -> "";
+      case KEY -> batch.metadata().headers().keyOf(offset);
+      case HEADER -> inHeaders(batch.metadata().headers().of(offset));
+      case JSON -> inBody(batch, offset);
+      case PUBLISHER -> publisher(batch, offset);
+    };
+  }
+
+  private String publisher(MessageBatch batch, long offset) {
+    String named = inHeaders(batch.metadata().headers().of(offset));
+    return named.isEmpty() ? batch.publisherName(offset) : named;
+  }
+
+  /**
+   * The headers for a message's dead letter, as JSON. Herald itself publishes dead letters and
+   * redriven messages, so only a header can preserve the publisher as their key.
+   */
+  String headersToKeep(MessageBatch batch, long offset) {
+    String json = batch.metadata().headers().of(offset);
+    String name = orderBy.kind() == OrderBy.Kind.PUBLISHER ? batch.publisherName(offset) : "";
+    if (name.isEmpty() || !inHeaders(json).isEmpty()) {
+      return json;
+    }
+    String named = Headers.toJson(Map.of(PUBLISHER_HEADER, name));
+    if (Headers.isAny(json)) { // the other headers stay exactly as they were published
+      named = named.substring(0, named.length() - 1) + "," + json.substring(json.indexOf('{') + 1);
+    }
+    return named.getBytes(UTF_8).length <= Headers.BYTES_MAX ? named : json;
+  }
+
+  private String inHeaders(String json) {
+    if (json.isEmpty()) {
+      return "";
+    }
+    try (JsonParser parser = JSON.createParser(json)) {
+      return find(parser);
+    } catch (IOException notJson) {
+      return "";
+    }
+  }
+
+  @SuppressWarnings("ReferenceEquality") // a position is valid only for the same array
+  private String inBody(MessageBatch batch, long offset) {
+    if (lastBatch.get() != batch) {
+      lastBatch = new WeakReference<>(batch);
+      lastOffset = Long.MAX_VALUE;
+    }
+    lastPosition =
+        offset < lastOffset
+            ? batch.position(offset)
+            : batch.skip(lastPosition, (int) (offset - lastOffset));
+    lastOffset = offset;
+    int from = lastPosition + MessageFrame.HEADER_BYTES;
+    int to = MessageFrame.next(batch.bytes(), lastPosition);
+    try (JsonParser parser = JSON.createParser(batch.bytes(), from, to - from)) {
+      return find(parser);
+    } catch (IOException notJson) {
+      return "";
+    }
+  }
+
+  private String find(JsonParser parser) throws IOException {
+    JsonToken token = parser.nextToken();
+    for (JsonPointer rest = field; !rest.matches(); rest = rest.tail()) {
+      if (token == JsonToken.START_OBJECT) {
+        token = property(parser, rest.getMatchingProperty());
+      } else if (token == JsonToken.START_ARRAY && rest.mayMatchElement()) {
+        token = element(parser, rest.getMatchingIndex());
+      } else {
+        return "";
+      }
+    }
+    if (token == null || !token.isScalarValue() || token == JsonToken.VALUE_NULL) {
+      return "";
+    }
+    String key = parser.getText();
+    return key.length() > KEY_CHARS_MAX ? key.substring(0, KEY_CHARS_MAX) : key;
+  }
+
+  /** Advances to the value of a field of the current object; null if it has no such field. */
+  private static JsonToken property(JsonParser parser, String name) throws IOException {
+    for (String next = parser.nextFieldName(); next != null; next = parser.nextFieldName()) {
+      JsonToken value = parser.nextToken();
+      if (next.equals(name)) {
+        return value;
+      }
+      parser.skipChildren();
+    }
+    return null;
+  }
+
+  /** Advances to an element of the current array; null if the array is too short. */
+  private static JsonToken element(JsonParser parser, int index) throws IOException {
+    for (int n = 0; parser.nextToken() != JsonToken.END_ARRAY; n++) {
+      if (n == index) {
+        return parser.currentToken();
+      }
+      parser.skipChildren();
+    }
+    return null;
+  }
+}

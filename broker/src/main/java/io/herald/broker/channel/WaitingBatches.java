@@ -1,0 +1,157 @@
+package io.herald.broker.channel;
+
+import io.herald.broker.delivery.KeyOrder;
+import io.herald.config.HeapBudget;
+import io.herald.config.NodeClock;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageFrame;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Caches the batches of messages that wait for their key, so that a released message rarely needs a
+ * read. It is charged to {@link HeapBudget#READ_AHEAD} and never fills that budget, which would
+ * make other channels drop their unread batches. Runs in its {@link Channel}.
+ */
+final class WaitingBatches {
+  private static final HeapBudget BUDGET = HeapBudget.READ_AHEAD;
+
+  /** A cache this small may use memory that larger ones must leave free. */
+  private static final long SMALL_BYTES = 1 << 20;
+
+  private static final int ENTRY_BYTES = 160;
+  private static final long IDLE_MILLIS_MAX = 5_000;
+  private static final long CHECK_MILLIS = 1_000;
+
+  /** A batch with an index, because its messages are released in any order. */
+  static final class Entry {
+    final MessageBatch batch;
+    private int[] positions; // null until needed
+    private long usedMillis;
+
+    private Entry(MessageBatch batch) {
+      this.batch = batch;
+    }
+
+    int position(long offset) {
+      if (positions == null) {
+        positions = new int[batch.count()];
+        positions[0] = batch.from();
+        for (int n = 1; n < positions.length; n++) {
+          positions[n] = MessageFrame.next(batch.bytes(), positions[n - 1]);
+        }
+      }
+      return positions[(int) (offset - batch.baseOffset())];
+    }
+
+    private long heapBytes() {
+      return ENTRY_BYTES + batch.heapBytes() + (long) Integer.BYTES * batch.count();
+    }
+  }
+
+  private final KeyOrder order;
+  private final TreeMap<Long, Entry> byOffset = new TreeMap<>(); // by base offset
+  private Map<Long, Entry> byUse = leastRecentFirst();
+  private long bytes;
+  private long countedBytes;
+  private long nowMillis;
+
+  WaitingBatches(KeyOrder order) {
+    this.order = order;
+  }
+
+  private static Map<Long, Entry> leastRecentFirst() {
+    return new LinkedHashMap<>(16, 0.75f, true);
+  }
+
+  /** The batch with this message, or null. */
+  Entry find(long offset) {
+    Map.Entry<Long, Entry> floor = bytes == 0 ? null : byOffset.floorEntry(offset);
+    if (floor == null || !floor.getValue().batch.contains(offset)) {
+      return null;
+    }
+    Entry entry = byUse.get(floor.getKey());
+    entry.usedMillis = nowMillis;
+    return entry;
+  }
+
+  /** The first waiting message at or after an offset; Long.MAX_VALUE if there is none. */
+  long nextWaiting(long from) {
+    return order.nextWaiting(from);
+  }
+
+  /**
+   * Adds a batch if one of its messages waits for its key.
+   *
+   * @param evicts whether older batches make room for it. False for a batch that is read for the
+   *     first time, because the older ones are needed sooner
+   * @return false if it was needed but did not fit
+   */
+  boolean add(MessageBatch batch, boolean evicts) {
+    if (nextWaiting(batch.baseOffset()) >= batch.endOffset()
+        || byOffset.containsKey(batch.baseOffset())) {
+      return true;
+    }
+    Entry entry = new Entry(batch);
+    while (evicts && bytes > 0 && !fits(entry.heapBytes())) {
+      remove(leastRecent());
+    }
+    if (!fits(entry.heapBytes())) {
+      return false;
+    }
+    entry.usedMillis = NodeClock.millis();
+    byOffset.put(batch.baseOffset(), entry);
+    byUse.put(batch.baseOffset(), entry);
+    count(entry.heapBytes());
+    return true;
+  }
+
+  private boolean fits(long more) {
+    long eighths = bytes < SMALL_BYTES ? 7 : 6;
+    return BUDGET.bytes() + more <= BUDGET.bytesMax() / 8 * eighths;
+  }
+
+  /** Evicts the batches that are finished or idle, and all if other channels need the memory. */
+  void trim(long ackFloor, long now) {
+    nowMillis = now;
+    while (bytes > 0 && byOffset.firstEntry().getValue().batch.endOffset() <= ackFloor) {
+      remove(byOffset.firstEntry().getValue());
+    }
+    while (bytes > 0 && (leastRecent().usedMillis < now - IDLE_MILLIS_MAX || BUDGET.isExceeded())) {
+      remove(leastRecent());
+    }
+  }
+
+  boolean isEmpty() {
+    return bytes == 0;
+  }
+
+  /** When {@link #trim} must be called again, in epoch milliseconds. */
+  long nextCheckMillis() {
+    return bytes == 0 ? Long.MAX_VALUE : nowMillis + CHECK_MILLIS;
+  }
+
+  void clear() {
+    byOffset.clear();
+    count(-bytes);
+  }
+
+  private Entry leastRecent() {
+    return byUse.values().iterator().next();
+  }
+
+  private void remove(Entry entry) {
+    byOffset.remove(entry.batch.baseOffset());
+    byUse.remove(entry.batch.baseOffset());
+    count(-entry.heapBytes());
+  }
+
+  private void count(long more) {
+    bytes += more;
+    countedBytes = BUDGET.recountChannel(countedBytes, bytes);
+    if (bytes == 0) {
+      byUse = leastRecentFirst(); // its table never shrinks
+    }
+  }
+}

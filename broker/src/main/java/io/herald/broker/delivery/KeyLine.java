@@ -1,0 +1,87 @@
+package io.herald.broker.delivery;
+
+import java.util.Arrays;
+import java.util.function.LongPredicate;
+
+/**
+ * The messages of one key: the active one, and a first-in, first-out queue of those that wait for
+ * it. Each offset is stored as its distance from the previous one, in a zigzag varint of one to
+ * three bytes as a rule.
+ */
+final class KeyLine {
+  private static final byte[] EMPTY = {};
+  private static final int VARINT_BYTES_MAX = 10;
+
+  final long hash;
+  long active;
+  boolean isFinished; // the active message is finished, but that is not stored yet
+  boolean isAwaited; // it is finished, and another message waits
+  private byte[] bytes = EMPTY;
+  private int head;
+  private int tail;
+  private int size;
+  private long removed; // the offset before the first one
+  private long added; // the last offset
+
+  KeyLine(long hash, long active) {
+    this.hash = hash;
+    this.active = active;
+    removed = active;
+    added = active;
+  }
+
+  /** The number of offsets in the queue. */
+  int size() {
+    return size;
+  }
+
+  int queueBytes() {
+    return bytes.length;
+  }
+
+  void add(long offset) {
+    if (tail + VARINT_BYTES_MAX > bytes.length) {
+      resize();
+    }
+    long distance = offset - added;
+    long rest = (distance << 1) ^ (distance >> 63);
+    for (; (rest & ~0x7FL) != 0; rest >>>= 7) {
+      bytes[tail++] = (byte) (rest | 0x80);
+    }
+    bytes[tail++] = (byte) rest;
+    added = offset;
+    size++;
+  }
+
+  /** Removes the first offset; the queue must not be empty. */
+  long remove() {
+    long zigzag = 0;
+    byte next = -1;
+    for (int shift = 0; next < 0; shift += 7) {
+      next = bytes[head++];
+      zigzag |= (next & 0x7FL) << shift;
+    }
+    removed += (zigzag >>> 1) ^ -(zigzag & 1);
+    size--;
+    if (UnfinishedMessages.isSparse(tail - head, bytes.length)) {
+      resize();
+    }
+    return removed;
+  }
+
+  void retain(LongPredicate isWanted) {
+    for (int left = size; left > 0; left--) {
+      long offset = remove();
+      if (isWanted.test(offset)) {
+        add(offset);
+      }
+    }
+  }
+
+  private void resize() {
+    int used = tail - head;
+    bytes = Arrays.copyOfRange(bytes, head, tail + used / 4 + 2 * VARINT_BYTES_MAX);
+    head = 0;
+    tail = used;
+  }
+}

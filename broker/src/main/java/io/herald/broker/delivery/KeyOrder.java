@@ -1,0 +1,625 @@
+package io.herald.broker.delivery;
+
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.BLOCKED;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_FOR_KEY;
+
+import io.herald.broker.delivery.LedgerView.KeyQueue;
+import io.herald.broker.delivery.LedgerView.Ordering;
+import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.CursorState.PendingMessages;
+import io.herald.persistence.cursor.OffsetRanges;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.function.LongUnaryOperator;
+import java.util.stream.LongStream;
+
+/**
+ * Delivers the messages of each key one at a time, in offset order (decision 48). A key has one
+ * <em>active</em> message, which the ledger treats like any other. The rest wait in the key's
+ * queue, without a slot. When the active message is finished, the next one gets a slot and joins
+ * the waiting messages that were never delivered.
+ *
+ * <pre>
+ *           key is free              finished              stored
+ *   unread -------------&gt; active -------------&gt; finished --------&gt; key is released
+ *      |                    ^                                           |
+ *      +--&gt; waiting for key +-------------------------------------------+
+ * </pre>
+ *
+ * <p>The cursor stores no keys. After recovery or a change of the setting, the keys of all
+ * unfinished messages are <em>unknown</em>: the channel rereads them in offset order ({@link
+ * #unknown}, {@link #learn}), and neither they nor unread messages are delivered before that. Such
+ * messages may already have a slot, which they keep while they wait for their key.
+ */
+public final class KeyOrder {
+  /** The hash of a message that has no key and is therefore unordered. */
+  public static final long NO_KEY = 0;
+
+  /** This many messages may wait even if other channels have used up the memory for read-ahead. */
+  static final int WAITING_MIN = 4096;
+
+  /** Limits the time to relearn the keys, regardless of the heap size. */
+  static final int WAITING_MAX = 16_000_000;
+
+  /** Learning pauses while this many messages are ready, because each of them has a slot. */
+  private static final int READY_MAX = 32_768;
+
+  /** With this many finished keys, a flush is worthwhile just to release their memory. */
+  private static final int UNSTORED_MAX = 4096;
+
+  /** Beyond this many released keys, recovered messages count as never delivered. */
+  static final int PASSED_MAX = 65_536;
+
+  private static final int HASH_BYTES = 64;
+
+  private static final Comparator<KeyQueue> BUSIEST_LAST =
+      Comparator.comparing(KeyQueue::isBlocked)
+          .thenComparingLong(KeyQueue::waiting)
+          .thenComparingLong(key -> -key.activeOffset());
+
+  private final ChannelLedger ledger;
+  private final UnfinishedMessages messages;
+  private final Redeliveries redeliveries;
+  private final CursorChanges changes;
+  final OffsetSet waiting = new OffsetSet(); // unfinished messages without a slot
+  private final OffsetSet unknown = new OffsetSet();
+  private final KeyTable keys = new KeyTable(waiting);
+  private List<KeyLine> unstored = new ArrayList<>(); // finished since the last flush began
+  private List<KeyLine> storing = new ArrayList<>(); // finished in the flush in progress
+  private int awaited; // keys in these two lists that have a waiting message
+  private Order rule;
+  private boolean isOn;
+  private LongUnaryOperator hashes = offset -> 1;
+  private boolean hasMemory = true;
+  private long stoppedAt = -1; // the unread message that could not wait; -1 = none
+
+  /** While learning after recovery: the keys that were released meanwhile. Otherwise null. */
+  private Set<Long> passed;
+
+  /** Creates an instance. Uses only ledger components that have already been initialized. */
+  KeyOrder(ChannelLedger ledger, Order rule) {
+    this.ledger = ledger;
+    this.messages = ledger.messages;
+    this.redeliveries = ledger.redeliveries;
+    this.changes = ledger.changes;
+    apply(rule);
+  }
+
+  // ---- settings
+
+  /**
+   * Sets the function that returns the hash of a message's key, or {@link #NO_KEY}. It is called
+   * only for a message that is being offered or admitted. By default, all have the same key.
+   */
+  public void hashes(LongUnaryOperator ofOffset) {
+    hashes = ofOffset;
+  }
+
+  /** Changes the order. Messages in flight are not recalled, even if they share a key. */
+  public void configure(Order next) {
+    boolean areKeysChanged = !next.by().equals(rule.by());
+    apply(next);
+    if (areKeysChanged) {
+      forgetKeys();
+      markUnknown();
+    }
+    if (!blocksOnFailure()) {
+      LongStream.of(blocked(Integer.MAX_VALUE)).forEach(ledger.deadLetters::unblock);
+    }
+  }
+
+  private void apply(Order next) {
+    rule = next;
+    isOn = next.by().isSet();
+    redeliveries.isOrdered = isOn;
+  }
+
+  /** Whether the channel is ordered. */
+  public boolean isOn() {
+    return isOn;
+  }
+
+  private boolean blocksOnFailure() {
+    return isOn && rule.blocksOnFailure();
+  }
+
+  /** Sets whether the node has memory for more messages to wait. */
+  public void limitMemory(boolean hasRoom) {
+    hasMemory = hasRoom;
+  }
+
+  long heapBytes() {
+    return waiting.heapBytes()
+        + (long) OffsetRanges.RANGE_BYTES * waiting.runs()
+        + unknown.heapBytes()
+        + keys.heapBytes()
+        + (passed == null ? 0 : (long) HASH_BYTES * passed.size());
+  }
+
+  // ---- new messages
+
+  long hash(long offset) {
+    return isOn ? hashes.applyAsLong(offset) : NO_KEY;
+  }
+
+  boolean isTaken(long hash) {
+    return hash != NO_KEY && keys.withHash(hash) != null;
+  }
+
+  /** Makes the next unread message the active one of a key that is not taken. */
+  void take(long hash) {
+    if (hash != NO_KEY) {
+      keys.add(hash, messages.end());
+    }
+  }
+
+  /** Undoes {@link #take}, because no consumer accepted the message. */
+  void untake() {
+    KeyLine key = keys.forget(messages.end());
+    if (key != null) {
+      keys.advance(key);
+    }
+  }
+
+  /**
+   * Accepts the next unread message, which has a key but cannot be delivered now. If its key is not
+   * taken, it becomes the active message, and the caller must give it a slot.
+   *
+   * @return false if reading must stop at this message
+   */
+  boolean accept(long hash) {
+    KeyLine key = keys.withHash(hash);
+    long offset = messages.end();
+    if (!hasRoom() && (key != null || rule.readsAhead())) {
+      stoppedAt = offset;
+      return false;
+    } else if (key == null) {
+      take(hash);
+    } else {
+      enqueue(key, offset, false);
+      waiting.add(offset);
+      messages.append(1, FINISHED, 0, -1, 0, 0);
+    }
+    return true;
+  }
+
+  private void enqueue(KeyLine key, long offset, boolean hasSlot) {
+    keys.enqueue(key, offset, hasSlot);
+    if (key.isFinished && !key.isAwaited) {
+      key.isAwaited = true;
+      awaited++;
+    }
+  }
+
+  private boolean hasRoom() {
+    MemoryPressure pressure = redeliveries.pressure;
+    if (!rule.readsAhead()
+        || waiting.size() >= WAITING_MAX
+        || (long) waiting.runs() + messages.count() >= CursorState.RANGES_MAX) {
+      return false;
+    }
+    return (hasMemory && pressure == MemoryPressure.NONE)
+        || waiting.size() + redeliveries.untriedDeferred()
+            < Math.min(WAITING_MIN, pressure.activeMax);
+  }
+
+  /** Whether unread messages cannot be delivered now, even if a consumer is ready. */
+  public boolean stopsReading() {
+    return holdsUnread() || isStopped();
+  }
+
+  /**
+   * Whether all unread messages must wait: until the keys of earlier ones are known, or until a
+   * slow or failing store has released the memory of the finished keys.
+   */
+  boolean holdsUnread() {
+    return isLearning() || (!hasMemory && unstored.size() + storing.size() > UNSTORED_MAX);
+  }
+
+  private boolean isStopped() {
+    return stoppedAt == messages.end() && !hasRoom();
+  }
+
+  /** Whether reading has stopped because too many messages wait for their keys. */
+  public boolean isLimitReached() {
+    return isOn && rule.readsAhead() && isStopped();
+  }
+
+  /**
+   * The capacity that unread messages must leave to older ones. Without it, a channel would read
+   * its whole backlog into the queues while the keys wait for a flush.
+   */
+  int reserved() {
+    return isOn ? awaited + redeliveries.untriedQueued() : 0;
+  }
+
+  // ---- messages with a slot
+
+  /** Whether a fetched message may be delivered. If not, it now waits for its key. */
+  boolean admits(long offset, int slot) {
+    if (!isOn) {
+      return true;
+    }
+    if (!unknown.contains(offset)) {
+      KeyLine key = keys.of(offset);
+      long hash = key == null ? hash(offset) : NO_KEY;
+      // Only a message that was parked before the setting changed has a key that is not listed.
+      key = hash == NO_KEY ? key : join(hash, offset, true);
+      if (key == null || key.active == offset) {
+        return true;
+      }
+    }
+    messages.state(slot, WAITING_FOR_KEY);
+    return false;
+  }
+
+  private KeyLine join(long hash, long offset, boolean hasSlot) {
+    KeyLine key = keys.withHash(hash);
+    if (key == null) {
+      return keys.add(hash, offset);
+    }
+    enqueue(key, offset, hasSlot);
+    return key;
+  }
+
+  /** Whether other messages may have to wait for this one, which has a slot. */
+  boolean isOrdered(long offset) {
+    return isOn && (keys.of(offset) != null || unknown.contains(offset));
+  }
+
+  /** Whether this message is blocked instead of dead-lettered. */
+  boolean blocks(long offset) {
+    return blocksOnFailure() && isOrdered(offset);
+  }
+
+  /** Records that a message with a slot was finished in any way. */
+  void finished(long offset) {
+    if (isOn) {
+      finished(offset, rule.waitsForFlush());
+    }
+  }
+
+  /**
+   * Releases the key of a message that expires without having been delivered. Waiting for a flush
+   * could keep a busy key from ever reaching a message that has not expired.
+   */
+  void expiresUndelivered(long offset) {
+    if (isOn) {
+      finished(offset, false);
+    }
+  }
+
+  private void finished(long offset, boolean waitsForFlush) {
+    KeyLine key = keys.forget(offset);
+    if (key == null) {
+      return;
+    } else if (key.active != offset) {
+      keys.wentStale(1);
+    } else if (waitsForFlush) {
+      key.isFinished = true;
+      key.isAwaited = key.size() > 0;
+      awaited += key.isAwaited ? 1 : 0;
+      unstored.add(key);
+    } else if (advance(key)) {
+      release(new long[] {key.active}, 0);
+    }
+  }
+
+  private boolean advance(KeyLine key) {
+    awaited -= key.isAwaited ? 1 : 0;
+    key.isAwaited = false;
+    key.isFinished = false;
+    if (keys.advance(key)) {
+      return true;
+    }
+    stoppedAt = -1;
+    if (passed != null) {
+      passed.add(key.hash);
+      passed = passed.size() > PASSED_MAX ? null : passed;
+    }
+    return false;
+  }
+
+  /** Lets messages be delivered that have waited for their keys; the offsets must be ascending. */
+  private void release(long[] offsets, int attempts) {
+    long[] slotless = new long[offsets.length];
+    int count = 0;
+    for (long offset : offsets) {
+      if (waiting.remove(offset)) {
+        slotless[count++] = offset;
+      } else if (messages.state(messages.find(offset)) == WAITING_FOR_KEY) {
+        redeliveries.resume(offset);
+      }
+    }
+    messages.insert(slotless, count);
+    for (int n = 0; n < count; n++) {
+      redeliveries.release(slotless[n], attempts);
+      changes.changed(slotless[n]);
+    }
+  }
+
+  // ---- flushes
+
+  /** Whether keys wait for the next flush. */
+  boolean hasUnstored() {
+    return !unstored.isEmpty();
+  }
+
+  /** Whether keys wait for the flush that has begun. */
+  boolean isStoring() {
+    return !storing.isEmpty();
+  }
+
+  /** Whether the next flush should start without the usual delay. */
+  public boolean isFlushAwaited() {
+    return hasUnstored() && (awaited > 0 || isStopped() || unstored.size() > UNSTORED_MAX);
+  }
+
+  /** Whether the end of a flush will make messages deliverable. */
+  public boolean isAboutToRelease() {
+    return awaited > 0 || (isStopped() && !(unstored.isEmpty() && storing.isEmpty()));
+  }
+
+  /** Records the start of a flush that includes all finished messages. */
+  void flushBegan() {
+    keys.shrink();
+    if (hasUnstored()) {
+      storing = unstored;
+      unstored = new ArrayList<>();
+    }
+  }
+
+  void flushFailed() {
+    unstored.addAll(storing);
+    storing = new ArrayList<>();
+  }
+
+  void flushConfirmed() {
+    if (storing.isEmpty()) {
+      return;
+    }
+    LongStream.Builder next = LongStream.builder();
+    for (KeyLine key : storing) {
+      if (advance(key)) {
+        next.add(key.active);
+      }
+    }
+    storing = new ArrayList<>();
+    release(next.build().sorted().toArray(), 0);
+  }
+
+  // ---- learning keys
+
+  /** Completes recovery, which has added the messages without a slot to {@link #waiting}. */
+  void recovered() {
+    markUnknown();
+    passed = isLearning() ? new HashSet<>() : null;
+  }
+
+  private void markUnknown() {
+    if (!isOn && waitingCount() == 0) {
+      return;
+    }
+    long[] next = {0};
+    messages.forEach(
+        (offset, slots, index) -> {
+          waiting.forEach(next[0], offset, unknown::add);
+          unknown.add(offset);
+          next[0] = offset;
+        });
+    waiting.forEach(next[0], Long.MAX_VALUE, unknown::add);
+  }
+
+  private void forgetKeys() {
+    keys.clear();
+    unknown.clear();
+    unstored = new ArrayList<>();
+    storing = new ArrayList<>();
+    awaited = 0;
+    stoppedAt = -1;
+    passed = null;
+  }
+
+  boolean isLearning() {
+    return !unknown.isEmpty();
+  }
+
+  /** Up to {@code max} messages whose keys must be learned next, in ascending order. */
+  public long[] unknown(int max) {
+    return isLearning()
+            && redeliveries.waiting() < Math.min(READY_MAX, redeliveries.pressure.activeMax)
+        ? unknown.from(0, max)
+        : Redeliveries.NOTHING;
+  }
+
+  /**
+   * Records the keys of the first {@code count} messages that {@link #unknown} returned. Must not
+   * be called if the source of the keys has changed since then.
+   *
+   * @param keyHashes {@link #NO_KEY} also for messages that are missing or for another channel
+   */
+  public void learn(long[] offsets, long[] keyHashes, int count) {
+    LongStream.Builder delivered = LongStream.builder();
+    LongStream.Builder untried = LongStream.builder();
+    for (int n = 0; n < count; n++) {
+      long offset = offsets[n];
+      long hash = keyHashes[n];
+      byte state = messages.state(messages.find(offset));
+      if (!unknown.remove(offset)) {
+        continue;
+      } else if (state == FINISHED && !waiting.contains(offset)) {
+        if (hash != NO_KEY && !isTaken(hash)) { // finished meanwhile, and possibly not stored yet
+          keys.add(hash, offset);
+          finished(offset);
+        }
+        continue;
+      }
+      if (hash == NO_KEY || join(hash, offset, state != FINISHED).active == offset) {
+        // Before a crash, only the first message of each key can have been delivered.
+        (passed != null && !passed.contains(hash) ? delivered : untried).add(offset);
+      }
+      if (hash == NO_KEY && state == BLOCKED) {
+        ledger.deadLetters.unblock(offset);
+      }
+    }
+    release(delivered.build().toArray(), PendingMessages.DEFAULT_ATTEMPTS);
+    release(untried.build().toArray(), 0);
+    passed = isLearning() ? passed : null;
+  }
+
+  // ---- removing
+
+  /**
+   * Up to {@code max} offsets at or after {@code from}, in ascending order, of messages that are
+   * blocked or wait for their key. Only {@link #expire} checks their age.
+   */
+  public long[] stalled(long from, int max) {
+    LongStream.Builder slotted = LongStream.builder();
+    if (messages.count(BLOCKED) + messages.count(WAITING_FOR_KEY) > 0) {
+      messages.forEach(
+          (offset, slots, index) -> {
+            if (offset >= from && isStalled(slots.state[index])) {
+              slotted.add(offset);
+            }
+          });
+    }
+    return lowest(slotted.build(), waiting.from(from, max), max);
+  }
+
+  private static long[] lowest(LongStream some, long[] others, int max) {
+    return LongStream.concat(some, LongStream.of(others)).sorted().limit(max).toArray();
+  }
+
+  private static boolean isStalled(byte state) {
+    return state == BLOCKED || state == WAITING_FOR_KEY;
+  }
+
+  /**
+   * Expires a message that {@link #stalled} returned, if it is too old and still stalled.
+   *
+   * @param bornMillis when it was published or, if it was deferred, when it was due
+   */
+  public boolean expire(long offset, long bornMillis, long nowMillis) {
+    boolean isExpired = isExpired(bornMillis, nowMillis) && lose(offset);
+    if (isExpired) {
+      changes.expired(offset, offset + 1);
+    }
+    return isExpired;
+  }
+
+  /** Whether a message of this age is past the TTL. */
+  public boolean isExpired(long bornMillis, long nowMillis) {
+    return ledger.newMessages.isExpired(bornMillis, nowMillis);
+  }
+
+  /** Finishes a message that {@link #stalled} returned, if it is still stalled. */
+  public boolean lose(long offset) {
+    return drop(offset)
+        || (isStalled(messages.state(messages.find(offset))) && ledger.drop(offset));
+  }
+
+  /** Finishes a message if it waits without a slot. */
+  boolean drop(long offset) {
+    if (!waiting.remove(offset)) {
+      return false;
+    }
+    changes.finished(offset, offset + 1);
+    keys.wentStale(1);
+    return true;
+  }
+
+  /** Finishes all messages that wait without a slot, because the channel skips its backlog. */
+  public void skipWaiting() {
+    int count = waiting.size();
+    if (count > 0) {
+      waiting.forEach(0, Long.MAX_VALUE, offset -> changes.finished(offset, offset + 1));
+      waiting.clear();
+      keys.wentStale(count);
+    }
+  }
+
+  /** Drops the messages below an offset; call this while they still have their slots. */
+  void removeBelow(long floor) {
+    int before = waiting.size();
+    waiting.removeBelow(floor);
+    unknown.removeBelow(floor);
+    passed = isLearning() ? passed : null;
+    keys.wentStale((long) before - waiting.size());
+    if (isOn) {
+      // Queued messages go first, or they would become active.
+      LongStream.Builder active = LongStream.builder();
+      messages.forEach(
+          (offset, slots, index) -> {
+            KeyLine key = offset < floor ? keys.of(offset) : null;
+            if (key != null && key.active == offset) {
+              active.add(offset);
+            } else if (key != null) {
+              finished(offset);
+            }
+          });
+      active.build().forEach(this::finished);
+    }
+  }
+
+  /** Drops all messages, because the channel restarts at another offset. */
+  void restarted() {
+    waiting.clear();
+    forgetKeys();
+  }
+
+  // ---- inspection
+
+  /** The number of messages that wait for their key. */
+  int waitingCount() {
+    return waiting.size() + messages.count(WAITING_FOR_KEY);
+  }
+
+  /** The number of messages that are blocked or wait for their key. */
+  public int stalledCount() {
+    return waitingCount() + messages.count(BLOCKED);
+  }
+
+  /**
+   * The first offset at or after this one that will be fetched when its key is released;
+   * Long.MAX_VALUE if there is none.
+   */
+  public long nextWaiting(long from) {
+    return waiting.isEmpty() ? Long.MAX_VALUE : waiting.next(from);
+  }
+
+  long[] firstWaiting(int max) {
+    long[] slotted =
+        messages.first(Math.min(max, messages.count(WAITING_FOR_KEY)), WAITING_FOR_KEY);
+    return lowest(LongStream.of(slotted), waiting.from(0, max), Math.max(0, max));
+  }
+
+  long[] blocked(int max) {
+    return messages.first(Math.min(max, messages.count(BLOCKED)), BLOCKED);
+  }
+
+  Ordering totals() {
+    int idle = unstored.size() + storing.size() - awaited;
+    return new Ordering(
+        keys.size() - idle, waitingCount(), messages.count(BLOCKED), isLimitReached());
+  }
+
+  List<KeyQueue> busiest(int max) {
+    keys.purge();
+    PriorityQueue<KeyQueue> busiest = new PriorityQueue<>(BUSIEST_LAST);
+    for (KeyLine key : keys.all()) {
+      if (!key.isFinished || key.size() > 0) {
+        boolean isBlocked = messages.state(messages.find(key.active)) == BLOCKED;
+        busiest.add(new KeyQueue(key.active, key.size(), isBlocked));
+      }
+      if (busiest.size() > Math.max(0, max)) {
+        busiest.remove();
+      }
+    }
+    return busiest.stream().sorted(BUSIEST_LAST.reversed()).toList();
+  }
+}

@@ -1,0 +1,135 @@
+package io.herald.broker.delivery;
+
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * The keys that have unfinished messages. It finds a key by its hash, or by any of its messages
+ * that has a slot.
+ *
+ * <p>A waiting message that expires or is dropped leaves a stale entry in its key's queue, because
+ * finding the entry would require a search. Stale entries are skipped, and purged once they
+ * outnumber the others.
+ */
+final class KeyTable {
+  /** Heap size of a key, including its entries in both maps. */
+  private static final int KEY_BYTES = 144;
+
+  private static final int OFFSET_BYTES = 64;
+
+  private final OffsetSet waiting; // the queued messages that have no slot
+  private Map<Long, KeyLine> byHash = new HashMap<>();
+  private Map<Long, KeyLine> byOffset = new HashMap<>();
+  private int sizeMax; // since the maps were allocated
+  private long queueBytes;
+  private long stale; // an upper bound
+
+  KeyTable(OffsetSet waiting) {
+    this.waiting = waiting;
+  }
+
+  int size() {
+    return byHash.size();
+  }
+
+  Collection<KeyLine> all() {
+    return byHash.values();
+  }
+
+  long heapBytes() {
+    return (long) KEY_BYTES * byHash.size() + (long) OFFSET_BYTES * byOffset.size() + queueBytes;
+  }
+
+  /** The key with this hash, or null. */
+  KeyLine withHash(long hash) {
+    return byHash.get(hash);
+  }
+
+  /** The key of a message that has a slot, or null. */
+  KeyLine of(long offset) {
+    return byOffset.get(offset);
+  }
+
+  /** Adds a key with its active message. */
+  KeyLine add(long hash, long offset) {
+    KeyLine key = new KeyLine(hash, offset);
+    byHash.put(hash, key);
+    byOffset.put(offset, key);
+    sizeMax = Math.max(sizeMax, byHash.size());
+    return key;
+  }
+
+  /** Adds a message to the end of a key's queue. */
+  void enqueue(KeyLine key, long offset, boolean hasSlot) {
+    queueBytes -= key.queueBytes();
+    key.add(offset);
+    queueBytes += key.queueBytes();
+    if (hasSlot) {
+      byOffset.put(offset, key);
+    }
+  }
+
+  /** Removes a message that had a slot; returns its key, or null if it had none. */
+  KeyLine forget(long offset) {
+    return byOffset.remove(offset);
+  }
+
+  /** Makes a key's next message the active one; removes the key and returns false if none waits. */
+  boolean advance(KeyLine key) {
+    queueBytes -= key.queueBytes();
+    while (key.size() > 0) {
+      long next = key.remove();
+      if (stale == 0 || isQueued(next)) {
+        key.active = next;
+        byOffset.put(next, key);
+        queueBytes += key.queueBytes();
+        return true;
+      }
+      stale--;
+    }
+    byHash.remove(key.hash);
+    return false;
+  }
+
+  private boolean isQueued(long offset) {
+    return waiting.contains(offset) || byOffset.containsKey(offset);
+  }
+
+  /** Records that queued messages were finished. */
+  void wentStale(long count) {
+    stale += count;
+    if (stale > (long) waiting.size() + byHash.size()) {
+      purge();
+    }
+  }
+
+  /** Removes the stale entries, so that the sizes of the queues are exact. */
+  void purge() {
+    if (stale > 0) {
+      stale = 0;
+      queueBytes = 0;
+      for (KeyLine key : all()) {
+        key.retain(this::isQueued);
+        queueBytes += key.queueBytes();
+      }
+    }
+  }
+
+  /** Releases the hash tables if they are mostly empty. */
+  void shrink() {
+    if (sizeMax > 4096 && byHash.size() < sizeMax / 16) {
+      byHash = new HashMap<>(byHash);
+      byOffset = new HashMap<>(byOffset);
+      sizeMax = byHash.size();
+    }
+  }
+
+  void clear() {
+    byHash = new HashMap<>();
+    byOffset = new HashMap<>();
+    sizeMax = 0;
+    queueBytes = 0;
+    stale = 0;
+  }
+}

@@ -1,0 +1,23 @@
+package io.herald.broker.delivery;
+
+import io.herald.config.OrderBy;
+
+/**
+ * How a channel orders its messages.
+ *
+ * @param by the source of the keys
+ * @param waitsForFlush whether a key's next message waits until the previous one is stored as
+ *     finished, so that a crash can repeat only the last message of a key
+ * @param blocksOnFailure whether a message with a key is blocked instead of dead-lettered
+ */
+public record Order(OrderBy by, boolean waitsForFlush, boolean blocksOnFailure) {
+  public static final Order NONE = new Order(OrderBy.NONE, false, false);
+
+  /** The default of an ordered topic's channels. */
+  public static final Order PARTITION = new Order(OrderBy.PARTITION, false, false);
+
+  /** Whether reading past a waiting message can find one with another key. */
+  boolean readsAhead() {
+    return by.kind() != OrderBy.Kind.PARTITION;
+  }
+}

@@ -1,0 +1,129 @@
+package io.herald.broker.inspect;
+
+import io.herald.broker.channel.OrderingKeys;
+import io.herald.broker.delivery.LedgerView;
+import io.herald.broker.delivery.LedgerView.KeyQueue;
+import io.herald.broker.delivery.LedgerView.Ordering;
+import io.herald.broker.request.ChannelAccess;
+import io.herald.broker.request.PartitionAccess;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Lists the busiest keys of an ordered channel; returns {@link KeysListed}. The ledger has only the
+ * hashes of keys, so this reads each key's active message.
+ *
+ * @param partition the partition index, or {@link PartitionRequest#ALL}
+ * @param limit maximum number of keys per partition, 0 to {@value #LIMIT_MAX}
+ */
+public record ListKeys(int partition, ChannelName channel, int limit)
+    implements MessageQuery, Retryable {
+  public static final int LIMIT_MAX = 100;
+
+  /**
+   * The keys of a channel on one partition.
+   *
+   * @param orderBy the effective {@code order-by} setting; empty if the channel is not ordered
+   * @param keys first the key that causes the limit, then blocked keys, then the longest queues
+   */
+  public record KeysListed(String orderBy, Ordering totals, List<BusyKey> keys)
+      implements MessageQuery.Messages {
+    @Override
+    public boolean mayHaveMore() {
+      return totals.activeKeys() > keys.size();
+    }
+
+    @Override
+    public long shownBytes() {
+      return keys.stream().mapToLong(key -> 200L + key.key.length() + key.reason.length()).sum();
+    }
+  }
+
+  /**
+   * A key and the message that its other messages wait for.
+   *
+   * @param key empty if the channel is ordered by partition, or the message is no longer stored
+   * @param waiting number of later messages that the channel has read
+   * @param isAtLimit whether this is the longest queue of a partition that has reached the limit
+   * @param reason why the message last failed; empty if it has not, or if that is not known
+   */
+  public record BusyKey(
+      String key, long waiting, boolean isAtLimit, long id, ChannelTrace trace, String reason) {
+    private BusyKey named(String text) {
+      return new BusyKey(text, waiting, isAtLimit, id, trace, reason);
+    }
+  }
+
+  @Override
+  public int bodyBytesMax() {
+    return 0;
+  }
+
+  @Override
+  public ListKeys narrowed(int index, int messagesMax) {
+    return new ListKeys(index, channel, messagesMax);
+  }
+
+  @Override
+  public void handle(PartitionAccess access, ReplyTarget replyTo) {
+    int index = access.id().index();
+    String orderBy = access.orderBy(channel).toString();
+    access.when(
+        access.<KeysListed>visit(
+            channel, replyTo, (inChannel, seen) -> seen.complete(list(index, orderBy, inChannel))),
+        replyTo,
+        listed -> name(access, listed, replyTo));
+  }
+
+  private KeysListed list(int index, String orderBy, ChannelAccess access) {
+    LedgerView ledger = access.ledger().view();
+    Ordering totals = ledger.ordering();
+    if (limit == 0) {
+      return new KeysListed(orderBy, totals, List.of());
+    }
+    ChannelView view = new ChannelView(channel, access);
+    Optional<KeyQueue> atLimit = totals.isLimitReached() ? ledger.longestQueue() : Optional.empty();
+    return new KeysListed(
+        orderBy,
+        totals,
+        Stream.concat(atLimit.stream(), ledger.busiestKeys(limit).stream())
+            .distinct()
+            .limit(limit)
+            .map(
+                queue ->
+                    new BusyKey(
+                        "",
+                        queue.waiting(),
+                        atLimit.equals(Optional.of(queue)),
+                        MessageId.of(index, queue.activeOffset()),
+                        view.trace(queue.activeOffset()),
+                        ledger.failureReason(queue.activeOffset())))
+            .toList());
+  }
+
+  private void name(PartitionAccess access, KeysListed listed, ReplyTarget replyTo) {
+    long[] offsets =
+        listed.keys().stream().mapToLong(key -> MessageId.offset(key.id())).sorted().toArray();
+    OrderingKeys keys = OrderingKeys.of(access.orderBy(channel));
+    Map<Long, String> texts = new HashMap<>();
+    new MessageReader(access, offsets, 0, Long.MAX_VALUE)
+        .visiting((batch, offset) -> texts.put(offset, keys.text(batch, offset)))
+        .read(
+            replyTo,
+            read -> {
+              List<BusyKey> named =
+                  listed.keys().stream()
+                      .map(key -> key.named(texts.getOrDefault(MessageId.offset(key.id()), "")))
+                      .toList();
+              replyTo.answer(new KeysListed(listed.orderBy(), listed.totals(), named));
+            });
+  }
+}

@@ -1,0 +1,224 @@
+package io.herald.broker.redrive;
+
+import static io.herald.protocol.deadletter.DeadLetterTopic.REDRIVE;
+
+import io.herald.broker.Broker;
+import io.herald.broker.inspect.StoredMessage;
+import io.herald.broker.redrive.ReadDeadLetters.DeadLettersRead;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.config.ChannelSettings;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.deadletter.DeadLetter;
+import io.herald.protocol.deadletter.DeadLetterTopic;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+
+/**
+ * One pass over the dead letters of a channel, partition by partition and oldest first. It holds
+ * only one round of messages in memory. It ignores dead letters that arrive after its start,
+ * because they may be messages that it has just redriven. Each instance runs once.
+ */
+public final class DeadLetterScan {
+  private static final int ROUND_MAX = 250;
+
+  /** A query reads at most 100,000 dead letters. */
+  private static final int QUERY_ROUNDS_MAX = 100_000 / ROUND_MAX;
+
+  private static final long QUERY_BYTES_MAX = 64 << 20;
+
+  /** Maximum number of lost messages that are reported. */
+  private static final int LOST_MAX = 1000;
+
+  /** Receives the dead letters that match, one call at a time. */
+  public interface Visitor {
+    /**
+     * Takes a dead letter.
+     *
+     * @param message the message in the dead-letter topic whose body is {@code letter}
+     * @return whether to continue
+     */
+    boolean take(DeadLetter letter, StoredMessage message);
+
+    /** Called after each round; the next one starts when the result completes. */
+    default CompletionStage<?> endRound(TopicName deadLetterTopic, int partition) {
+      return CompletableFuture.completedFuture(null);
+    }
+
+    /** Called before the first dead letter, with the partitions of the channel's own topic. */
+    default void begin(TopicSpec source) {}
+  }
+
+  /**
+   * The outcome of a scan.
+   *
+   * @param total number of unfinished messages in the dead-letter topic, from whichever channel
+   * @param left number of messages read but not selected
+   * @param lost IDs of dead letters that are missing from the log
+   * @param next the position at which another scan can continue, in the form of a message ID
+   * @param more whether the scan stopped before the end
+   */
+  public record Scanned(
+      TopicName deadLetterTopic, long total, long left, List<Long> lost, long next, boolean more) {}
+
+  private final Broker broker;
+  private final Executor executor;
+  private final TopicName topic;
+  private final ChannelName channel;
+  private final DeadLetterFilter filter;
+
+  private final SortedMap<Integer, Long> ends = new TreeMap<>(); // of the remaining partitions
+  private final List<Long> lost = new ArrayList<>();
+  private Visitor visitor;
+  private boolean isQuery;
+  private TopicName deadLetterTopic;
+  private long next;
+  private long total;
+  private long left;
+  private int rounds;
+  private long bytes;
+
+  /**
+   * Prepares a scan.
+   *
+   * @param executor parses the dead letters, which takes too long for an event loop
+   */
+  public DeadLetterScan(
+      Broker broker,
+      Executor executor,
+      TopicName topic,
+      ChannelName channel,
+      DeadLetterFilter filter) {
+    this.broker = broker;
+    this.executor = executor;
+    this.topic = topic;
+    this.channel = channel;
+    this.filter = filter;
+  }
+
+  /**
+   * Visits unfinished dead letters, and stops after reading 100,000 of them or 64 MiB.
+   *
+   * @param from 0, or {@link Scanned#next} of an earlier scan
+   */
+  public CompletionStage<Scanned> query(long from, Visitor receiver) {
+    isQuery = true;
+    next = from;
+    return run(receiver);
+  }
+
+  /** Visits all dead letters except those that a consumer has in flight or has deferred. */
+  CompletionStage<Scanned> run(Visitor receiver) {
+    visitor = receiver;
+    return broker
+        .ask(topic, new ShowConfig())
+        .thenCompose(answers -> locate(answers.as(ConfigShown.class).get(0)))
+        .thenCompose(this::begin);
+  }
+
+  /**
+   * Asks all partitions for their positions; there are none until the first dead letter has created
+   * the topic and then its channel.
+   */
+  private CompletionStage<SortedMap<Integer, DeadLettersRead>> locate(ConfigShown shown) {
+    if (!shown.channels().contains(channel)) {
+      throw BrokerException.noChannel();
+    }
+    visitor.begin(shown.spec());
+    ChannelSettings settings = ChannelSettings.of(shown.config().of(channel).byName());
+    deadLetterTopic = DeadLetterTopic.of(topic, channel, settings.deadLetterTopic());
+    return read(PartitionRequest.ALL, 0, 0)
+        .exceptionallyCompose(
+            failure -> {
+              Throwable cause = BrokerException.unwrap(failure);
+              return cause instanceof BrokerException refusal
+                      && (refusal.reason() == Reason.TOPIC_NOT_FOUND
+                          || refusal.reason() == Reason.CHANNEL_NOT_FOUND)
+                  ? CompletableFuture.completedFuture(new TreeMap<>())
+                  : CompletableFuture.failedFuture(cause);
+            });
+  }
+
+  private CompletionStage<SortedMap<Integer, DeadLettersRead>> read(
+      int partition, long from, int max) {
+    return broker
+        .ask(deadLetterTopic, new ReadDeadLetters(partition, REDRIVE, from, max, isQuery))
+        .thenApplyAsync(answers -> answers.as(DeadLettersRead.class), executor);
+  }
+
+  private CompletionStage<Scanned> begin(SortedMap<Integer, DeadLettersRead> positions) {
+    positions.forEach(
+        (partition, position) -> {
+          total += position.total();
+          if (partition >= MessageId.partition(next) && position.next() < position.end()) {
+            ends.put(partition, position.end());
+          }
+        });
+    return proceed(true);
+  }
+
+  private CompletionStage<Scanned> proceed(boolean isWanted) {
+    boolean isAtLimit = isQuery && (rounds >= QUERY_ROUNDS_MAX || bytes >= QUERY_BYTES_MAX);
+    if (ends.isEmpty() || !isWanted || isAtLimit) {
+      return CompletableFuture.completedFuture(
+          new Scanned(deadLetterTopic, total, left, lost, next, !ends.isEmpty()));
+    }
+    int partition = ends.firstKey();
+    long from = partition == MessageId.partition(next) ? MessageId.offset(next) : 0;
+    rounds++;
+    return read(partition, from, ROUND_MAX)
+        .thenCompose(answers -> onRead(partition, answers.get(partition)));
+  }
+
+  private CompletionStage<Scanned> onRead(int partition, DeadLettersRead read) {
+    boolean isWanted = true;
+    long end = Math.min(ends.get(partition), read.end());
+    long readTo = read.next();
+    for (StoredMessage message : read.messages()) {
+      if (!isWanted || MessageId.offset(message.id()) >= end) {
+        readTo = MessageId.offset(message.id());
+        break;
+      }
+      isWanted = offer(message);
+    }
+    for (long offset : read.lost()) {
+      if (offset < readTo && lost.size() < LOST_MAX) {
+        lost.add(MessageId.of(partition, offset));
+      }
+    }
+    next = MessageId.of(partition, readTo);
+    if (readTo >= end) {
+      ends.remove(partition);
+    }
+    boolean isStillWanted = isWanted;
+    return visitor.endRound(deadLetterTopic, partition).thenCompose(done -> proceed(isStillWanted));
+  }
+
+  private boolean offer(StoredMessage message) {
+    bytes += message.bodyBytes();
+    Optional<DeadLetter> letter =
+        message.deadLetter().filter(each -> isOwn(each) && filter.matches(each, message.id()));
+    if (letter.isEmpty()) {
+      left++;
+      return true;
+    }
+    return visitor.take(letter.get(), message);
+  }
+
+  /** Several channels may share a dead-letter topic. */
+  private boolean isOwn(DeadLetter letter) {
+    return letter.topic().equals(topic.value()) && letter.channel().equals(channel.value());
+  }
+}

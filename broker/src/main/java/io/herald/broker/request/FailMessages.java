@@ -1,0 +1,86 @@
+package io.herald.broker.request;
+
+import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.request.Change.SettleMessages.Settled;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Reports over HTTP why in-flight messages have failed. The reply is {@link Settled}.
+ *
+ * <pre>
+ *                    with a delay                         with {@link Settlement#NEVER}
+ *   polling client   requeues the message                 dead-letters the message
+ *   TCP consumer     attaches the reason to the delivery  dead-letters it; its FIN is ignored
+ * </pre>
+ *
+ * <p>The reply waits until the dead letters are stored. A FIN that follows the reply therefore
+ * cannot lose a message, even if it finishes a redelivery after a failover. Dead-lettering also
+ * succeeds for a message that is already dead-lettered.
+ *
+ * @param ids at least one message ID, all from one partition
+ * @param holder the token that a polling client received with the messages, or {@link
+ *     #TCP_CONSUMER}
+ * @param timestampNanos the expected timestamp of the first message, which distinguishes it from
+ *     messages with the same ID on other independent nodes; 0 = any
+ * @param delayMillis the redelivery delay, or {@link Settlement#NEVER}
+ * @param reason empty only with {@link Settlement#NEVER}
+ * @param isDeadLetterDenied whether the caller may not publish to the default dead-letter topic
+ */
+public record FailMessages(
+    ChannelName channel,
+    List<Long> ids,
+    long holder,
+    long timestampNanos,
+    long delayMillis,
+    String reason,
+    boolean isDeadLetterDenied)
+    implements ChannelRequest, Change {
+  /** Stands for whichever TCP consumer holds the message. No receipt contains this value. */
+  public static final long TCP_CONSUMER = -1;
+
+  public boolean isDead() {
+    return delayMillis == Settlement.NEVER;
+  }
+
+  @Override
+  public int partition() {
+    return MessageId.partition(ids.get(0));
+  }
+
+  @Override
+  public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+    if (timestampNanos == 0) {
+      partition.ask(this, replyTo);
+      return;
+    }
+    long offset = MessageId.offset(ids.get(0));
+    partition.when(
+        partition.read(offset),
+        replyTo,
+        batch -> {
+          if (batch.filter(found -> timestampOf(found, offset) == timestampNanos).isPresent()) {
+            partition.ask(this, replyTo);
+          } else {
+            replyTo.answer(new Settled(ids));
+          }
+        });
+  }
+
+  @Override
+  public void handle(ChannelAccess access, ReplyTarget replyTo) {
+    access.fail(this, offsets -> replyTo.answer(settled(Set.copyOf(offsets))), replyTo::refuse);
+  }
+
+  private static long timestampOf(MessageBatch batch, long offset) {
+    return MessageFrame.timestampNanos(batch.bytes(), batch.position(offset));
+  }
+
+  private Settled settled(Set<Long> offsets) {
+    return new Settled(ids.stream().filter(id -> !offsets.contains(MessageId.offset(id))).toList());
+  }
+}

@@ -1,0 +1,143 @@
+package io.herald.broker.shard;
+
+import akka.actor.typed.ActorRef;
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.partition.TopicPartition.Append;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/**
+ * Queues appends for a partition on another node. The number and total size of in-flight appends
+ * are limited, and the rest wait in order. Each append gets exactly one reply, either from the
+ * partition or when its deadline expires.
+ */
+final class AppendWindow {
+  private final RemoteSettings settings;
+  private final Consumer<Append> sender;
+  private final ActorRef<AppendReply> answers;
+  private final Map<Long, Outstanding> sent =
+      new LinkedHashMap<>(); // in flight, by token, oldest first
+  private final Deque<Outstanding> waiting = new ArrayDeque<>();
+  private long sentBytes;
+  private long lastToken;
+
+  /** The first token that the partition rejected. It writes none of the later appends. */
+  private long firstRejectedToken = Long.MAX_VALUE;
+
+  private record Outstanding(Append append, long deadlineNanos) {
+    int bytes() {
+      return append.sizeBytes();
+    }
+  }
+
+  /** The partition's replies to {@code answers} must be passed to {@link #answered}. */
+  AppendWindow(RemoteSettings settings, ActorRef<AppendReply> answers, Consumer<Append> sender) {
+    this.answers = answers;
+    this.settings = settings;
+    this.sender = sender;
+  }
+
+  /** Adds an append, which is sent immediately or after earlier ones complete. */
+  void add(Append append, long nowNanos) {
+    waiting.add(new Outstanding(append, nowNanos + settings.appendDeadline().toNanos()));
+    sendNext();
+  }
+
+  /** Handles a reply from the partition. Late replies are ignored. */
+  void answered(AppendReply reply) {
+    if (reply instanceof AppendReply.AllAppended all) {
+      all.replies().forEach(this::answered);
+      return;
+    }
+    Outstanding answered = sent.remove(reply.token());
+    if (answered == null) {
+      return;
+    }
+    sentBytes -= answered.bytes();
+    if (reply instanceof AppendReply.TopicGone) {
+      firstRejectedToken = Math.min(firstRejectedToken, reply.token());
+    }
+    answered.append().replyTo().tell(withToken(reply, answered.append().token()));
+    sendNext();
+  }
+
+  /**
+   * Fails appends that are past their deadline. Unsent appends are definitely not stored; for the
+   * others, the outcome is unknown.
+   */
+  void expire(long nowNanos, String reason) {
+    for (Iterator<Outstanding> oldest = sent.values().iterator(); oldest.hasNext(); ) {
+      Outstanding next = oldest.next();
+      if (nowNanos - next.deadlineNanos() < 0) {
+        break;
+      }
+      oldest.remove();
+      sentBytes -= next.bytes();
+      next.append().failWithUnknownOutcome(reason);
+    }
+    while (!waiting.isEmpty() && nowNanos - waiting.peek().deadlineNanos() >= 0) {
+      waiting.remove().append().refuse(reason); // it was never sent
+    }
+    sendNext();
+  }
+
+  /** Returns unsent appends to their publishers. */
+  void returnWaiting() {
+    waiting.forEach(each -> each.append().redirect());
+    waiting.clear();
+  }
+
+  /** Whether all appends have completed. */
+  boolean isEmpty() {
+    return sent.isEmpty() && waiting.isEmpty();
+  }
+
+  /**
+   * Called when the partition has stopped on that node. Appends that it cannot have written are
+   * returned, to be retried at its new location. For the others, the outcome is unknown, unless the
+   * topic has been deleted with whatever they stored.
+   */
+  void partitionGone(boolean isDeleted, String reason) {
+    sent.forEach(
+        (token, each) -> {
+          if (isDeleted || token > firstRejectedToken) {
+            each.append().redirect();
+          } else {
+            each.append().failWithUnknownOutcome(reason);
+          }
+        });
+    returnWaiting();
+    sent.clear();
+    sentBytes = 0;
+  }
+
+  private void sendNext() {
+    while (!waiting.isEmpty() && hasCapacityFor(waiting.peek().bytes())) {
+      Outstanding next = waiting.remove();
+      long token = ++lastToken;
+      sent.put(token, next);
+      sentBytes += next.bytes();
+      sender.accept(next.append().withReplyTo(token, answers));
+    }
+  }
+
+  private boolean hasCapacityFor(int bytes) {
+    return sent.isEmpty()
+        || (sent.size() < settings.windowCount() && sentBytes + bytes <= settings.windowBytes());
+  }
+
+  private static AppendReply withToken(AppendReply reply, long token) {
+    if (reply instanceof AppendReply.Appended appended) {
+      return new AppendReply.Appended(token, appended.firstId(), appended.isDuplicate());
+    } else if (reply instanceof AppendReply.Rejected rejected) {
+      return new AppendReply.Rejected(token, rejected.reason());
+    } else if (reply instanceof AppendReply.Unconfirmed unconfirmed) {
+      return new AppendReply.Unconfirmed(token, unconfirmed.reason());
+    }
+    return new AppendReply.TopicGone(token);
+  }
+}

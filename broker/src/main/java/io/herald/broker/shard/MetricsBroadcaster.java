@@ -1,0 +1,70 @@
+package io.herald.broker.shard;
+
+import akka.actor.Address;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.Props;
+import akka.actor.typed.javadsl.Behaviors;
+import io.herald.broker.stats.MetricsHistory;
+import io.herald.broker.stats.MetricsSample;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.config.NodeClock;
+import java.util.List;
+import java.util.function.Supplier;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Broadcasts this node's metrics every 10 s and stores those of the other nodes, so that a node's
+ * metrics history stays available while it is down. The messages are also used to detect {@link
+ * ClockSkew}.
+ */
+public final class MetricsBroadcaster {
+  private static final String NAME = "herald-history";
+
+  /**
+   * Maximum number of topics and channels per broadcast (20 KB), which is enough for most nodes.
+   */
+  private static final int NAMES_MAX = 1000;
+
+  private MetricsBroadcaster() {}
+
+  /**
+   * A metrics sample from one node.
+   *
+   * @param node the name of the node's metrics history
+   * @param address the node's address, for logging
+   * @param sentMillis the sender's clock, in milliseconds since the epoch
+   */
+  record NodeSample(String node, MetricsSample step, String address, long sentMillis)
+      implements NodeMessage {}
+
+  /**
+   * Starts sending and receiving; call once per actor system.
+   *
+   * @param others the currently reachable nodes
+   */
+  public static void start(
+      ActorSystem<?> system, MetricsHistory history, Supplier<List<Address>> others) {
+    ClockSkew skew = new ClockSkew(LoggerFactory.getLogger(ClockSkew.class)::warn);
+    system.systemActorOf(
+        NodeActors.supervised(
+            Behaviors.<NodeSample>receiveMessage(
+                sample -> {
+                  skew.recordTimestamp(sample.address(), sample.sentMillis());
+                  history.add(sample.node(), sample.step());
+                  return Behaviors.same();
+                })),
+        NAME,
+        Props.empty().withDispatcherFromConfig(MetricsHistory.DISPATCHER));
+    history.sendTo(
+        step -> {
+          NodeSample sample =
+              new NodeSample(
+                  history.self(),
+                  step.busiest(NAMES_MAX),
+                  system.address().hostPort(),
+                  NodeClock.millis());
+          others.get().forEach(node -> NodeActors.on(system, node.toString(), NAME).tell(sample));
+        });
+  }
+}

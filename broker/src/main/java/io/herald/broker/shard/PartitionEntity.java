@@ -1,0 +1,335 @@
+package io.herald.broker.shard;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.ChildFailed;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.PostStop;
+import akka.actor.typed.Signal;
+import akka.actor.typed.Terminated;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.StashBuffer;
+import io.herald.broker.partition.Countdown;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.topic.Topic;
+import io.herald.broker.topic.TopicContext;
+import io.herald.broker.topic.UndeliveredResponder;
+import io.herald.cluster.leadership.LeadershipLostException;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.cluster.routing.ShardHost;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Runs one partition in a cluster with a shared store, on the leader of its shard ({@link
+ * ShardHost}). It gets the settings from the topic, starts the {@link TopicPartition} as its child
+ * and reports its location to the other nodes. Messages do not pass through this actor.
+ *
+ * <pre>
+ * ASKING ──► STARTING ──► LIVE ──► (moved to another node)
+ *                └──────► REMOVING ──► (gone)    the topic is being deleted
+ * </pre>
+ */
+public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEntity.Command> {
+
+  /** Commands, which may come from any node. */
+  public sealed interface Command {}
+
+  /** Starts the partition if it is not running. */
+  public enum Wake implements Command, NodeMessage {
+    INSTANCE
+  }
+
+  /** Replies with {@link TopicGateway.Located} as soon as the partition is ready. */
+  public record Locate(long incarnation, ActorRef<TopicGateway.Located> replyTo)
+      implements Command, NodeMessage {}
+
+  /**
+   * Forwards a command to the partition as soon as it is ready.
+   *
+   * @param incarnation the topic's incarnation; the command is rejected in any other
+   */
+  public record Forward(long incarnation, TopicPartition.Command command)
+      implements Command, NodeMessage {}
+
+  /** Stops the partition so that it can move to another node. */
+  enum Leave implements Command {
+    INSTANCE
+  }
+
+  private record FromPartition(Topic.Command message) implements Command {}
+
+  private record FromTopic(Topic.Description description) implements Command {}
+
+  private enum AskAgain implements Command {
+    INSTANCE
+  }
+
+  private enum HasLeft implements Command {
+    INSTANCE
+  }
+
+  private enum IsDeleted implements Command {
+    INSTANCE
+  }
+
+  private enum Phase {
+    /** Waiting for the settings from the topic. */
+    ASKING,
+    STARTING,
+    LIVE,
+    REMOVING
+  }
+
+  private static final Duration ASK_AGAIN = Duration.ofSeconds(1);
+
+  /** Maximum number of stashed commands. Any more are dropped, and their senders retry. */
+  private static final int STASH_MAX = 10_000;
+
+  private final TopicContext shared;
+  private final TopicName topic;
+  private final int index;
+  private final Ownership ownership;
+  private final Shards shards;
+  private final ActorRef<Topic.Description> descriptions;
+  private final StashBuffer<Command> early;
+  private final List<ActorRef<Done>> deleters =
+      new ArrayList<>(); // deletion is retried until it succeeds
+  private ActorRef<TopicPartition.Command> partition;
+  private Topic.Described described; // null while ASKING
+  private Phase phase = Phase.ASKING;
+
+  private PartitionEntity(
+      ActorContext<Command> context,
+      StashBuffer<Command> early,
+      TopicContext shared,
+      TopicName topic,
+      int index,
+      Ownership ownership,
+      Shards shards) {
+    super(context);
+    context.setLoggerName(PartitionEntity.class);
+    this.early = early;
+    this.shared = shared;
+    this.topic = topic;
+    this.index = index;
+    this.ownership = ownership;
+    this.shards = shards;
+    this.descriptions = context.messageAdapter(Topic.Description.class, FromTopic::new);
+    describe();
+  }
+
+  /** Creates a partition of a shard that this node leads. */
+  static Behavior<Command> create(
+      TopicContext shared, TopicName topic, int index, Ownership ownership, Shards shards) {
+    return Behaviors.setup(
+        context ->
+            Behaviors.withStash(
+                STASH_MAX,
+                early ->
+                    new PartitionEntity(context, early, shared, topic, index, ownership, shards)));
+  }
+
+  /** Fails this actor if the partition fails. The {@link ShardHost} restarts it. */
+  @Override
+  public Behavior<Command> onSignal(Signal signal) {
+    if (signal instanceof ChildFailed failed) {
+      throw failed.cause() instanceof LeadershipLostException lost
+          ? lost
+          : new IllegalStateException("the partition failed", failed.cause());
+    } else if (signal instanceof Terminated) {
+      return Behaviors.stopped();
+    } else if (signal == PostStop.instance()) {
+      shared.stats().removePartition(topic, index);
+      if (described != null && described.isLive()) {
+        shards.closed(topic, phase == Phase.LIVE);
+      }
+    }
+    return Behaviors.unhandled();
+  }
+
+  @Override
+  public Behavior<Command> onMessage(Command command) {
+    if (command instanceof FromTopic from) {
+      return onDescription(from.description());
+    } else if (command == AskAgain.INSTANCE) {
+      if (phase != Phase.LIVE) {
+        describe();
+      }
+    } else if (command instanceof FromPartition from) {
+      return onPartition(from.message());
+    } else if (command == Leave.INSTANCE) {
+      return onLeave();
+    } else if (command == HasLeft.INSTANCE) {
+      return Behaviors.stopped();
+    } else if (command == IsDeleted.INSTANCE) {
+      passivate();
+      shared.listener().topicDeleted(topic);
+      deleters.forEach(deleter -> deleter.tell(Done.getInstance()));
+      return Behaviors.stopped();
+    } else if (isReady()) {
+      onReadyCommand(command);
+    } else if (command != Wake.INSTANCE
+        && !early.contains(command)) { // skips duplicates caused by retries
+      stash(command);
+    }
+    return this;
+  }
+
+  /** The topic may have been deleted, or even re-created, since its first reply. */
+  private Behavior<Command> onDescription(Topic.Description description) {
+    if (!(description instanceof Topic.Described answer)) {
+      return endWithTopic();
+    }
+    if (phase == Phase.ASKING) {
+      start(answer);
+    }
+    return answer.incarnation() == described.incarnation() ? this : endWithTopic();
+  }
+
+  private void passivate() {
+    shards.passivate(TopicOrPartition.of(topic, index));
+  }
+
+  private boolean isReady() {
+    return phase == Phase.LIVE || phase == Phase.REMOVING;
+  }
+
+  private void stash(Command command) {
+    if (early.isFull()) {
+      getContext()
+          .getLog()
+          .warn(
+              "topic {}, partition {}: too many commands are waiting for the partition to"
+                  + " start; dropped one, which its sender will retry",
+              topic,
+              index);
+    } else {
+      early.stash(command);
+    }
+  }
+
+  /**
+   * Stops because the topic does not exist. {@link UndeliveredResponder} rejects the pending
+   * requests.
+   */
+  private Behavior<Command> endWithTopic() {
+    passivate();
+    early.forEach(
+        command ->
+            getContext()
+                .getSystem()
+                .deadLetters()
+                .tell(command instanceof Forward forward ? forward.command() : command));
+    early.clear();
+    return Behaviors.stopped();
+  }
+
+  private void describe() {
+    shards.tell(topic, new Topic.Describe(index, descriptions));
+    getContext().scheduleOnce(ASK_AGAIN, getContext().getSelf(), AskAgain.INSTANCE);
+  }
+
+  private void start(Topic.Described answer) {
+    phase = Phase.STARTING;
+    described = answer;
+    if (answer.isLive()) {
+      shards.starting(topic);
+    }
+    ActorRef<Topic.Command> fromPartition =
+        getContext().messageAdapter(Topic.Command.class, FromPartition::new);
+    partition =
+        getContext()
+            .spawn(
+                LeadershipLostException.expectedBy(
+                    TopicPartition.create(
+                        shared,
+                        new PartitionId(topic, described.incarnation(), index),
+                        described.outline(),
+                        ownership,
+                        fromPartition)),
+                "partition",
+                DispatcherSelector.sameAsParent());
+    getContext().watch(partition);
+  }
+
+  private Behavior<Command> onPartition(Topic.Command message) {
+    if (message instanceof Topic.PartitionUnreadable) {
+      return this; // gateways detect that the partition is unresponsive
+    }
+    if (!(message instanceof Topic.PartitionReady)) {
+      shards.tell(topic, message);
+      return this;
+    }
+    phase = described.isLive() ? Phase.LIVE : Phase.REMOVING;
+    if (phase == Phase.LIVE) {
+      shards.opened(topic);
+    }
+    return early.unstashAll(this);
+  }
+
+  private void onReadyCommand(Command command) {
+    if (command instanceof Locate locate) {
+      if (isCurrent(locate.incarnation()) && phase == Phase.LIVE) {
+        locate.replyTo().tell(new TopicGateway.Located(index, partition));
+      }
+    } else if (command instanceof Forward forward) {
+      forward(forward.command(), isCurrent(forward.incarnation()));
+    } else if (command != Wake.INSTANCE) {
+      throw new AssertionError("unhandled " + command);
+    }
+  }
+
+  /**
+   * Whether a command is for this incarnation of the topic. If not, only the topic can tell which
+   * of the two is stale, because incarnations come from the clocks of different nodes.
+   */
+  private boolean isCurrent(long incarnation) {
+    if (incarnation != described.incarnation()) {
+      shards.tell(topic, new Topic.Describe(index, descriptions));
+    }
+    return incarnation == described.incarnation();
+  }
+
+  private void forward(TopicPartition.Command command, boolean isCurrent) {
+    if (command instanceof TopicPartition.Delete delete) {
+      if (!isCurrent) {
+        delete.replyTo().tell(Done.getInstance());
+      } else {
+        deleters.add(delete.replyTo());
+        if (deleters.size() == 1) {
+          partition.tell(new TopicPartition.Delete(whenDone(IsDeleted.INSTANCE)));
+        }
+      }
+    } else if (isCurrent) {
+      partition.tell(command);
+    } else {
+      UndeliveredResponder.reject(command, "the topic has just been re-created");
+    }
+  }
+
+  /**
+   * Returns a reference that the partition uses to confirm a step. The confirmation arrives as the
+   * given command.
+   */
+  private ActorRef<Done> whenDone(Command command) {
+    ActorRef<Command> self = getContext().getSelf();
+    return getContext().spawnAnonymous(Countdown.one(done -> self.tell(command)));
+  }
+
+  private Behavior<Command> onLeave() {
+    if (!isReady()) {
+      return Behaviors.stopped();
+    }
+    partition.tell(new TopicPartition.HandOff(whenDone(HasLeft.INSTANCE)));
+    return this;
+  }
+}

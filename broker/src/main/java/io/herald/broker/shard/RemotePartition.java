@@ -1,0 +1,362 @@
+package io.herald.broker.shard;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.PostStop;
+import akka.actor.typed.Signal;
+import akka.actor.typed.Terminated;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.broker.channel.Channel;
+import io.herald.broker.channel.Subscriber;
+import io.herald.broker.connection.ConnectionMessage;
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
+import io.herald.broker.connection.ConnectionMessage.Deliver;
+import io.herald.broker.connection.ConnectionMessage.Disconnect;
+import io.herald.broker.connection.ConnectionMessage.MoreWaits;
+import io.herald.broker.connection.ConnectionMessage.ReadySet;
+import io.herald.broker.connection.ConnectionMessage.SettleFailed;
+import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.connection.ConnectionMessage.Subscribed;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.partition.TopicPartition.Subscribe;
+import io.herald.cluster.node.NodeActors;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+
+/**
+ * A local proxy for a partition on another node. Appends go through an {@link AppendWindow}, so
+ * that every publisher gets a reply even if the other node fails. Each subscription gets a {@link
+ * RemoteConsumer}. Other commands are forwarded.
+ *
+ * <p>Stops soon after its {@link TopicGateway} has dropped the partition, and persists nothing.
+ */
+public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartition.Command> {
+  private static final Duration DEADLINE_CHECK = Duration.ofMillis(250);
+
+  /** Unless a single append is larger; far below the frame size of the transport. */
+  private static final int BATCH_BYTES_MAX = 256 << 10;
+
+  /** The partition has stopped, has been replaced, or cannot be reached. */
+  enum Gone implements TopicPartition.Command {
+    INSTANCE
+  }
+
+  private record Answered(AppendReply reply) implements TopicPartition.Command {}
+
+  /** The grace period for late replies from a stopped partition has expired. */
+  private enum LateRepliesExpired implements TopicPartition.Command {
+    INSTANCE
+  }
+
+  private enum AppendTick implements TopicPartition.Command {
+    INSTANCE
+  }
+
+  /** Follows the appends that were in the mailbox when a batch began. */
+  private enum SendBatch implements TopicPartition.Command {
+    INSTANCE
+  }
+
+  private final int index;
+  private final ActorRef<TopicPartition.Command> partition;
+  private final BooleanSupplier isDeleted;
+  private final RemoteSettings settings;
+  private final AppendWindow appends;
+  private final TimerScheduler<TopicPartition.Command> timers;
+  private final List<Append> batch = new ArrayList<>();
+  private long batchBytes;
+  private boolean isGone;
+
+  private RemotePartition(
+      ActorContext<TopicPartition.Command> context,
+      TimerScheduler<TopicPartition.Command> timers,
+      int index,
+      ActorRef<TopicPartition.Command> partition,
+      BooleanSupplier isDeleted) {
+    super(context);
+    this.isDeleted = isDeleted;
+    context.setLoggerName(RemotePartition.class);
+    this.timers = timers;
+    this.index = index;
+    this.partition = partition;
+    this.settings = RemoteSettings.of(context.getSystem().settings().config());
+    ActorRef<AppendReply> answers = context.messageAdapter(AppendReply.class, Answered::new);
+    this.appends = new AppendWindow(settings, answers, this::addToBatch);
+  }
+
+  /** Creates the proxy; {@code isDeleted} is thread-safe, and says whether the topic is gone. */
+  static Behavior<TopicPartition.Command> create(
+      int index, ActorRef<TopicPartition.Command> partition, BooleanSupplier isDeleted) {
+    return Behaviors.setup(
+        context ->
+            Behaviors.withTimers(
+                timers -> new RemotePartition(context, timers, index, partition, isDeleted)));
+  }
+
+  /**
+   * Fails the in-flight appends. Also called when the parent stops, for example because this node
+   * no longer uses the topic.
+   */
+  @Override
+  public Behavior<TopicPartition.Command> onSignal(Signal signal) {
+    if (signal == PostStop.instance()) {
+      appends.partitionGone(
+          isDeleted.getAsBoolean(),
+          isGone
+              ? "the partition on " + node() + " has stopped or is unreachable"
+              : "the connection to " + node() + " was closed");
+    }
+    return Behaviors.unhandled();
+  }
+
+  @Override
+  public Behavior<TopicPartition.Command> onMessage(TopicPartition.Command command) {
+    if (command instanceof Append append) {
+      onAppend(append);
+    } else if (command == SendBatch.INSTANCE) {
+      sendBatch();
+    } else if (command instanceof Answered answered) {
+      appends.answered(answered.reply());
+      return isGone && appends.isEmpty() ? Behaviors.stopped() : this;
+    } else if (command instanceof Subscribe subscribe) {
+      getContext()
+          .spawnAnonymous(
+              RemoteConsumer.create(settings.checkInterval(), index, partition, subscribe),
+              DispatcherSelector.sameAsParent());
+    } else if (command == AppendTick.INSTANCE) {
+      onTick();
+    } else if (command == Gone.INSTANCE) {
+      return onPartitionGone();
+    } else if (command == LateRepliesExpired.INSTANCE) {
+      return Behaviors.stopped();
+    } else {
+      partition.tell(command);
+    }
+    return this;
+  }
+
+  private void onAppend(Append append) {
+    if (isGone) {
+      append.redirect();
+      return;
+    }
+    if (!timers.isTimerActive(AppendTick.INSTANCE)) {
+      timers.startTimerWithFixedDelay(AppendTick.INSTANCE, DEADLINE_CHECK);
+    }
+    appends.add(append, System.nanoTime());
+  }
+
+  /** Each message between nodes costs a TLS record and a system call, so appends share them. */
+  private void addToBatch(Append append) {
+    if (batchBytes + append.sizeBytes() > BATCH_BYTES_MAX) {
+      sendBatch();
+    }
+    if (batch.isEmpty()) {
+      getContext().getSelf().tell(SendBatch.INSTANCE);
+    }
+    batch.add(append);
+    batchBytes += append.sizeBytes();
+  }
+
+  private void sendBatch() {
+    if (!batch.isEmpty()) {
+      partition.tell(new TopicPartition.Appends(List.copyOf(batch)));
+      batch.clear();
+      batchBytes = 0;
+    }
+  }
+
+  private void onTick() {
+    appends.expire(
+        System.nanoTime(),
+        "no response from " + node() + " within " + settings.appendDeadline().toSeconds() + " s");
+    if (appends.isEmpty()) {
+      timers.cancel(AppendTick.INSTANCE);
+    }
+  }
+
+  /**
+   * Waits for late replies. {@link io.herald.broker.topic.UndeliveredResponder} replies to commands
+   * that reach the other node after the partition has stopped, and those replies may arrive after
+   * the termination notice.
+   */
+  private Behavior<TopicPartition.Command> onPartitionGone() {
+    isGone = true;
+    timers.cancel(AppendTick.INSTANCE);
+    endSubscriptions();
+    appends.returnWaiting();
+    if (appends.isEmpty()) {
+      return Behaviors.stopped();
+    }
+    timers.startSingleTimer(LateRepliesExpired.INSTANCE, settings.lateAnswers());
+    return this;
+  }
+
+  /** Ends all subscriptions. Their connections resubscribe immediately. */
+  private void endSubscriptions() {
+    getContext().getChildren().forEach(getContext()::stop);
+  }
+
+  private String node() {
+    return NodeActors.endpoint(partition.path().address());
+  }
+
+  /**
+   * Connects a local client to a channel on another node, forwarding messages in both directions.
+   * It also detects messages lost between the nodes, such as a RDY whose loss would stall the
+   * consumer forever. Both ends count messages and compare the counts. If they differ, the client's
+   * connection resubscribes, and in-flight messages are redelivered.
+   *
+   * <pre>
+   *            ◄── Subscribed, Deliver, … ──               ◄── the same ──
+   * connection                              RemoteConsumer                  channel
+   *            ── Settle, Unsubscribe ──►                  ── the same, Check ──►
+   * </pre>
+   *
+   * <p>The channel sends everything to one actor reference, because that is the only way to
+   * preserve order. This actor therefore accepts three message types.
+   */
+  static final class RemoteConsumer extends AbstractOnMessageBehavior<Object> {
+    private enum Tick {
+      INSTANCE
+    }
+
+    private final int index;
+    private final ActorRef<TopicPartition.Command> partition;
+    private final Subscribe subscription;
+    private final ActorRef<ConnectionMessage> connection;
+    private final long id;
+    private ActorRef<Channel.Command> channel; // null until subscribed
+    private long settlements;
+    private long received; // messages from the channel
+    private boolean hasEnded; // the connection has been notified
+
+    private RemoteConsumer(
+        ActorContext<Object> context,
+        TimerScheduler<Object> timers,
+        Duration checkInterval,
+        int index,
+        ActorRef<TopicPartition.Command> partition,
+        Subscribe subscribe) {
+      super(context);
+      context.setLoggerName(RemoteConsumer.class);
+      Subscriber consumer = subscribe.consumer();
+      this.index = index;
+      this.partition = partition;
+      this.connection = consumer.connection();
+      this.id = consumer.id();
+      this.subscription =
+          new Subscribe(
+              subscribe.channel(), subscribe.partition(), consumer.at(context.getSelf().narrow()));
+      context.watch(connection);
+      partition.tell(subscription);
+      timers.startTimerWithFixedDelay(Tick.INSTANCE, checkInterval);
+    }
+
+    static Behavior<Object> create(
+        Duration checkInterval,
+        int index,
+        ActorRef<TopicPartition.Command> partition,
+        Subscribe subscribe) {
+      return Behaviors.setup(
+          context ->
+              Behaviors.withTimers(
+                  timers ->
+                      new RemoteConsumer(
+                          context, timers, checkInterval, index, partition, subscribe)));
+    }
+
+    /** Makes the connection resubscribe, regardless of why this actor stopped. */
+    @Override
+    public Behavior<Object> onSignal(Signal signal) {
+      if (signal instanceof Terminated) { // the connection
+        return ended();
+      } else if (signal == PostStop.instance() && !hasEnded) {
+        connection.tell(new ChannelMoved(index, getContext().getSelf().narrow()));
+      }
+      return Behaviors.unhandled();
+    }
+
+    /** Stops without notifying the connection. */
+    private Behavior<Object> ended() {
+      hasEnded = true;
+      return Behaviors.stopped();
+    }
+
+    @Override
+    public Behavior<Object> onMessage(Object message) {
+      if (message instanceof Channel.Command command) {
+        return onCommand(command);
+      } else if (message instanceof ConnectionMessage fromChannel) {
+        return onChannelMessage(fromChannel);
+      } else if (message instanceof Channel.Checked checked) {
+        boolean isComplete = checked.isComplete() && checked.told() == received;
+        return isComplete ? this : Behaviors.stopped();
+      } else if (message == Tick.INSTANCE) {
+        onTick();
+        return this;
+      }
+      throw new AssertionError("unhandled " + message);
+    }
+
+    private Behavior<Object> onCommand(Channel.Command command) {
+      if (command instanceof Channel.Settle) {
+        settlements++;
+      }
+      if (channel != null) {
+        channel.tell(command);
+      }
+      return command instanceof Channel.Unsubscribe ? ended() : this;
+    }
+
+    private Behavior<Object> onChannelMessage(ConnectionMessage message) {
+      if (message instanceof Deliver
+          || message instanceof SettleFailed
+          || message instanceof ReadySet
+          || message instanceof MoreWaits) {
+        received++;
+        connection.tell(message);
+      } else if (message instanceof Subscribed subscribed) {
+        return onSubscribed(subscribed);
+      } else if (message instanceof ChannelMoved) {
+        return Behaviors.stopped();
+      } else if (message instanceof SubscribeFailed || message == Disconnect.INSTANCE) {
+        connection.tell(message);
+        return ended();
+      } else {
+        throw new AssertionError("unhandled " + message);
+      }
+      return this;
+    }
+
+    /**
+     * Handles the confirmation. A second one means that the subscription was sent twice and the
+     * channel has reset it.
+     */
+    private Behavior<Object> onSubscribed(Subscribed subscribed) {
+      if (channel != null) {
+        boolean isUnused = settlements == 0 && channel.equals(subscribed.channel());
+        return isUnused ? this : Behaviors.stopped();
+      }
+      channel = subscribed.channel();
+      connection.tell(new Subscribed(index, getContext().getSelf().narrow()));
+      return this;
+    }
+
+    private void onTick() {
+      if (channel == null) {
+        partition.tell(subscription);
+      } else {
+        channel.tell(new Channel.Check(id, settlements, getContext().getSelf().narrow()));
+      }
+    }
+  }
+}

@@ -1,0 +1,31 @@
+package io.herald.broker.shard;
+
+import com.typesafe.config.Config;
+import java.time.Duration;
+
+/**
+ * Limits for communicating with partitions on other nodes; see reference.conf.
+ *
+ * @param appendDeadline maximum time to wait for the reply to an append
+ * @param lateAnswers time to wait for late replies after the partition has stopped
+ * @param windowBytes maximum total size of in-flight appends per partition
+ * @param windowCount maximum number of in-flight appends per partition
+ * @param checkInterval interval between checks for lost messages
+ */
+record RemoteSettings(
+    Duration appendDeadline,
+    Duration lateAnswers,
+    long windowBytes,
+    int windowCount,
+    Duration checkInterval) {
+
+  static RemoteSettings of(Config system) {
+    Config remote = system.getConfig("herald.remote");
+    return new RemoteSettings(
+        remote.getDuration("append-deadline"),
+        remote.getDuration("late-answers"),
+        remote.getBytes("append-window-bytes"),
+        remote.getInt("append-window-count"),
+        remote.getDuration("check-interval"));
+  }
+}

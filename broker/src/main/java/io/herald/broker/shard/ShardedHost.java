@@ -1,0 +1,117 @@
+package io.herald.broker.shard;
+
+import akka.actor.Address;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.ActorContext;
+import io.herald.broker.partition.TopicOutline;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.request.OrderingRules;
+import io.herald.broker.topic.Topic;
+import io.herald.broker.topic.Topic.Host;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.TopicName;
+import java.util.HashMap;
+import java.util.Map;
+
+/** Runs the partitions of a topic on any node of the cluster. */
+final class ShardedHost implements Host {
+  private final ActorContext<Topic.Command> context;
+  private final TopicName name;
+  private final Shards shards;
+
+  /** The latest gateway of each node that has used the topic. */
+  private final Map<Address, ActorRef<Topic.Notice>> users = new HashMap<>();
+
+  private long incarnation;
+
+  ShardedHost(ActorContext<Topic.Command> context, TopicName name, Shards shards) {
+    this.context = context;
+    this.name = name;
+    this.shards = shards;
+  }
+
+  @Override
+  public boolean isLocal() {
+    return false;
+  }
+
+  /** Starts each partition by sending it a command. */
+  @Override
+  public void startPartitions(TopicState state) {
+    incarnation = state.incarnation();
+    if (state.isLive()) {
+      agree(state);
+      return;
+    }
+    for (int index = 0; index < state.partitions(); index++) {
+      shards.tell(name, index, PartitionEntity.Wake.INSTANCE);
+    }
+  }
+
+  @Override
+  public void agree(TopicState state) {
+    TopicPartition.Command agree = new TopicPartition.Agree(TopicOutline.of(state));
+    for (int index = 0; index < state.partitions(); index++) {
+      tell(index, agree);
+    }
+  }
+
+  @Override
+  public void forward(Topic.Command command) {
+    shards.tell(name, command);
+  }
+
+  @Override
+  public void tell(int partition, TopicPartition.Command command) {
+    shards.tell(name, partition, new PartitionEntity.Forward(incarnation, command));
+  }
+
+  @Override
+  public void attached(ActorRef<Topic.Notice> user, TopicState state) {
+    users.put(user.path().address(), user);
+    if (state.isLive()) {
+      user.tell(attachedTo(state));
+    }
+  }
+
+  @Override
+  public void opened(TopicState state) {
+    users.values().forEach(user -> user.tell(attachedTo(state)));
+  }
+
+  private Topic.Attached attachedTo(TopicState state) {
+    return new Topic.Attached(
+        state.incarnation(),
+        state.revision(),
+        state.spec(),
+        OrderingRules.ordersByKey(state),
+        context.getSelf());
+  }
+
+  @Override
+  public void refused(String reason) {
+    users.values().forEach(user -> user.tell(new Topic.Refused(reason)));
+  }
+
+  @Override
+  public void notCreated(String reason) {
+    users.values().forEach(user -> user.tell(new Topic.NotCreated(reason)));
+  }
+
+  /** Does nothing, because gateways detect that the topic is unresponsive. */
+  @Override
+  public void unreadable(String reason) {}
+
+  /** Called when an ephemeral topic has lost its last channel. */
+  @Override
+  public void deserted() {
+    context.getSelf().tell(new Topic.Delete(incarnation));
+  }
+
+  @Override
+  public void closed(TopicState state) {
+    shards.passivate(TopicOrPartition.of(name));
+    users.values().forEach(user -> user.tell(Topic.Gone.INSTANCE));
+  }
+}

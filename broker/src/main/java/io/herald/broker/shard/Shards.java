@@ -1,0 +1,304 @@
+package io.herald.broker.shard;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.Props;
+import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.PartitionRequest.AwaitPartition;
+import io.herald.broker.topic.LocalHost;
+import io.herald.broker.topic.Topic;
+import io.herald.broker.topic.TopicContext;
+import io.herald.broker.topic.Topics;
+import io.herald.broker.topic.UndeliveredResponder;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.SoleLeader;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.cluster.routing.RemoteWatch;
+import io.herald.cluster.routing.ShardHost;
+import io.herald.config.Endpoint;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+
+/**
+ * This node's access to topics and partitions on any node. It connects the store's {@link
+ * Leadership} to the {@link ShardHost}, the {@link TopicLoader} and the {@link TopicGateway}s.
+ * Thread-safe.
+ *
+ * <p>With the embedded store, nothing can move or be lost on the way. Partitions are therefore
+ * children of their topic ({@link LocalHost}), and there are no gateways.
+ */
+public final class Shards implements Topics.Router {
+  private static final Duration WAKE_AGAIN = Duration.ofSeconds(3);
+
+  private final ActorSystem<?> system;
+  private final TopicContext shared;
+  private final Leadership leadership;
+  private final Supplier<Optional<String>> storeTrouble;
+  private final ActorRef<ShardHost.Command> host;
+  private final Map<TopicName, Integer> running = new HashMap<>(); // partitions; guards itself
+  private final Map<TopicName, Integer> started = new HashMap<>(); // also unready; same lock
+  private final Map<Integer, Set<ActorRef<Object>>> gateways =
+      new ConcurrentHashMap<>(); // by shard
+  private volatile boolean isStarted;
+
+  /**
+   * Starts to route commands. This node runs no shard and opens no topic until {@link #start}.
+   *
+   * @param storeTrouble supplies the reason why this node cannot use the store; empty if it can
+   */
+  public Shards(
+      ActorSystem<?> system,
+      TopicContext shared,
+      Leadership leadership,
+      Supplier<Optional<String>> storeTrouble) {
+    this.system = system;
+    this.shared = shared;
+    this.leadership = leadership;
+    this.storeTrouble = storeTrouble;
+    Behavior<ShardHost.Command> behavior = ShardHost.create(leadership, new Factory());
+    this.host = NodeActors.start(system, behavior, ShardHost.NAME, Props.empty());
+  }
+
+  /** Whether topics and partitions can run on other nodes. */
+  public boolean isShared() {
+    return !(leadership instanceof SoleLeader);
+  }
+
+  /**
+   * Runs the stored topics and partitions of each shard while this node leads it.
+   *
+   * @return completes when those of the first shard have started, or have failed to
+   */
+  public CompletionStage<Done> start(CurrentPersistenceIdsQuery store) {
+    var loaded = new CompletableFuture<Done>();
+    TopicLoader.Waker waker =
+        isShared()
+            ? TopicLoader.repeating(this::wake, WAKE_AGAIN)
+            : (context, topic, done) ->
+                shared.directory().topics().tell(new Topics.Load(topic, done));
+    ActorRef<TopicLoader.Command> loader =
+        NodeActors.start(
+            system,
+            TopicLoader.create(store, leadership::shardOf, waker, isShared(), loaded),
+            "herald-topic-loader",
+            Props.empty());
+    leadership.listen(
+        new Leadership.Listener() {
+          @Override
+          public void elected(int shard, Ownership ownership) {
+            host.tell(new ShardHost.Elected(shard, ownership));
+            loader.tell(new TopicLoader.Leads(shard, true));
+          }
+
+          @Override
+          public CompletionStage<Done> resigned(int shard) {
+            var stopped = new CompletableFuture<Done>();
+            loader.tell(new TopicLoader.Leads(shard, false));
+            host.tell(new ShardHost.Resigned(shard, stopped));
+            return stopped.applyToEither(system.getWhenTerminated(), done -> done);
+          }
+
+          @Override
+          public void leaderChanged(int shard) {
+            host.tell(new ShardHost.LeaderChanged(shard));
+            var changed = new TopicGateway.LeaderChanged(shard);
+            gateways.getOrDefault(shard, Set.of()).forEach(gateway -> gateway.tell(changed));
+          }
+        });
+    isStarted = true;
+    return loaded;
+  }
+
+  /** Stops this node's topics and partitions; completes when they have flushed their state. */
+  public CompletionStage<Done> stop() {
+    var stopped = new CompletableFuture<Done>();
+    host.tell(new ShardHost.Stop(stopped));
+    return stopped;
+  }
+
+  @Override
+  public Optional<Behavior<Topic.Command>> open(
+      TopicName name, boolean mayCreate, TopicSpec newSpec, ActorRef<Topics.Command> users) {
+    if (!isShared()) {
+      // Even a stored topic may have to be created: a crash can leave its log empty.
+      tell(name, new Topic.Attach(true, newSpec, system.ignoreRef()));
+    } else if (isStarted) {
+      return Optional.of(TopicGateway.create(name, mayCreate, newSpec, this, users));
+    } else {
+      users.tell(new Topics.NotCreated(name, startingReason()));
+    }
+    return Optional.empty();
+  }
+
+  /** Throws a {@link BrokerException} before {@link #start}, when the store may appear empty. */
+  public void requireStarted() {
+    if (isShared() && !isStarted) {
+      throw new BrokerException(BrokerException.Reason.NOT_AVAILABLE, startingReason());
+    }
+  }
+
+  private String startingReason() {
+    return storeTrouble().orElse("this node is starting");
+  }
+
+  /** The number of partitions that run on this node. */
+  public int partitions() {
+    if (!isShared()) {
+      return shared.directory().partitions();
+    }
+    synchronized (running) {
+      return running.values().stream().mapToInt(Integer::intValue).sum();
+    }
+  }
+
+  /** Notes that a partition is starting. Its channels register the topic before it is ready. */
+  void starting(TopicName topic) {
+    synchronized (running) {
+      started.merge(topic, 1, Integer::sum);
+    }
+  }
+
+  /**
+   * Notes that a partition runs on this node. A topic is registered for /lookup with its first
+   * partition and removed with its last, so that consumers connect to the nodes that have messages.
+   */
+  void opened(TopicName topic) {
+    synchronized (running) {
+      if (running.merge(topic, 1, Integer::sum) == 1) {
+        shared.listener().topicOpened(topic);
+      }
+    }
+  }
+
+  /** Notes that a partition has stopped after {@link #starting}. */
+  void closed(TopicName topic, boolean wasOpened) {
+    synchronized (running) {
+      if (wasOpened) {
+        running.compute(topic, (name, count) -> count == 1 ? null : count - 1);
+      }
+      if (started.compute(topic, (name, count) -> count == 1 ? null : count - 1) == null) {
+        shared.listener().topicLeft(topic);
+      }
+    }
+  }
+
+  /**
+   * Starts a topic with all its partitions, and informs {@code replyTo} when the first one runs. It
+   * is in the topic's shard, whereas the others may have no leader.
+   */
+  private void wake(TopicName topic, ActorRef<PartitionReply> replyTo) {
+    tell(topic, Topic.Wake.INSTANCE);
+    tell(topic, new Topic.Ask(new AwaitPartition(0), replyTo));
+  }
+
+  /** Sends a command to a topic on any node, and starts it if necessary. */
+  void tell(TopicName topic, Topic.Command command) {
+    if (command instanceof NodeMessage message) {
+      host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic), message, 0));
+    } // otherwise it concerned only the topic's previous actor
+  }
+
+  /** Sends a command to a partition on any node, and starts it if necessary. */
+  <C extends PartitionEntity.Command & NodeMessage> void tell(
+      TopicName topic, int partition, C command) {
+    host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic, partition), command, 0));
+  }
+
+  /** Called by a topic or partition that is about to stop; later commands start a new one. */
+  void passivate(TopicOrPartition key) {
+    host.tell(new ShardHost.Passivate(key));
+  }
+
+  /** Sends {@link TopicGateway.LeaderChanged} for the key's shard until {@link #unfollow}. */
+  void follow(TopicOrPartition key, ActorRef<Object> gateway) {
+    gateways.computeIfAbsent(shardOf(key), shard -> ConcurrentHashMap.newKeySet()).add(gateway);
+  }
+
+  void unfollow(ActorRef<Object> gateway) {
+    gateways.values().forEach(followers -> followers.remove(gateway));
+  }
+
+  int shardOf(TopicOrPartition key) {
+    return leadership.shardOf(key);
+  }
+
+  /** Whether an actor is on another node than the shard's leader, so that it has been replaced. */
+  boolean isDeposed(int shard, ActorRef<?> actor) {
+    Optional<Endpoint> leader = leadership.leader(shard).map(Leadership.Leader::node);
+    return !RemoteWatch.isLocal(actor) // a local actor is stopped when this node resigns
+        && leader.isPresent()
+        && !NodeActors.address(system.address(), leader.get()).equals(actor.path().address());
+  }
+
+  /** Why this node cannot use the store; empty if it can. */
+  Optional<String> storeTrouble() {
+    return storeTrouble.get();
+  }
+
+  private final class Factory implements ShardHost.Entities {
+    @Override
+    @SuppressWarnings("unchecked") // tell sends only commands of the entity's type
+    public Behavior<Object> create(TopicOrPartition key, Ownership ownership) {
+      var name = new TopicName(key.topic());
+      Behavior<?> entity =
+          key.isTopic()
+              ? Topic.create(
+                  shared,
+                  name,
+                  ownership,
+                  context ->
+                      isShared()
+                          ? new ShardedHost(context, name, Shards.this)
+                          : new LocalHost(context, shared, name, () -> passivate(key)))
+              : PartitionEntity.create(shared, name, key.partition(), ownership, Shards.this);
+      return (Behavior<Object>) entity;
+    }
+
+    @Override
+    public Props props(TopicOrPartition key) {
+      return shared.propsOf(new TopicName(key.topic()));
+    }
+
+    @Override
+    public Object stopCommand(TopicOrPartition key) {
+      return key.isTopic() ? Topic.Leave.INSTANCE : PartitionEntity.Leave.INSTANCE;
+    }
+
+    @Override
+    public void failed(TopicOrPartition key) {
+      if (!isShared()) { // gateways watch their topic and partitions
+        shared.directory().topics().tell(new Topics.Failed(new TopicName(key.topic())));
+      }
+    }
+
+    @Override
+    public void reject(TopicOrPartition key, NodeMessage command, String reason) {
+      if (!isShared()) { // there is no gateway that would attach again
+        shared.directory().topics().tell(new Topics.NotCreated(new TopicName(key.topic()), reason));
+      }
+      UndeliveredResponder.reject(
+          command instanceof PartitionEntity.Forward forward ? forward.command() : command, reason);
+    }
+
+    @Override
+    public Optional<String> storeTrouble() {
+      return storeTrouble.get();
+    }
+  }
+}

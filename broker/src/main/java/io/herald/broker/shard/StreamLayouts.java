@@ -1,0 +1,294 @@
+package io.herald.broker.shard;
+
+import akka.actor.typed.ActorRef;
+import io.herald.broker.channel.Channel;
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.connection.ConnectionMessage.Deliver;
+import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.wire.FrameSlice;
+import io.herald.broker.wire.WireReader;
+import io.herald.broker.wire.WireWriter;
+import io.herald.persistence.serialization.PackedMessages;
+import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.PartitionKeys;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.name.ChannelName;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * Binary layouts for high-volume inter-node messages: appends, deliveries and consumer commands.
+ * They minimize size and copying. Never change a released layout; add a new version instead.
+ */
+final class StreamLayouts {
+  private static final int BYTES_PER_COMMAND = 2; // minimum: type and one number
+
+  /** The optional parts of an append, as bits. */
+  private static final int HAS_DEDUP_KEY = 1;
+
+  private static final int HAS_PARTITION_KEYS = 2;
+
+  /**
+   * The layout of one message.
+   *
+   * @param manifest identifies the type and the version of its layout
+   * @param write writes all its components
+   * @param read reads them in the same order; throws IllegalArgumentException for invalid data
+   */
+  record Layout<T>(
+      Class<T> type,
+      String manifest,
+      BiConsumer<T, WireWriter> write,
+      Function<WireReader, T> read) {
+    WireWriter write(Object message, WireWriter out) {
+      write.accept(type.cast(message), out);
+      return out;
+    }
+  }
+
+  private static final List<Layout<?>> ALL =
+      List.of(
+          new Layout<>(
+              TopicPartition.Appends.class,
+              "partition.Appends:1",
+              (batch, out) -> {
+                out.ref(batch.appends().get(0).replyTo());
+                write(batch.appends(), StreamLayouts::write, out);
+              },
+              in -> {
+                ActorRef<AppendReply> replyTo = in.ref();
+                return new TopicPartition.Appends(list(in, () -> append(in, replyTo)));
+              }),
+          new Layout<>(
+              AppendReply.AllAppended.class,
+              "append.AllAppended:1",
+              (all, out) -> write(all.replies(), StreamLayouts::write, out),
+              in -> new AppendReply.AllAppended(list(in, () -> appended(in)))),
+          new Layout<>(
+              Deliver.class, "connection.Deliver:1", StreamLayouts::write, StreamLayouts::deliver),
+          new Layout<>(
+              Channel.Settle.class,
+              "channel.Settle:1",
+              (settle, out) -> {
+                out.unsigned(settle.consumer());
+                out.unsigned(settle.writtenBytes());
+                write(settle.settlement(), out);
+              },
+              StreamLayouts::settle));
+
+  static final Map<Class<?>, Layout<?>> BY_TYPE =
+      ALL.stream().collect(Collectors.toUnmodifiableMap(Layout::type, layout -> layout));
+  static final Map<String, Layout<?>> BY_MANIFEST =
+      ALL.stream().collect(Collectors.toUnmodifiableMap(Layout::manifest, layout -> layout));
+
+  private StreamLayouts() {}
+
+  private static <T> void write(List<T> items, BiConsumer<T, WireWriter> write, WireWriter out) {
+    out.unsigned(items.size());
+    items.forEach(item -> write.accept(item, out));
+  }
+
+  /** Reads at least one item. The list grows with the input, not with the count that it claims. */
+  private static <T> List<T> list(WireReader in, Supplier<T> read) {
+    int count = in.unsignedInt();
+    if (count == 0) {
+      throw new IllegalArgumentException("an empty batch");
+    }
+    List<T> items = new ArrayList<>();
+    while (items.size() < count) {
+      items.add(read.get());
+    }
+    return items;
+  }
+
+  private static void write(AppendReply.Appended reply, WireWriter out) {
+    out.unsigned(reply.token());
+    out.unsigned(reply.firstId());
+    out.flag(reply.isDuplicate());
+  }
+
+  private static AppendReply.Appended appended(WireReader in) {
+    return new AppendReply.Appended(in.unsigned(), in.unsigned(), in.flag());
+  }
+
+  private static void write(TopicPartition.Append append, WireWriter out) {
+    out.unsigned(append.token());
+    out.unsigned(append.count());
+    PackedMessages.writeDeferrals(append.deferrals(), 0, out);
+    write(append.metadata(), out);
+    out.newFrames(append.frames(), append.count());
+  }
+
+  private static TopicPartition.Append append(WireReader in, ActorRef<AppendReply> replyTo) {
+    long token = in.unsigned();
+    int count = in.unsignedInt();
+    if (count == 0) {
+      throw new IllegalArgumentException("no messages");
+    }
+    byte[] frames = in.newFrames(count);
+    Deferrals deferrals = PackedMessages.readDeferrals(in, count);
+    PublishMetadata metadata = metadata(in, count);
+    int bodyBytes = frames.length - count * MessageFrame.HEADER_BYTES;
+    return new TopicPartition.Append(token, frames, count, bodyBytes, deferrals, metadata, replyTo);
+  }
+
+  private static void write(PublishMetadata metadata, WireWriter out) {
+    out.text(metadata.publisher());
+    PartitionKeys keys = metadata.headers().keys();
+    out.unsigned(
+        (metadata.key().isPresent() ? HAS_DEDUP_KEY : 0)
+            | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS));
+    metadata.key().ifPresent(key -> write(key, out));
+    out.text(metadata.audience().map(ChannelName::value).orElse(""));
+    out.unsigned(metadata.headers().jsonByOffset().size());
+    metadata
+        .headers()
+        .jsonByOffset()
+        .forEach(
+            (offset, json) -> {
+              out.unsigned(offset);
+              out.text(json);
+            });
+    if (!keys.isEmpty()) {
+      PackedMessages.writeKeys(keys, 0, out);
+    }
+  }
+
+  private static void write(DedupKey key, WireWriter out) {
+    out.signed(key.high());
+    out.signed(key.low());
+  }
+
+  private static PublishMetadata metadata(WireReader in, int messages) {
+    String publisher = in.text();
+    int parts = in.unsignedInt();
+    if (parts > (HAS_DEDUP_KEY | HAS_PARTITION_KEYS)) {
+      throw new IllegalArgumentException("unknown parts of an append: " + parts);
+    }
+    Optional<DedupKey> key =
+        (parts & HAS_DEDUP_KEY) != 0
+            ? Optional.of(new DedupKey(in.signed(), in.signed()))
+            : Optional.empty();
+    String audience = in.text();
+    return new PublishMetadata(
+        publisher,
+        key,
+        audience.isEmpty() ? Optional.empty() : Optional.of(new ChannelName(audience)),
+        headers(in, messages, (parts & HAS_PARTITION_KEYS) != 0));
+  }
+
+  private static Headers headers(WireReader in, int messages, boolean hasKeys) {
+    int count = in.count(2);
+    if (count == 0 && !hasKeys) {
+      return Headers.NONE;
+    }
+    NavigableMap<Long, String> headers = new TreeMap<>();
+    for (int n = 0; n < count; n++) {
+      long offset = in.unsigned();
+      if (offset >= messages) {
+        throw new IllegalArgumentException("headers of message " + offset);
+      }
+      headers.put(offset, in.text());
+    }
+    return new Headers(
+        headers, hasKeys ? PackedMessages.readKeys(in, 0, messages) : PartitionKeys.NONE);
+  }
+
+  private static void write(Deliver deliver, WireWriter out) {
+    out.unsigned(deliver.partition());
+    out.unsigned(deliver.slices().size());
+    for (FrameSlice slice : deliver.slices()) {
+      out.unsigned(slice.count());
+      out.unsigned(slice.sizeBytes());
+      out.frames(slice);
+    }
+  }
+
+  /** Reads a delivery, whose slices are adjacent in one array. */
+  private static Deliver deliver(WireReader in) {
+    int partition = in.unsignedInt();
+    byte[] frames = in.frames();
+    List<FrameSlice> slices = new ArrayList<>();
+    int at = 0;
+    for (int left = in.count(2); left > 0; left--) {
+      int count = in.unsignedInt();
+      int end = Math.addExact(at, in.unsignedInt());
+      if (end > frames.length) {
+        throw new IllegalArgumentException("a slice extends past the end of the frames");
+      }
+      slices.add(new FrameSlice(frames, at, end, count));
+      at = end;
+    }
+    if (at != frames.length) {
+      throw new IllegalArgumentException(frames.length - at + " bytes are not part of any slice");
+    }
+    return new Deliver(partition, slices);
+  }
+
+  private static Channel.Settle settle(WireReader in) {
+    long consumer = in.unsigned();
+    long writtenBytes = in.unsigned();
+    return new Channel.Settle(consumer, settlement(in), writtenBytes);
+  }
+
+  /** Delta-encodes the offsets, so that a FIN usually needs only two bytes. */
+  private static void write(Settlement settlement, WireWriter out) {
+    out.unsigned(settlement.size());
+    long previous = 0;
+    for (int n = 0; n < settlement.size(); n++) {
+      byte kind = settlement.kind(n);
+      out.unsigned(kind);
+      if (!isReady(kind)) {
+        out.signed(settlement.offset(n) - previous);
+        previous = settlement.offset(n);
+      }
+      if (hasArgument(kind)) {
+        out.signed(settlement.argument(n));
+      }
+      if (kind == Settlement.REQUEUE) {
+        out.text(settlement.why(n));
+      }
+    }
+  }
+
+  private static Settlement settlement(WireReader in) {
+    Settlement settlement = new Settlement();
+    long previous = 0;
+    for (int left = in.count(BYTES_PER_COMMAND); left > 0; left--) {
+      byte kind = kind(in.unsigned());
+      long offset = isReady(kind) ? 0 : previous + in.signed();
+      long argument = hasArgument(kind) ? in.signed() : 0;
+      settlement.add(kind, offset, argument);
+      settlement.because(kind == Settlement.REQUEUE ? in.text() : "");
+      previous = isReady(kind) ? previous : offset;
+    }
+    return settlement;
+  }
+
+  private static byte kind(long code) {
+    if (code > Settlement.READY_ANSWERED) {
+      throw new IllegalArgumentException("unknown command " + code);
+    }
+    return (byte) code;
+  }
+
+  private static boolean hasArgument(byte kind) {
+    return kind == Settlement.REQUEUE || isReady(kind);
+  }
+
+  private static boolean isReady(byte kind) {
+    return kind == Settlement.READY || kind == Settlement.READY_ANSWERED;
+  }
+}

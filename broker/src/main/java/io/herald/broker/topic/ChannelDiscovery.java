@@ -1,0 +1,272 @@
+package io.herald.broker.topic;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
+import akka.pattern.StatusReply;
+import io.herald.broker.partition.Countdown;
+import io.herald.broker.request.Change.AdoptChannels;
+import io.herald.broker.request.Change.ConfigChange;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.ReplyCollector;
+import io.herald.broker.request.TopicRequest;
+import io.herald.config.TopicSettings;
+import io.herald.lookup.announce.Listing;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import io.herald.protocol.text.GoDuration;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Completes the channels and paused state of a {@link Topic}, its parent, that was created before
+ * all nsqlookupds had responded. Until it has finished, the topic has the stored setting {@link
+ * TopicSettings#discovering}: partitions delete nothing, and every new durable channel starts at
+ * the oldest message. That also covers a channel whose consumer connects before the retry succeeds.
+ *
+ * <p>The setting restarts this actor after a crash or failover. It is removed only after all
+ * partitions have confirmed their channels. If only the paused state is missing, there are just a
+ * few retries, because an old nsqd may have been retired.
+ *
+ * <pre>
+ * query ──► adopt what is new ──► complete, or out of time? ──► remove the setting ──► stop
+ *   ▲                                      │ no
+ *   └─────────────── backoff ──────────────┘
+ * </pre>
+ */
+final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.Command> {
+  sealed interface Command {}
+
+  /** The channel was deleted here. An nsqlookupd still lists it, but it must not reappear. */
+  record ChannelDeleted(ChannelName channel) implements Command {}
+
+  private record Listed(Listing listing) implements Command {}
+
+  private record Adopted(Listing listing, Optional<Throwable> failure) implements Command {}
+
+  private enum Step implements Command {
+    QUERY,
+    FINISH,
+    FINISHED
+  }
+
+  private static final Logger LOG = LoggerFactory.getLogger(ChannelDiscovery.class);
+  private static final Duration BACKOFF_MIN = Duration.ofSeconds(1);
+  private static final Duration BACKOFF_MAX = Duration.ofSeconds(15);
+  private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(30);
+  private static final int DELETED_MAX = 1000;
+  private static final int PAUSE_RETRIES_MAX = 3;
+
+  private final TimerScheduler<Command> timers;
+  private final TopicName name;
+  private final ActorRef<Topic.Command> topic;
+  private final KnownChannels known;
+  private final long startedNanos = System.nanoTime();
+  private final Set<ChannelName> deleted = new HashSet<>();
+
+  /** Each finding is applied once, so that a retry does not undo an operator's unpause. */
+  private Listing adopted;
+
+  private Duration backoff = BACKOFF_MIN;
+  private boolean hasWarned;
+  private int pauseRetries;
+
+  private ChannelDiscovery(
+      ActorContext<Command> context,
+      TimerScheduler<Command> timers,
+      TopicName name,
+      ActorRef<Topic.Command> topic,
+      KnownChannels known,
+      Listing adopted) {
+    super(context);
+    this.timers = timers;
+    this.name = name;
+    this.topic = topic;
+    this.known = known;
+    this.adopted = adopted;
+  }
+
+  /**
+   * Creates the actor.
+   *
+   * @param first the listing with which the topic has just been created; empty after a restart
+   * @param existing the topic's channels. After a restart, neither they nor the topic are paused,
+   *     because an operator may have unpaused them
+   */
+  static Behavior<Command> create(
+      TopicName name,
+      ActorRef<Topic.Command> topic,
+      KnownChannels known,
+      Optional<Listing> first,
+      Set<ChannelName> existing) {
+    Listing adopted =
+        first.isPresent()
+            ? Listing.NONE
+            : new Listing(Set.of(), existing, true, Set.of(), Set.of());
+    return Behaviors.setup(
+        context -> {
+          context.getSelf().tell(first.<Command>map(Listed::new).orElse(Step.QUERY));
+          return Behaviors.withTimers(
+              timers -> new ChannelDiscovery(context, timers, name, topic, known, adopted));
+        });
+  }
+
+  @Override
+  public Behavior<Command> onMessage(Command command) {
+    if (command == Step.QUERY) {
+      getContext()
+          .pipeToSelf(
+              known.retry(name),
+              (listing, failure) ->
+                  new Listed(listing == null ? Listing.incomplete(failure.toString()) : listing));
+    } else if (command instanceof Listed listed) {
+      onListed(listed.listing());
+    } else if (command instanceof Adopted outcome) {
+      onAdopted(outcome.listing(), outcome.failure());
+    } else if (command instanceof ChannelDeleted gone) {
+      if (deleted.size() < DELETED_MAX) {
+        deleted.add(gone.channel());
+      }
+    } else if (command == Step.FINISH) {
+      finish();
+    } else if (command == Step.FINISHED) {
+      return Behaviors.stopped();
+    } else {
+      throw new AssertionError("unhandled " + command);
+    }
+    return this;
+  }
+
+  private void onListed(Listing listing) {
+    Set<ChannelName> toPause = unseen(listing.pausedChannels(), adopted.pausedChannels());
+    Set<ChannelName> toCreate = unseen(listing.channels(), adopted.channels());
+    boolean pausesTopic = listing.isPaused() && !adopted.isPaused();
+    if (toCreate.isEmpty() && toPause.isEmpty() && !pausesTopic) {
+      onAdopted(listing, Optional.empty());
+      return;
+    }
+    LOG.info(
+        "topic {}: adopting from nsqlookupd: channels {}, paused channels {}{}",
+        name,
+        toCreate,
+        toPause,
+        pausesTopic ? "; the topic is paused" : "");
+    toCreate.addAll(toPause);
+    ActorRef<Command> self = getContext().getSelf();
+    ask(
+        new AdoptChannels(toCreate, toPause, pausesTopic),
+        failure -> self.tell(new Adopted(listing, failure)));
+  }
+
+  private Set<ChannelName> unseen(Set<ChannelName> listed, Set<ChannelName> seen) {
+    Set<ChannelName> unseen = new TreeSet<>(listed);
+    unseen.removeAll(seen);
+    unseen.removeAll(deleted);
+    return unseen;
+  }
+
+  private void onAdopted(Listing listing, Optional<Throwable> failure) {
+    Set<String> problems = new TreeSet<>(listing.problems());
+    if (failure.isPresent()) {
+      problems.add("cannot store the channels: " + failure.get().getMessage());
+    } else {
+      adopted =
+          adopted.and(
+              new Listing(
+                  listing.channels(),
+                  listing.pausedChannels(),
+                  listing.isPaused(),
+                  Set.of(),
+                  Set.of()));
+    }
+    boolean isOutOfTime = System.nanoTime() - startedNanos >= known.retryTimeout().toNanos();
+    if (problems.isEmpty()) {
+      onChannelsComplete(listing.pauseProblems(), isOutOfTime);
+    } else if (isOutOfTime) {
+      LOG.warn(
+          "topic {}: stopped looking for its channels after {} ({}). A channel that is still"
+              + " missing gets only new messages, unless you seek it to the oldest one",
+          name,
+          GoDuration.format(known.retryTimeout()),
+          String.join("; ", problems));
+      finish();
+    } else {
+      retry(problems);
+    }
+  }
+
+  private void onChannelsComplete(Set<String> pauseProblems, boolean isOutOfTime) {
+    if (!pauseProblems.isEmpty() && pauseRetries < PAUSE_RETRIES_MAX && !isOutOfTime) {
+      backoff = pauseRetries == 0 ? BACKOFF_MIN : backoff;
+      pauseRetries++;
+      queryLater();
+      return;
+    }
+    if (!pauseProblems.isEmpty()) {
+      LOG.warn(
+          "topic {}: its channels are known, but not what is paused ({}). If the topic or a channel"
+              + " is paused there, pause it here too",
+          name,
+          String.join("; ", new TreeSet<>(pauseProblems)));
+    } else if (hasWarned) {
+      LOG.info("topic {}: all its channels are known now", name);
+    }
+    finish();
+  }
+
+  private void retry(Set<String> problems) {
+    if (!hasWarned) {
+      hasWarned = true;
+      LOG.warn(
+          "topic {}: its channels may be incomplete ({}). Retrying for up to"
+              + " {}; until then, it keeps all messages for channels that are found late",
+          name,
+          String.join("; ", problems),
+          GoDuration.format(known.retryTimeout()));
+    }
+    queryLater();
+  }
+
+  private void queryLater() {
+    timers.startSingleTimer(Step.QUERY, backoff);
+    Duration doubled = backoff.multipliedBy(2);
+    backoff = doubled.compareTo(BACKOFF_MAX) < 0 ? doubled : BACKOFF_MAX;
+  }
+
+  /** Removes the setting, and repeats that until all partitions have confirmed it. */
+  private void finish() {
+    timers.startSingleTimer(Step.FINISH, CHANGE_TIMEOUT);
+    ActorRef<Command> self = getContext().getSelf();
+    ask(
+        new ConfigChange(Optional.empty(), TopicSettings.discovering(false)),
+        failure -> {
+          if (failure.isEmpty()) {
+            self.tell(Step.FINISHED);
+          }
+        });
+  }
+
+  /** Sends a change to the topic; {@code next} runs outside this actor. */
+  private void ask(TopicRequest change, Consumer<Optional<Throwable>> next) {
+    ActorRef<StatusReply<PartitionResults>> answered =
+        getContext()
+            .spawnAnonymous(
+                Countdown.one(
+                    reply ->
+                        next.accept(
+                            reply.isError() ? Optional.of(reply.getError()) : Optional.empty())));
+    topic.tell(
+        new Topic.Ask(
+            change,
+            getContext().spawnAnonymous(ReplyCollector.create(true, CHANGE_TIMEOUT, answered))));
+  }
+}

@@ -1,0 +1,180 @@
+package io.herald.broker.youzan;
+
+import akka.Done;
+import io.herald.broker.Broker;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Change;
+import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.ChannelAccess;
+import io.herald.broker.request.ChannelRequest;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionRequest.AwaitPartition;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
+import io.herald.broker.seek.ChannelSeek;
+import io.herald.broker.seek.SeekTarget;
+import io.herald.config.ChannelSettings;
+import io.herald.config.HttpSettings;
+import io.herald.config.OrderBy;
+import io.herald.config.Settings;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.command.ClientCommand;
+import io.herald.protocol.command.ClientCommand.CreateTopic;
+import io.herald.protocol.command.ClientCommand.Sub;
+import io.herald.protocol.name.ChannelName;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes the changes that SUB_ORDERED, SUB_ADVANCED with a start position, and INTERNAL_CREATE_TOPIC
+ * ask for, with the same requests as the HTTP API. The connection subscribes afterward.
+ */
+public final class YouzanCommands {
+  private static final Logger LOG = LoggerFactory.getLogger(YouzanCommands.class);
+
+  private final Broker broker;
+
+  /** Whether authentication is off. Otherwise no client is an admin: AUTH has no such right. */
+  private final boolean isOpen;
+
+  public YouzanCommands(Broker broker, Settings settings) {
+    this.broker = broker;
+    this.isOpen =
+        !settings.auth().isEnabled() && settings.http().httpAuth() == HttpSettings.Auth.NONE;
+  }
+
+  /** Completes when the changes are durable, or fails with a {@link BrokerException}. */
+  public CompletionStage<?> execute(ClientCommand command) {
+    try {
+      if (command instanceof CreateTopic create) {
+        return createTopic(create);
+      }
+      Sub sub = (Sub) command;
+      return sub.kind() == Sub.Kind.SUB_ORDERED ? order(sub) : seek(sub);
+    } catch (BrokerException refusal) {
+      return CompletableFuture.failedStage(refusal);
+    }
+  }
+
+  private void requireAdmin(String action, String alternative) {
+    if (!isOpen) {
+      throw new BrokerException(
+          Reason.FORBIDDEN, action + " needs the admin role; use " + alternative + " over HTTP");
+    }
+  }
+
+  private CompletionStage<?> createTopic(CreateTopic create) {
+    requireAdmin(create.word(), "/topic/create");
+    int count = create.partition() + 1;
+    return broker
+        .createTopic(create.topic(), count, false)
+        .thenCompose(done -> broker.ask(create.topic(), new AwaitPartition(create.partition())))
+        .thenApply(exists -> Done.getInstance())
+        .exceptionallyCompose(
+            failure ->
+                BrokerException.unwrap(failure) instanceof BrokerException refusal
+                        && refusal.reason() == Reason.PARTITION_NOT_FOUND
+                    ? broker
+                        .expandTopic(create.topic(), count, false)
+                        .thenApply(added -> Done.getInstance())
+                    : CompletableFuture.failedStage(failure));
+  }
+
+  /** Creates the topic and the channel if necessary, unless the partition does not exist. */
+  private CompletionStage<Done> open(Sub sub) {
+    return openTopic(sub)
+        .thenCompose(
+            exists -> broker.change(sub.topic(), new CreateChannel(sub.channel(), List.of())));
+  }
+
+  private CompletionStage<?> openTopic(Sub sub) {
+    return broker
+        .createTopic(sub.topic(), 0, false)
+        .thenCompose(done -> broker.ask(sub.topic(), new AwaitPartition(partition(sub))));
+  }
+
+  private static int partition(Sub sub) {
+    return sub.partition() == ClientCommand.NO_PARTITION ? PartitionRequest.ALL : sub.partition();
+  }
+
+  private CompletionStage<?> order(Sub sub) {
+    // An ephemeral channel has no settings, and would stay wherever it never gets a consumer.
+    CompletionStage<?> opened = sub.channel().isEphemeral() ? openTopic(sub) : open(sub);
+    return opened.thenCompose(done -> broker.change(sub.topic(), new OrderChannel(sub.channel())));
+  }
+
+  /** As in Youzan's nsqd, only the first consumer chooses where the channel continues. */
+  private CompletionStage<?> seek(Sub sub) {
+    requireAdmin("a start position", "/channel/seek");
+    SeekTarget target;
+    try {
+      target = SeekTarget.ofYouzan(sub.start());
+    } catch (IllegalArgumentException wrong) {
+      throw new BrokerException(Reason.INVALID, wrong.getMessage());
+    }
+    return open(sub)
+        .thenCompose(
+            done -> broker.ask(sub.topic(), new CountConsumers(sub.channel(), partition(sub))))
+        .thenCompose(
+            counts -> {
+              if (counts.as(Consumers.class).values().stream().anyMatch(each -> each.count() > 0)) {
+                return CompletableFuture.completedStage(counts);
+              }
+              LOG.info(
+                  "topic {} channel {}: seeking to {} for a consumer's SUB_ADVANCED",
+                  sub.topic(),
+                  sub.channel(),
+                  sub.start());
+              return new ChannelSeek(broker)
+                  .seek(sub.topic(), sub.channel(), target, partition(sub), false);
+            });
+  }
+
+  /**
+   * Orders a channel by partition, unless it has an {@code order-by}. Channels of ordered topics
+   * get the setting too, because it keeps older messages from being repeated after a failover.
+   * Youzan's Java client rejects those.
+   */
+  public record OrderChannel(ChannelName channel) implements Change, Retryable {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      if (channel.isEphemeral() && !topic.spec().isOrdered()) {
+        throw new BrokerException(
+            Reason.INVALID, "an ephemeral channel is ordered only if its topic is ordered");
+      }
+      if (channel.isEphemeral()
+          || ChannelSettings.of(topic.config().of(channel).byName()).orderBy().isSet()) {
+        return List.of();
+      }
+      return new ConfigChange(
+              Optional.of(channel), Map.of("order-by", OrderBy.PARTITION.toString()))
+          .events(topic);
+    }
+
+    @Override
+    public PartitionRequest inPartitions(TopicState topic) {
+      return new ApplyConfig(Set.of(), topic.config());
+    }
+  }
+
+  /** Asks a channel for its number of {@link Consumers}. */
+  public record CountConsumers(ChannelName channel, int partition)
+      implements ChannelRequest, Retryable {
+    @Override
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
+      replyTo.answer(new Consumers(access.clients().size()));
+    }
+  }
+
+  /** The number of consumers of a channel in one partition. */
+  public record Consumers(int count) implements PartitionResult {}
+}

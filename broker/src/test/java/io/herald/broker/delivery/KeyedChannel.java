@@ -1,0 +1,566 @@
+package io.herald.broker.delivery;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.delivery.LedgerView.KeyQueue;
+import io.herald.broker.delivery.LedgerView.MessageState.Place;
+import io.herald.broker.delivery.ParkedMessages.Scan;
+import io.herald.config.OrderBy;
+import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
+import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
+import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.stream.LongStream;
+
+/**
+ * Runs random operations on the ledger of an ordered channel, including crashes, lost flushes,
+ * seeks and changes of the setting. It checks that each key is delivered in order, that no key
+ * waits without a reason, and that no message is lost.
+ */
+final class KeyedChannel {
+  static final int STEPS = 4000;
+
+  private static final int CONSUMERS = 3;
+  private static final int NEVER = -1;
+  private static final List<OrderBy> SOURCES =
+      List.of(OrderBy.NONE, OrderBy.PARTITION, OrderBy.KEY, OrderBy.KEY, OrderBy.PUBLISHER);
+  private static final Set<Place> FINISHED =
+      Set.of(Place.FINISHED, Place.DEAD_LETTERED, Place.EXPIRED);
+
+  private static final class Message {
+    long key;
+    long publisher;
+    long published;
+    long due;
+    boolean isForeign;
+    boolean mayBeFinished;
+    boolean isDiscarded; // by an operator or the TTL, which other messages do not wait for
+    boolean predatesOrder; // it was parked, or its FIN lost, from before the order changed
+    int deliveredIn = NEVER; // the epoch
+  }
+
+  private record Held(long consumer, long offset) {}
+
+  private final Random random;
+  private final Limits limits;
+  private final int keyCount;
+  private final boolean isSelective; // whether consumers filter and sample
+  private final List<Message> log = new ArrayList<>();
+  private final StoredCursor cursor = new StoredCursor();
+  private final List<Held> held = new ArrayList<>();
+  private final List<Long> fetched = new ArrayList<>();
+  private ChannelLedger ledger;
+  private Order order;
+  private int epoch; // ends with a change of the order or a seek
+  private int attemptsMax;
+  private long ttl;
+  private long now = 1_000_000;
+  private CursorAdvanced flushing;
+  private long[] learning; // the round in progress; null = none
+
+  KeyedChannel(long seed) {
+    random = new Random(new SplittableRandom(seed).nextLong());
+    limits = new Limits(300, 20_000, 600_000, new Limits.Parking(2, 20, 1 + random.nextInt(100)));
+    keyCount = 1 + random.nextInt(random.nextBoolean() ? 5 : 100);
+    isSelective = random.nextInt(4) == 0;
+    order = anyOrder();
+    open();
+  }
+
+  void run() {
+    for (int step = 0; step < STEPS; step++) {
+      step();
+      if (!log.isEmpty()) {
+        checkNotLost(random.nextInt(log.size()));
+      }
+      if (step % 200 == 0) {
+        checkCounts();
+      }
+    }
+    drain();
+  }
+
+  private Order anyOrder() {
+    OrderBy by = SOURCES.get(random.nextInt(SOURCES.size()));
+    return new Order(by, random.nextInt(4) > 0, random.nextBoolean());
+  }
+
+  private void open() {
+    ledger = new ChannelLedger(limits, cursor.state(), random, order);
+    ledger.order().hashes(this::key);
+    ledger.limitAttempts(attemptsMax);
+    ledger.ttl(ttl);
+    if (isSelective) {
+      ledger.filter(offset -> offset % 7 == 0 ? 0 : 1L << (1 + offset % 2), true);
+    }
+    LongStream.rangeClosed(1, CONSUMERS).forEach(this::subscribe);
+    flushing = null;
+    learning = null;
+    held.clear();
+    fetched.clear();
+  }
+
+  private void subscribe(long consumer) {
+    ledger.addConsumer(consumer, 5000, isSelective && consumer == 1 ? 50 : 0, Proximity.ZONE);
+    ledger.filter(consumer, isSelective ? (int) Math.min(consumer, 2) : 0);
+    ledger.ready(consumer, random.nextInt(30));
+  }
+
+  private void step() {
+    int dice = random.nextInt(1000);
+    if (dice < 80) {
+      publish();
+    } else if (dice < 260) {
+      offer();
+    } else if (dice < 460) {
+      answer();
+    } else if (dice < 620) {
+      redeliver(random.nextInt(30));
+    } else if (dice < 820) {
+      flush(random.nextInt(10));
+    } else if (dice < 870) {
+      learn();
+    } else if (dice < 910) {
+      now += random.nextInt(20) == 0 ? random.nextInt(10_000) : random.nextInt(100);
+      ledger.expire(now);
+      scan();
+    } else if (dice < 940) {
+      deadLetter();
+    } else if (dice < 990) {
+      operate();
+    } else {
+      upheaval();
+    }
+  }
+
+  private void operate() {
+    long consumer = 1L + random.nextInt(CONSUMERS);
+    switch (random.nextInt(9)) {
+      case 0 -> ledger.ready(consumer, random.nextInt(50));
+      case 1 -> {
+        ledger.removeConsumer(consumer);
+        subscribe(consumer);
+      }
+      case 2 -> unblock();
+      case 3 -> expireStalled();
+      case 4 -> LongStream.of(ledger.takeOldest(random.nextInt(10))).forEach(fetched::add);
+      case 5 -> {
+        MemoryPressure[] all = MemoryPressure.values();
+        ledger.limitMemory(all[random.nextBoolean() ? 0 : random.nextInt(all.length)]);
+      }
+      case 6 -> checkNoKeyIsIdle();
+      default -> drop();
+    }
+  }
+
+  private void upheaval() {
+    switch (random.nextInt(10)) {
+      case 0, 1 -> changeOrder(anyOrder());
+      case 2 -> {
+        attemptsMax = random.nextInt(4);
+        ttl = random.nextBoolean() ? 0 : 1000 + random.nextInt(30_000);
+        ledger.limitAttempts(attemptsMax);
+        ledger.ttl(ttl);
+      }
+      case 3 -> empty();
+      case 4 -> seek();
+      default -> crash();
+    }
+  }
+
+  // ---- the log
+
+  private void publish() {
+    boolean isForeign = random.nextInt(15) == 0;
+    boolean isDeferring = random.nextInt(6) == 0;
+    for (int left = random.nextInt(10); left > 0; left--) {
+      Message message = new Message();
+      message.key = random.nextInt(keyCount + 1); // 0 = none
+      message.publisher = random.nextInt(4);
+      message.published = now;
+      message.due = isDeferring && !isForeign ? now + random.nextInt(10_000) : 0;
+      message.isForeign = isForeign;
+      message.mayBeFinished = isForeign || isSelective;
+      log.add(message);
+    }
+  }
+
+  private Message at(long offset) {
+    return log.get((int) offset);
+  }
+
+  private long key(long offset) {
+    return switch (at(offset).isForeign ? OrderBy.Kind.NONE : order.by().kind()) {
+      case NONE -> KeyOrder.NO_KEY;
+      case PARTITION -> 1;
+      case KEY -> at(offset).key;
+      default -> at(offset).publisher;
+    };
+  }
+
+  private long born(long offset) {
+    return Math.max(at(offset).published, at(offset).due);
+  }
+
+  private Deferrals deferrals(long from, long to) {
+    long[] offsets = LongStream.range(from, to).filter(offset -> at(offset).due > 0).toArray();
+    return new Deferrals(offsets, LongStream.of(offsets).map(offset -> at(offset).due).toArray());
+  }
+
+  // ---- delivery
+
+  private void offer() {
+    long base = ledger.readOffset();
+    if (base == log.size()) {
+      return;
+    } else if (at(base).isForeign) {
+      ledger.skipForeign(base + 1);
+      return;
+    }
+    long end = base + 1;
+    while (end < log.size() && !at(end).isForeign && at(end).published == at(base).published) {
+      end++;
+    }
+    ledger.offer(
+        base,
+        (int) (end - base),
+        deferrals(base, end),
+        at(base).published,
+        now,
+        (consumer, first, count) ->
+            LongStream.range(first, first + count).forEach(each -> delivered(consumer, each, 1)));
+    LongStream.range(base, end).forEach(this::mayExpire);
+  }
+
+  private void mayExpire(long offset) {
+    at(offset).isDiscarded |= ttl > 0 && born(offset) + ttl <= now;
+  }
+
+  private void redeliver(int max) {
+    boolean newWait = ledger.readOffset() < log.size();
+    LongStream.of(ledger.takeRedeliveries(max, newWait, now)).forEach(fetched::add);
+    List<Long> read = fetched.subList(0, Math.min(fetched.size(), max));
+    for (long offset : read) {
+      mayExpire(offset);
+      if (random.nextInt(200) == 0) {
+        at(offset).mayBeFinished |= ledger.skip(offset); // it is damaged
+      } else if (ledger.admit(offset, !at(offset).isForeign, at(offset).due, now)) {
+        var unused = ledger.redeliver(offset, born(offset), now, this::delivered);
+      }
+    }
+    read.clear();
+  }
+
+  private void delivered(long consumer, long offset, int attempts) {
+    assertThat(at(offset).due).as("due time of %d", offset).isLessThanOrEqualTo(now);
+    assertThat(attempts).isPositive();
+    long key = key(offset);
+    for (long other = 0; key != KeyOrder.NO_KEY && other < ledger.readOffset(); other++) {
+      if (other != offset && key(other) == key) {
+        checkOrder(offset, other);
+      }
+    }
+    at(offset).deliveredIn = epoch;
+    held.add(new Held(consumer, offset));
+  }
+
+  /** The invariant, for a message that is being delivered and another one with its key. */
+  private void checkOrder(long offset, long other) {
+    boolean wasDelivered = at(other).deliveredIn == epoch;
+    String broken = null;
+    if (wasDelivered && place(other) == Place.IN_FLIGHT) {
+      broken = "is in flight";
+    } else if (at(offset).predatesOrder || at(other).predatesOrder) {
+      return;
+    } else if (other < offset && !isFinished(other)) {
+      broken = "is not finished";
+    } else if (at(other).isDiscarded || at(offset).isDiscarded) {
+      return;
+    } else if (other < offset && wasDelivered && order.waitsForFlush() && !isStored(other)) {
+      broken = "could be repeated after a crash";
+    }
+    if (broken != null) {
+      throw new AssertionError("%d is delivered, but %d %s".formatted(offset, other, broken));
+    }
+  }
+
+  private Place place(long offset) {
+    return ledger.view().at(offset).place();
+  }
+
+  private boolean isParked(long offset) {
+    return ledger.parked().contains(offset, at(offset).due);
+  }
+
+  private boolean isFinished(long offset) {
+    return offset < ledger.ackFloor() || (FINISHED.contains(place(offset)) && !isParked(offset));
+  }
+
+  private boolean isStored(long offset) {
+    CursorState stored = cursor.state();
+    return offset < stored.ackFloor() || stored.acked().contains(offset);
+  }
+
+  private void answer() {
+    for (int left = random.nextInt(10); left > 0 && !held.isEmpty(); left--) {
+      Held message = held.remove(random.nextInt(held.size()));
+      int dice = random.nextInt(20);
+      if (dice < 16) {
+        finish(message);
+      } else if (dice < 19) {
+        long delay = random.nextBoolean() ? 0 : random.nextInt(3000);
+        int max = dice == 18 ? 1 : Integer.MAX_VALUE;
+        ledger.requeue(message.consumer(), message.offset(), delay, max, "why", now);
+      }
+    }
+  }
+
+  private void finish(Held message) {
+    at(message.offset()).mayBeFinished |= ledger.finish(message.consumer(), message.offset());
+  }
+
+  private void learn() {
+    if (learning == null) {
+      learning = ledger.order().unknown(1 + random.nextInt(100));
+    } else {
+      long[] hashes = LongStream.of(learning).map(this::key).toArray();
+      int count = random.nextInt(10) == 0 ? learning.length / 2 : learning.length;
+      ledger.order().learn(learning, hashes, count);
+      learning = null;
+    }
+  }
+
+  private void scan() {
+    Scan scan = ledger.parked().beginScan(now);
+    if (scan != null) {
+      int count = (int) (log.size() - scan.from());
+      Deferrals deferrals = deferrals(scan.from(), log.size());
+      scan.add(new MessageBatch(scan.from(), count, new byte[0], 0, 0, deferrals));
+      assertThat(ledger.parked().load(scan)).as("missing messages").isZero();
+    }
+  }
+
+  private void deadLetter() {
+    for (long offset : ledger.deadLetters().take(random.nextInt(20))) {
+      if (random.nextInt(5) == 0) {
+        ledger.deadLetters().putBack(offset);
+      } else {
+        at(offset).mayBeFinished |= ledger.deadLetters().published(offset);
+      }
+    }
+  }
+
+  // ---- operators
+
+  private void unblock() {
+    for (long offset : ledger.view().blocked(random.nextInt(10))) {
+      assertThat(order.blocksOnFailure() && order.by().isSet()).isTrue();
+      assertThat(ledger.unblock(offset, random.nextBoolean())).isTrue();
+      assertThat(ledger.unblock(offset, true)).isFalse();
+    }
+  }
+
+  private void expireStalled() {
+    for (long offset : ledger.order().stalled(random.nextInt(log.size() + 1), 50)) {
+      mayExpire(offset);
+      var unused = ledger.order().expire(offset, born(offset), now);
+    }
+  }
+
+  private void drop() {
+    long offset = ledger.ackFloor() + random.nextInt(100);
+    if (offset < log.size()
+        && (random.nextBoolean()
+            ? ledger.drop(offset)
+            : ledger.cancel(offset, at(offset).due, now))) {
+      at(offset).isDiscarded = true;
+    }
+  }
+
+  private void empty() {
+    long upTo = Math.min(log.size(), ledger.ackFloor() + random.nextInt(100));
+    var unused = ledger.dropBelow(upTo, OffsetRanges.EMPTY);
+    log.subList(0, (int) upTo).forEach(message -> message.isDiscarded = true);
+  }
+
+  private void changeOrder(Order next) {
+    if (!next.by().equals(order.by())) {
+      learning = null;
+      for (long offset = 0; offset < log.size(); offset++) {
+        // The stored cursor may still have it parked.
+        at(offset).predatesOrder |= at(offset).due > 0 && offset < ledger.readOffset();
+      }
+    }
+    epoch++;
+    order = next;
+    ledger.order().configure(next);
+  }
+
+  private void seek() {
+    while (flushing != null) {
+      flush(random.nextInt(10));
+    }
+    long offset = Math.max(0, Math.min(log.size(), ledger.readOffset() + 50 - random.nextInt(200)));
+    cursor.persist(new CursorSeeked(offset, 0));
+    ledger.seek(offset);
+    epoch++;
+    log.subList(0, (int) offset).forEach(message -> message.mayBeFinished = true);
+  }
+
+  // ---- durability
+
+  /** Starts or completes a flush. It fails unless {@code dice} is at least 2. */
+  private void flush(int dice) {
+    if (flushing == null) {
+      flushing = ledger.delta();
+      return;
+    }
+    if (dice > 0) {
+      cursor.persist(flushing);
+    }
+    if (dice > 1) {
+      ledger.deltaConfirmed();
+    } else {
+      ledger.deltaFailed();
+    }
+    flushing = null;
+  }
+
+  private void crash() {
+    if (flushing != null && random.nextBoolean()) {
+      cursor.persist(flushing);
+    }
+    if (random.nextInt(3) == 0) {
+      losePower();
+    }
+    cursor.recoverFromSnapshot();
+    open();
+    checkRewind();
+  }
+
+  /** A flush from before the order was set can be lost without later ones noticing. */
+  private void losePower() {
+    long[] earlier =
+        LongStream.range(0, log.size())
+            .filter(offset -> at(offset).deliveredIn != epoch && isStored(offset))
+            .toArray();
+    cursor.losePower(random);
+    for (long offset : earlier) {
+      at(offset).predatesOrder |= epoch > 0 && !isStored(offset);
+    }
+  }
+
+  /** If a message will be repeated, all later ones of its key must be repeated too. */
+  private void checkRewind() {
+    Set<Long> rewound = new HashSet<>();
+    for (long offset = ledger.ackFloor(); offset < log.size(); offset++) {
+      Message message = at(offset);
+      if (message.deliveredIn != epoch || message.isDiscarded || message.predatesOrder) {
+        continue;
+      } else if (!isFinished(offset)) {
+        rewound.add(key(offset));
+        message.deliveredIn = NEVER;
+      } else if (key(offset) != KeyOrder.NO_KEY && rewound.contains(key(offset))) {
+        throw new AssertionError(offset + " stays finished, but an earlier message is repeated");
+      }
+    }
+  }
+
+  // ---- checks
+
+  private void checkNotLost(long offset) {
+    if (isFinished(offset) && !at(offset).mayBeFinished && !at(offset).isDiscarded) {
+      throw new AssertionError(offset + " is lost");
+    }
+  }
+
+  private void checkCounts() {
+    LedgerView view = ledger.view();
+    LedgerCounts counts = view.counts();
+    assertThat(counts.differences()).isEmpty();
+    assertThat(counts.waiting()).isEqualTo(ledger.waitingCount());
+    long[] waiting =
+        LongStream.range(0, log.size()).filter(at -> place(at) == Place.WAITING_FOR_KEY).toArray();
+    assertThat(view.waitingForKey(Integer.MAX_VALUE)).isEqualTo(waiting);
+    assertThat(view.ordering().waitingForKey()).isEqualTo(waiting.length);
+    if (!ledger.order().isLearning()) {
+      long queued = view.busiestKeys(1000).stream().mapToLong(KeyQueue::waiting).sum();
+      assertThat(queued)
+          .isBetween((long) waiting.length, (long) waiting.length + ledger.messages.count());
+    }
+  }
+
+  /** Does everything except what consumers and operators do. */
+  private void work() {
+    offer();
+    learn();
+    redeliver(1000);
+    flush(9);
+  }
+
+  /** Given enough capacity, the first message of each key must be delivered. */
+  private void checkNoKeyIsIdle() {
+    if (isSelective || !order.by().isSet() || random.nextInt(3) > 0) {
+      return;
+    }
+    ledger.limitMemory(MemoryPressure.NONE);
+    ledger.ready(1, 100_000);
+    for (int idle = 0; idle < 6; idle++) {
+      List<Long> before = progress();
+      work();
+      idle = progress().equals(before) && !ledger.order().isLearning() ? idle : 0;
+    }
+    Set<Long> busy = new HashSet<>();
+    for (long offset = ledger.ackFloor(); offset < log.size(); offset++) {
+      if (at(offset).predatesOrder && !isFinished(offset)) {
+        busy.add(key(offset));
+      }
+    }
+    for (long offset = ledger.ackFloor(); offset < log.size(); offset++) {
+      if (key(offset) != KeyOrder.NO_KEY && !isFinished(offset) && busy.add(key(offset))) {
+        assertThat(place(offset))
+            .as("%d is the first of its key", offset)
+            .isIn(Place.IN_FLIGHT, Place.DEFERRED, Place.BLOCKED, Place.DEAD_LETTERING);
+      }
+    }
+    ledger.ready(1, 10);
+  }
+
+  private List<Long> progress() {
+    return List.of(
+        ledger.readOffset(),
+        (long) ledger.waitingCount(),
+        (long) ledger.readyCount(),
+        (long) ledger.inFlightCount());
+  }
+
+  /** Every message must be finished eventually, even under the current memory pressure. */
+  private void drain() {
+    LongStream.rangeClosed(1, CONSUMERS).forEach(consumer -> ledger.ready(consumer, 100));
+    for (int round = 0; ledger.ackFloor() < log.size(); round++) {
+      assertThat(round).as("rounds of draining").isLessThan(50_000);
+      now += 100;
+      ledger.expire(now);
+      scan();
+      work();
+      unblock();
+      deadLetter();
+      held.forEach(this::finish);
+      held.clear();
+    }
+    LongStream.range(0, log.size()).forEach(this::checkNotLost);
+    for (int left = 4; left > 0; left--) {
+      flush(9);
+    }
+    assertThat(ledger.view().ordering()).isEqualTo(new LedgerView.Ordering(0, 0, 0, false));
+    assertThat(ledger.order().reserved()).isZero();
+  }
+}

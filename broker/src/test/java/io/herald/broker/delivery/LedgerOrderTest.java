@@ -1,0 +1,277 @@
+package io.herald.broker.delivery;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.delivery.LedgerView.KeyQueue;
+import io.herald.broker.delivery.LedgerView.MessageState.Place;
+import io.herald.broker.delivery.LedgerView.Ordering;
+import io.herald.config.OrderBy;
+import io.herald.persistence.cursor.CursorState;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import java.util.Random;
+import java.util.function.LongUnaryOperator;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Ordering by key. {@link KeyedChannel} checks the invariant under random operations. */
+@Tag("fast")
+class LedgerOrderTest extends LedgerFixture {
+  private static final Order SKIP = new Order(OrderBy.KEY, true, false);
+  private static final Order BLOCK = new Order(OrderBy.KEY, true, true);
+
+  /** The memory that channels with a 512 MB heap may use for reading ahead. */
+  private static final long BUDGET_BYTES = 22 << 20;
+
+  private CursorState stored = CursorState.startingAt(0);
+  private LongUnaryOperator keys;
+
+  private void open(Order order, LongUnaryOperator keyOfOffset, int readyCount) {
+    keys = keyOfOffset;
+    ledger = new ChannelLedger(LIMITS, stored, new Random(1), order);
+    ledger.order().hashes(keys);
+    consumer(1, readyCount);
+    delivered.clear();
+  }
+
+  private void learn() {
+    long[] unknown = ledger.order().unknown(8192);
+    while (unknown.length > 0) {
+      ledger.order().learn(unknown, LongStream.of(unknown).map(keys).toArray(), unknown.length);
+      unknown = ledger.order().unknown(8192);
+    }
+  }
+
+  /** Flushes, and delivers what that has released. */
+  private void proceed() {
+    var delta = ledger.delta();
+    ledger.deltaConfirmed();
+    stored = delta == null ? stored : stored.apply(delta);
+    for (long offset : ledger.takeRedeliveries(1000, false, NOW)) {
+      if (ledger.admit(offset, true, 0, NOW)) {
+        ledger.redeliver(offset, NOW, NOW, again);
+      }
+    }
+  }
+
+  private Place place(long offset) {
+    return ledger.view().at(offset).place();
+  }
+
+  @Test
+  void fiveHundredKeysFillAReadyCountOfFiveHundred() {
+    open(SKIP, offset -> 1 + offset / 10, 500);
+    offer(5000);
+    assertThat(ledger.view().inFlight(1000))
+        .isEqualTo(LongStream.range(0, 500).map(key -> 10 * key).toArray());
+    assertThat(ledger.view().ordering()).isEqualTo(new Ordering(500, 4491, 0, false));
+  }
+
+  @Test
+  void aFailingKeyStopsOnlyItself() {
+    open(SKIP, offset -> 1 + offset % 500, 500);
+    for (int round = 0; round < 20; round++) {
+      offer((int) (5000 - ledger.readOffset()));
+      for (long offset : ledger.view().inFlight(500)) {
+        assertThat(offset == 7 ? ledger.requeue(1, 7, 0, NOW) : ledger.finish(1, offset)).isTrue();
+      }
+      proceed();
+    }
+    assertThat(ledger.finishCount()).isEqualTo(4990);
+    assertThat(ledger.view().busiestKeys(5)).containsExactly(new KeyQueue(7, 9, false));
+  }
+
+  @Test
+  void theNextMessageWaitsUntilTheFinishIsStored() {
+    open(SKIP, offset -> 1, 10);
+    offer(2);
+    assertThat(ledger.order().isFlushAwaited()).isFalse();
+    ledger.finish(1, 0);
+    assertThat(ledger.order().isFlushAwaited()).isTrue();
+    var unused = ledger.delta();
+    ledger.deltaFailed();
+    assertThat(place(1)).isEqualTo(Place.WAITING_FOR_KEY);
+    proceed();
+    assertThat(delivered).containsExactly("1:0+1", "1:1 x1");
+  }
+
+  @Test
+  void anOrderedTopicNeitherReadsAheadNorWaitsForAFlush() {
+    open(Order.PARTITION, offset -> 1, 10);
+    assertThat(offer(3)).isEqualTo(1);
+    assertThat(ledger.wantsUnread()).isFalse();
+    assertThat(ledger.order().isLimitReached()).isFalse();
+    ledger.finish(1, 0);
+    assertThat(offer(2)).isEqualTo(1);
+  }
+
+  @Test
+  void messagesWithoutAKeyAreUnorderedAndNeverBlocked() {
+    open(BLOCK, offset -> KeyOrder.NO_KEY, 10);
+    offer(3);
+    assertThat(ledger.inFlightCount()).isEqualTo(3);
+    ledger.requeue(1, 0, 0, 1, "bad", NOW);
+    assertThat(place(0)).isEqualTo(Place.DEAD_LETTERING);
+  }
+
+  @Test
+  void aDeadLetterReleasesItsKeyOnceItIsPublished() {
+    open(SKIP, offset -> 1, 10);
+    offer(2);
+    ledger.requeue(1, 0, 0, 1, "bad", NOW);
+    assertThat(ledger.deadLetters().take(10)).containsExactly(0);
+    proceed();
+    assertThat(place(1)).isEqualTo(Place.WAITING_FOR_KEY);
+    ledger.deadLetters().published(0);
+    proceed();
+    assertThat(place(1)).isEqualTo(Place.IN_FLIGHT);
+  }
+
+  @Test
+  void aBlockedMessageHoldsItsKeyAcrossARestartUntilItIsRetriedOrSkipped() {
+    open(BLOCK, offset -> 1, 10);
+    offer(3);
+    ledger.requeue(1, 0, 0, 1, "bad", NOW);
+    assertThat(ledger.view().failureReason(0)).isEqualTo("bad");
+    proceed();
+    open(BLOCK, keys, 10);
+    ledger.limitAttempts(1);
+    learn();
+    proceed();
+    assertThat(ledger.view().busiestKeys(5)).containsExactly(new KeyQueue(0, 2, true));
+    assertThat(ledger.hasDeadLetters()).isFalse();
+
+    assertThat(ledger.unblock(0, true)).isTrue();
+    proceed();
+    ledger.requeue(1, 0, 0, NOW);
+    assertThat(place(0)).isEqualTo(Place.BLOCKED);
+    assertThat(ledger.unblock(0, false)).isTrue();
+    ledger.deadLetters().published(ledger.deadLetters().take(1)[0]);
+    proceed();
+    assertThat(delivered).containsExactly("1:0 x1", "1:1 x1");
+  }
+
+  @Test
+  void aKeyIsReleasedOnlyByAConfirmationEvenIfItsFinishIsAlreadyStored() {
+    open(Order.NONE, offset -> 1, 10);
+    offer(2);
+    ledger.requeue(1, 1, 0, NOW);
+    ledger.order().configure(SKIP);
+    ledger.finish(1, 0);
+    proceed();
+    learn();
+    assertThat(ledger.delta()).as("no other event would resume delivery").isNotNull();
+    ledger.deltaConfirmed();
+    proceed();
+    assertThat(place(1)).isEqualTo(Place.IN_FLIGHT);
+  }
+
+  @Test
+  void finishedKeysDoNotFillTheHeapWhileFlushesFail() {
+    open(SKIP, offset -> 1 + offset, 100);
+    ledger.order().limitMemory(false);
+    for (int round = 0; round < 100; round++) {
+      offer(100);
+      LongStream.of(ledger.view().inFlight(100)).forEach(offset -> ledger.finish(1, offset));
+      var unused = ledger.delta();
+      ledger.deltaFailed();
+    }
+    assertThat(ledger.finishCount()).isLessThan(5000);
+    assertThat(ledger.wantsUnread()).isFalse();
+    proceed();
+    assertThat(offer(100)).isEqualTo(100);
+  }
+
+  @Test
+  void relearningManyDistinctKeysUsesBoundedMemory() {
+    int count = 3 * KeyOrder.PASSED_MAX;
+    open(SKIP, offset -> 1, 10);
+    offer(count);
+    proceed();
+    open(SKIP, offset -> 1 + offset, 1000); // the setting was changed before the restart
+    while (ledger.finishCount() < count) {
+      learn();
+      proceed();
+      LongStream.of(ledger.view().inFlight(1000)).forEach(offset -> ledger.finish(1, offset));
+      delivered.clear();
+      if (ledger.finishCount() > 2L * KeyOrder.PASSED_MAX) {
+        assertThat(ledger.order().heapBytes()).isLessThan(12 << 20);
+      }
+    }
+  }
+
+  @Test
+  void aDeferredMessageHoldsItsKeyAndCanBeCancelledWhileItWaits() {
+    open(SKIP, offset -> offset == 3 ? 2 : 1, 10);
+    var deferrals = new Deferrals(new long[] {0, 1}, new long[] {NOW + 500, NOW + 900});
+    ledger.offer(0, 4, deferrals, NOW, NOW, sink);
+    assertThat(delivered).containsExactly("1:3+1");
+    assertThat(ledger.cancel(2, 0, NOW)).isFalse();
+    assertThat(ledger.cancel(1, NOW + 900, NOW)).isTrue();
+    assertThat(ledger.cancel(0, NOW + 500, NOW)).isTrue();
+    proceed();
+    assertThat(delivered).containsExactly("1:3+1", "1:2 x1");
+  }
+
+  @Test
+  void aRequeuedMessageIsNotStarvedByOtherKeys() {
+    open(SKIP, offset -> 1 + offset % 3, 10);
+    offer(300);
+    ledger.ready(1, 1);
+    ledger.requeue(1, 0, 0, NOW - 1);
+    for (int round = 0; round < 5 && place(0) != Place.IN_FLIGHT; round++) {
+      LongStream.of(ledger.view().inFlight(10)).forEach(offset -> ledger.finish(1, offset));
+      ledger.expire(NOW);
+      proceed();
+    }
+    assertThat(delivered).contains("1:0 x2");
+  }
+
+  @Test
+  void atTheLimitReadingStopsAndTheWaitingMessagesStillDrain() {
+    open(SKIP, offset -> 1, 10);
+    ledger.order().limitMemory(false);
+    assertThat(offer(10_000)).isEqualTo(1 + KeyOrder.WAITING_MIN);
+    assertThat(ledger.view().ordering().isLimitReached()).isTrue();
+    assertThat(ledger.wantsUnread()).isFalse();
+    for (long offset = 0; offset < 5000; offset++) {
+      assertThat(ledger.finish(1, offset)).isTrue();
+      proceed();
+      offer((int) (10_000 - ledger.readOffset()));
+    }
+    ledger.order().limitMemory(true);
+    assertThat(ledger.view().ordering().isLimitReached()).isFalse();
+  }
+
+  @Test
+  void aMillionWaitingMessagesOfOneKeyFitTheBudgetAndDoNotStopOthers() {
+    open(SKIP, offset -> offset % 2 == 0 ? 1 : KeyOrder.NO_KEY, 10_000);
+    while (ledger.readOffset() < 2_000_000) {
+      long from = ledger.readOffset();
+      assertThat(offer(10_000)).isEqualTo(10_000);
+      for (long offset = from + 1; offset < from + 10_000; offset += 2) {
+        ledger.finish(1, offset);
+      }
+      delivered.clear();
+    }
+    proceed();
+    assertThat(ledger.finishCount()).isEqualTo(1_000_000);
+    assertThat(ledger.heapBytes()).isLessThan(BUDGET_BYTES);
+
+    open(SKIP, keys, 10);
+    assertThat(ledger.heapBytes()).isLessThan(BUDGET_BYTES);
+    assertThat(offer(2)).as("before the keys are known").isZero();
+    learn();
+    assertThat(ledger.heapBytes()).isLessThan(BUDGET_BYTES);
+    assertThat(ledger.view().busiestKeys(5)).containsExactly(new KeyQueue(0, 999_999, false));
+    proceed();
+    ledger.finish(1, 0);
+    proceed();
+    assertThat(delivered).containsExactly("1:0 x2", "1:2 x1");
+
+    ledger.order().configure(Order.NONE);
+    keys = offset -> KeyOrder.NO_KEY;
+    learn();
+    assertThat(ledger.readyCount()).as("released gradually").isBetween(10, 50_000);
+  }
+}

@@ -1,0 +1,258 @@
+package io.herald.broker.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import akka.actor.ExtendedActorSystem;
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorRefResolver;
+import akka.actor.typed.javadsl.Adapter;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.pattern.StatusReply;
+import akka.serialization.Serialization;
+import akka.serialization.SerializationExtension;
+import akka.serialization.SerializerWithStringManifest;
+import akka.serialization.Serializers;
+import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
+import io.herald.broker.channel.Channel;
+import io.herald.broker.connection.ConnectionMessage.Deliver;
+import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.inspect.ChannelTrace;
+import io.herald.broker.inspect.PeekChannel;
+import io.herald.broker.inspect.PeekChannel.ChannelPeek;
+import io.herald.broker.inspect.StoredMessage;
+import io.herald.broker.request.Applied;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Change.ConfigChange;
+import io.herald.broker.request.Change.EmptyTopic;
+import io.herald.broker.request.Change.SettleMessages;
+import io.herald.broker.topic.Topic;
+import io.herald.broker.wire.FrameSlice;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.protocol.name.ChannelName;
+import java.io.IOException;
+import java.io.NotSerializableException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+
+class BrokerSerializerTest {
+  private static final ActorTestKit KIT = ActorTestKit.create();
+  private static final ExtendedActorSystem SYSTEM =
+      (ExtendedActorSystem) Adapter.toClassic(KIT.system());
+  private static final List<Class<?>> TYPES = RandomMessages.types(List.of(NodeMessage.class));
+  private static final List<ActorRef<?>> ACTORS =
+      List.of(
+          KIT.spawn(Behaviors.ignore(), "a"),
+          KIT.spawn(Behaviors.ignore(), "b"),
+          KIT.createTestProbe().ref());
+
+  private final BrokerSerializer serializer = new BrokerSerializer(SYSTEM);
+
+  @AfterAll
+  static void stop() {
+    KIT.shutdownTestKit();
+  }
+
+  private static long seed() {
+    return Long.getLong("herald.model.seed", new Random().nextLong());
+  }
+
+  @Test
+  void everyMessageSurvivesARoundTrip() throws Exception {
+    long seed = seed();
+    RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
+    assertThat(TYPES).hasSizeGreaterThan(30);
+    for (Class<?> type : TYPES) {
+      for (int n = 0; n < 200; n++) {
+        Object message = messages.message(type);
+        String manifest = serializer.manifest(message);
+        byte[] bytes = serializer.toBinary(message);
+        assertThat(Shown.of(serializer.fromBinary(bytes, manifest)))
+            .as("seed %d", seed)
+            .isEqualTo(Shown.of(message));
+        ByteBuffer buffer = ByteBuffer.allocate(100_000).order(ByteOrder.LITTLE_ENDIAN);
+        serializer.toBinary(message, buffer.position(7));
+        assertThat(buffer.position()).isEqualTo(7 + bytes.length);
+        assertThat(Shown.of(serializer.fromBinary(buffer.flip().position(7), manifest)))
+            .as("seed %d", seed)
+            .isEqualTo(Shown.of(message));
+      }
+    }
+  }
+
+  @Test
+  void akkaFindsTheSerializerOfEveryMessage() throws Exception {
+    RandomMessages messages = new RandomMessages(seed(), ACTORS, TYPES);
+    Serialization serialization = SerializationExtension.get(SYSTEM);
+    for (Class<?> type : TYPES) {
+      assertThat(serialization.findSerializerFor(messages.message(type)).identifier())
+          .isEqualTo(BrokerSerializer.IDENTIFIER);
+    }
+  }
+
+  @Test
+  void truncatedInputIsRejected() throws Exception {
+    long seed = seed();
+    RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
+    for (Class<?> type : TYPES) {
+      Object message = messages.message(type);
+      String manifest = serializer.manifest(message);
+      byte[] bytes = serializer.toBinary(message);
+      for (int length = 0; length < bytes.length; length++) {
+        byte[] cut = Arrays.copyOf(bytes, length);
+        assertThatThrownBy(() -> serializer.fromBinary(cut, manifest))
+            .as("seed %d: %d bytes of %s", seed, length, message)
+            .isInstanceOf(NotSerializableException.class);
+      }
+    }
+  }
+
+  @Test
+  void corruptInputIsEitherRejectedOrParsed() throws Exception {
+    long seed = seed();
+    Random random = new Random(seed);
+    RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
+    int refused = 0;
+    for (int n = 0; n < 20_000; n++) {
+      Object message = messages.message(TYPES.get(random.nextInt(TYPES.size())));
+      byte[] bytes = serializer.toBinary(message);
+      for (int changes = 1 + random.nextInt(3); changes > 0; changes--) {
+        bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
+      }
+      try {
+        serializer.fromBinary(bytes, serializer.manifest(message));
+      } catch (NotSerializableException expected) {
+        refused++;
+      }
+    }
+    assertThat(refused).as("seed %d", seed).isBetween(1000, 19_999);
+  }
+
+  @Test
+  void rejectsMessagesFromANewerNode() {
+    assertThatThrownBy(() -> serializer.fromBinary(new byte[4], "partition.Append:4"))
+        .isInstanceOf(NotSerializableException.class)
+        .hasMessage("cannot read partition.Append:4: unknown message type");
+  }
+
+  /** Numbers, booleans and Optionals may be added to a message between versions. */
+  @Test
+  void aMessageFromAnotherVersionMayHaveMoreOrFewerComponents() throws Exception {
+    assertThat(
+            read(
+                "request.Change$SettleMessages",
+                Map.of("channel", "c", "kind", 0, "ids", List.of(7), "unheard", true)))
+        .isEqualTo(new SettleMessages(new ChannelName("c"), (byte) 0, List.of(7L), 0, 0));
+    assertThat(read("request.Change$ConfigChange", Map.of("values", Map.of())))
+        .isEqualTo(new ConfigChange(Optional.empty(), Map.of()));
+  }
+
+  @Test
+  void aComponentAcceptsOnlySubtypesOfItsInterface() throws Exception {
+    String actor = ActorRefResolver.get(KIT.system()).toSerializationFormat(ACTORS.get(0));
+    assertThat(read("topic.Topic$Ask", asking(EmptyTopic.class.getName(), Map.of(), actor)))
+        .isEqualTo(new Topic.Ask(new EmptyTopic(), ACTORS.get(0).unsafeUpcast()));
+    for (String other :
+        List.of(
+            Applied.class.getName(),
+            "java.io.File",
+            "io.herald.broker.request.PartitionAccess$ChannelVisit")) {
+      assertThatThrownBy(() -> read("topic.Topic$Ask", asking(other, Map.of(), actor)))
+          .isInstanceOf(NotSerializableException.class);
+    }
+  }
+
+  private static Map<String, ?> asking(String type, Object request, String replyTo) {
+    return Map.of("request", List.of(type, request), "replyTo", replyTo);
+  }
+
+  private Object read(String manifest, Map<String, ?> components) throws IOException {
+    return serializer.fromBinary(new CBORMapper().writeValueAsBytes(components), manifest);
+  }
+
+  @Test
+  void aLengthBeyondTheEndIsRejectedBeforeMemoryIsAllocated() {
+    byte[] map = {(byte) 0xa1, 0x66, 'r', 'e', 'a', 's', 'o', 'n'}; // one entry: "reason" and …
+    for (int type : List.of(0x5a, 0x7a, 0x9a)) { // … two gigabytes of bytes, text or array
+      byte[] bytes = Arrays.copyOf(map, map.length + 5);
+      ByteBuffer.wrap(bytes, map.length, 5).put((byte) type).putInt(Integer.MAX_VALUE);
+      assertThatThrownBy(() -> serializer.fromBinary(bytes, "cluster.TopicGateway$Refused"))
+          .isInstanceOf(NotSerializableException.class);
+    }
+  }
+
+  @Test
+  void rejectsNodeLocalMessages() {
+    assertThatThrownBy(() -> serializer.manifest(Channel.Close.INSTANCE))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("not an inter-node message");
+  }
+
+  @Test
+  void aDeliveryContainsOnlyTheBytesOfItsSlices() {
+    byte[] batch = new byte[1 << 20];
+    Deliver deliver =
+        new Deliver(
+            0, List.of(new FrameSlice(batch, 0, 100, 1), new FrameSlice(batch, 999, 1099, 2)));
+    assertThat(serializer.toBinary(deliver)).hasSizeLessThan(220);
+  }
+
+  @Test
+  void aThousandFinishesTakeTwoBytesEach() {
+    Settlement settlement = new Settlement();
+    for (int n = 0; n < 1000; n++) {
+      settlement.add(Settlement.FINISH, 1_000_000_000_000L + n, 0);
+    }
+    assertThat(serializer.toBinary(new Channel.Settle(7, settlement, 200_000)))
+        .hasSizeLessThan(2030);
+  }
+
+  /** Bodies may use half of the space that an inter-node message has in addition to one command. */
+  @Test
+  void aThousandPeekedMessagesFitIntoOne() {
+    List<ChannelPeek.Entry> entries = new ArrayList<>();
+    for (int n = 0; n < PeekChannel.LIMIT_MAX; n++) {
+      String address = "192.168.100.100:" + (50_000 + n);
+      long nanos = 1_750_000_000_000_000_000L + n;
+      entries.add(
+          new ChannelPeek.Entry(
+              new StoredMessage(nanos, nanos, 0, address, Optional.empty(), "", "", 1, new byte[0]),
+              new ChannelTrace(
+                  new ChannelName("c"),
+                  ChannelTrace.State.IN_FLIGHT,
+                  1,
+                  "client",
+                  "host.example.com",
+                  address,
+                  1_750_000_000_000L + n,
+                  1_750_000_060_000L + n,
+                  List.of()),
+              n));
+    }
+    assertThat(serializer.toBinary(new ChannelPeek(entries, List.of(), true, 0, true, 0)))
+        .hasSizeLessThan(256 << 10);
+  }
+
+  @Test
+  void aRejectionKeepsItsReasonInsideAStatusReply() throws Exception {
+    StatusReply<Object> refusal =
+        StatusReply.error(new BrokerException(Reason.CHANNEL_NOT_FOUND, "no such channel"));
+    Serialization serialization = SerializationExtension.get(SYSTEM);
+    var akkas = (SerializerWithStringManifest) serialization.findSerializerFor(refusal);
+    Object arrived =
+        akkas.fromBinary(akkas.toBinary(refusal), Serializers.manifestFor(akkas, refusal));
+    Throwable error = ((StatusReply<?>) arrived).getError();
+    assertThat(error).isInstanceOf(BrokerException.class).hasMessage("no such channel");
+    assertThat(((BrokerException) error).reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
+  }
+}

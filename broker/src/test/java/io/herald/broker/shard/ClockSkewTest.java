@@ -1,0 +1,50 @@
+package io.herald.broker.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.partition.SimulatedClock;
+import io.herald.config.NodeClock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
+
+@Isolated("replaces the clock of the process")
+class ClockSkewTest {
+  private static final long DAY = Duration.ofDays(1).toMillis();
+
+  private final SimulatedClock clock = new SimulatedClock();
+  private final List<String> warnings = new ArrayList<>();
+  private final ClockSkew skew = new ClockSkew(warnings::add);
+
+  @AfterEach
+  void stop() {
+    clock.close();
+  }
+
+  private void hear(String node, long aheadMillis) {
+    skew.recordTimestamp(node, NodeClock.millis() + aheadMillis);
+  }
+
+  @Test
+  void persistentSkewIsLoggedOnceAndDelayedMessagesAreNot() {
+    for (int sample = 0; sample < 20; sample++) {
+      hear("ahead", 600_000);
+      hear("delayed", -10_000L * (sample % 6));
+      hear("right", 0);
+    }
+    assertThat(warnings).singleElement().asString().contains("clock of ahead is", "ahead of this");
+  }
+
+  @Test
+  void onlyANodeThatDisagreesWithTheMajorityStopsDeletingByAge() {
+    clock.pass(Duration.ofHours(2));
+    hear("a", 0);
+    hear("b", -DAY);
+    assertThat(NodeClock.mayExpire(DAY)).isTrue();
+    hear("a", -DAY);
+    assertThat(NodeClock.mayExpire(DAY)).isFalse();
+  }
+}

@@ -1,0 +1,293 @@
+package io.herald.broker.shard;
+
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
+import static io.herald.broker.stats.Count.*;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.Done;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import io.herald.broker.channel.Channel;
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
+import io.herald.broker.connection.ConnectionMessage.AppendReply.TopicGone;
+import io.herald.broker.connection.ConnectionMessage.AppendReply.Unconfirmed;
+import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
+import io.herald.broker.connection.ConnectionMessage.Disconnect;
+import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.partition.TestConsumer;
+import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.stats.ClientStats;
+import io.herald.broker.topic.Publisher;
+import io.herald.broker.topic.UndeliveredResponder;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Await;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/** A partition on one node, its publishers and consumers on another, over Artery. */
+@Execution(ExecutionMode.CONCURRENT)
+@Order(1)
+class RemotePartitionTest {
+  private static final long NEVER_MILLIS = 600_000;
+
+  @TempDir private Path directory;
+  private RemoteWorld world;
+  private TestProbe<AppendReply> publisher;
+  private ActorRef<TopicPartition.Command> remote;
+
+  @BeforeEach
+  void start() {
+    world = RemoteWorld.start(directory);
+    world.owner.start(false, "c");
+    publisher = world.other.createTestProbe();
+    remote = world.remotePartition();
+  }
+
+  @AfterEach
+  void stop() {
+    world.close();
+  }
+
+  private void append(long token, List<byte[]> bodies) {
+    append(token, bodies, PublishMetadata.UNKNOWN);
+  }
+
+  private void append(long token, List<byte[]> bodies, PublishMetadata metadata) {
+    Publisher.Layout laidOut = Publisher.layOut(bodies, 0, metadata);
+    remote.tell(
+        new TopicPartition.Append(
+            token,
+            laidOut.frames(),
+            laidOut.count(),
+            laidOut.bodyBytes(),
+            Deferrals.NONE,
+            laidOut.metadata(),
+            publisher.ref()));
+  }
+
+  private void expectAppended(long token) {
+    assertThat(publisher.expectMessageClass(Appended.class, TIMEOUT).token()).isEqualTo(token);
+  }
+
+  private void publish(int from, int to) {
+    append(from, IntStream.range(from, to).mapToObj(n -> ("m" + n).getBytes(US_ASCII)).toList());
+    expectAppended(from);
+  }
+
+  private TestConsumer consumer() {
+    return TestConsumer.subscribed(world.other, remote, "c", NEVER_MILLIS);
+  }
+
+  @Test
+  void aPublishOnOneNodeIsStoredOnAnother() {
+    append(7, List.of("hello".getBytes(US_ASCII)));
+    expectAppended(7);
+    TestConsumer local = world.owner.subscribe("c", NEVER_MILLIS).ready(1);
+    assertThat(local.next().body()).isEqualTo("hello");
+  }
+
+  @Test
+  void pendingAppendsFailWhenTheirNodeStopsUsingTheTopic() {
+    TestProbe<TopicPartition.Command> silent = world.other.createTestProbe();
+    remote = world.remotePartition(silent.ref());
+    append(7, List.of("hello".getBytes(US_ASCII)));
+    silent.receiveMessage(TIMEOUT);
+    world.other.stop(remote, TIMEOUT);
+    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(7);
+  }
+
+  /** Its publisher then re-creates the topic. */
+  @Test
+  void anAppendThatCrossesTheDeletionOfItsTopicIsReturned() {
+    TestProbe<TopicPartition.Command> silent = world.other.createTestProbe();
+    remote = world.remotePartition(silent.ref());
+    append(7, List.of(new byte[1]));
+    silent.receiveMessage(TIMEOUT);
+    world.isTopicDeleted = true;
+    world.other.stop(remote, TIMEOUT);
+    publisher.expectMessage(TIMEOUT, new TopicGone(7));
+  }
+
+  /**
+   * A move therefore causes no error for the publisher, whose connection finds the new location.
+   */
+  @Test
+  void anAppendToAStoppedPartitionIsReturned() {
+    world.owner.kit.spawn(UndeliveredResponder.create());
+    TestProbe<TopicPartition.Command> stopped = world.owner.kit.createTestProbe();
+    remote = world.remotePartition(world.fromOther(stopped.ref()));
+    stopped.stop();
+    world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), TIMEOUT);
+    append(7, List.of(new byte[1]));
+    publisher.expectMessage(TIMEOUT, new TopicGone(7));
+  }
+
+  @Test
+  void fiveMebibytesFitIntoOneAppend() {
+    byte[] large = new byte[5 << 20];
+    Arrays.fill(large, (byte) 'x');
+    append(1, List.of(large));
+    expectAppended(1);
+    assertThat(consumer().ready(1).next().body()).hasSize(5 << 20);
+  }
+
+  /** Together, the large ones would exceed the frame size of the transport. */
+  @Test
+  void appendsOfAnySizeAreBatchedInOrder() {
+    int[] sizes = {1, 1, 4 << 20, 3 << 20, 1, 200_000, 200_000, 1};
+    for (int token = 0; token < 300; token++) {
+      append(token, List.of(new byte[token < sizes.length ? sizes[token] : 1]));
+    }
+    long firstId = publisher.expectMessageClass(Appended.class, TIMEOUT).firstId();
+    for (int token = 1; token < 300; token++) {
+      publisher.expectMessage(TIMEOUT, new Appended(token, firstId + token, false));
+    }
+  }
+
+  @Test
+  void manySmallMessagesFitIntoOneAppendDespiteFrameOverhead() {
+    append(1, Collections.nCopies(1 << 20, new byte[] {'x'})); // 5 MiB as an MPUB
+    expectAppended(1);
+    assertThat(consumer().ready(1).next().body()).isEqualTo("x");
+  }
+
+  @Test
+  void tenThousandMessagesAreDeliveredToAnotherNodeAndFinished() {
+    TestConsumer consumer = consumer().ready(500);
+    for (int from = 0; from < 10_000; from += 100) {
+      publish(from, from + 100);
+    }
+    for (int n = 0; n < 10_000; n++) {
+      Received message = consumer.next();
+      assertThat(message.body()).isEqualTo("m" + n);
+      assertThat(message.attempts()).isEqualTo(1);
+      consumer.finish(message);
+    }
+    Await.until(
+        "everything is finished",
+        () -> world.owner.stats("c").value(IN_FLIGHT) + world.owner.stats("c").value(DEPTH),
+        left -> left == 0);
+    ClientStats client = world.owner.stats("c").clients().iterator().next();
+    assertThat(client.remoteAddress()).isEqualTo("test:1");
+    Await.until("the client has its count", () -> client.value(FINISHED), count -> count == 10_000);
+    assertThat(client.value(MESSAGES)).isEqualTo(10_000);
+    assertThat(client.value(READY)).isEqualTo(500);
+  }
+
+  @Test
+  void messagesInFlightOnADisconnectedNodeAreRedelivered() {
+    publish(0, 20);
+    TestConsumer lost = consumer().ready(20);
+    for (int n = 0; n < 20; n++) {
+      lost.next();
+    }
+    world.cutOffOther();
+    TestConsumer local = world.owner.subscribe("c", NEVER_MILLIS).ready(20);
+    List<String> bodies = new ArrayList<>();
+    for (int n = 0; n < 20; n++) {
+      Received again = local.next();
+      assertThat(again.attempts()).isEqualTo(2);
+      bodies.add(again.body());
+    }
+    assertThat(bodies)
+        .containsExactlyInAnyOrderElementsOf(
+            IntStream.range(0, 20).mapToObj(n -> "m" + n).toList());
+    Await.until(
+        "one consumer is left", () -> world.owner.stats("c").clients().size(), count -> count == 1);
+  }
+
+  @Test
+  void remoteAndLocalConsumersGetEqualShares() {
+    TestConsumer far = consumer().ready(10);
+    TestConsumer near = world.owner.subscribe("c", NEVER_MILLIS).ready(10);
+    Await.until(
+        "all consumers are ready",
+        () ->
+            world.owner.stats("c").clients().stream()
+                .allMatch(client -> client.value(READY) == 10));
+    publish(0, 10);
+    assertThat(near.consume(5)).hasSize(5);
+    assertThat(far.consume(5)).hasSize(5);
+  }
+
+  @Test
+  void clientsAreNotifiedWhenThePartitionIsDropped() {
+    TestConsumer consumer = consumer();
+    world.cutOffOwner();
+    append(77, List.of("x".getBytes(US_ASCII)));
+    remote.tell(RemotePartition.Gone.INSTANCE);
+    assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(77);
+    ChannelMoved moved = consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
+    assertThat(moved.partition()).isZero();
+    assertThat(moved.channel()).isEqualTo(consumer.channel());
+  }
+
+  @Test
+  void aLostSettlementIsDetectedAndTheConsumerResubscribes() {
+    publish(0, 3);
+    TestConsumer consumer = consumer().ready(3);
+    for (int n = 0; n < 3; n++) {
+      consumer.next();
+    }
+    // simulates a lost message: the channel receives one more than this node sent
+    TestConsumer near =
+        world.owner.subscribe("c", NEVER_MILLIS); // has a direct reference to the channel
+    near.channel().tell(new Channel.Settle(consumer.consumer().id(), new Settlement(), 0));
+    consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
+    TestConsumer again = consumer().ready(3);
+    assertThat(again.next().attempts()).isEqualTo(2);
+  }
+
+  @Test
+  void aMovingChannelPersistsItsStateAndNotifiesItsConsumers() {
+    publish(0, 10);
+    TestConsumer far = consumer().ready(10);
+    TestConsumer near = world.owner.subscribe("c", NEVER_MILLIS);
+    List<Received> held = new ArrayList<>();
+    for (int n = 0; n < 10; n++) {
+      held.add(far.next());
+    }
+    held.subList(0, 6).forEach(far::finish);
+    Await.until(
+        "four messages are in flight",
+        () -> world.owner.stats("c").value(IN_FLIGHT),
+        count -> count == 4);
+    TestProbe<Done> moved = world.owner.kit.createTestProbe();
+    near.channel().tell(new Channel.Move(moved.ref()));
+    moved.expectMessage(TIMEOUT, Done.getInstance());
+    far.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
+    near.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
+    world.owner.stop();
+    near.connection.expectNoMessage();
+    world.owner.start(false, "c");
+    remote = world.remotePartition();
+    TestConsumer next = consumer().ready(10);
+    List<String> again = next.consume(4);
+    assertThat(again).containsExactlyInAnyOrder("m6", "m7", "m8", "m9");
+    next.expectNothing();
+  }
+
+  @Test
+  void aDeletedChannelDisconnectsConsumersOnOtherNodes() {
+    TestConsumer consumer = consumer();
+    world.owner.apply(new DeleteChannel(new ChannelName("c")));
+    consumer.connection.expectMessage(TIMEOUT, Disconnect.INSTANCE);
+  }
+}

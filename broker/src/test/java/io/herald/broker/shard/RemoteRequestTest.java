@@ -1,0 +1,81 @@
+package io.herald.broker.shard;
+
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
+import static io.herald.broker.request.PartitionRequest.ALL;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import akka.pattern.StatusReply;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.request.Applied;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Change.PauseChannel;
+import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.ReplyCollector;
+import io.herald.broker.request.SeekResult;
+import io.herald.broker.seek.FindPosition;
+import io.herald.broker.seek.FindPosition.Position;
+import io.herald.broker.seek.SeekChannel;
+import io.herald.broker.seek.SeekTarget;
+import io.herald.protocol.name.ChannelName;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Requests from one node to a partition on another, over TCP. */
+class RemoteRequestTest {
+  private static final ChannelName C = new ChannelName("c");
+
+  @TempDir private Path directory;
+  private RemoteWorld world;
+
+  @BeforeEach
+  void start() {
+    world = RemoteWorld.start(directory);
+    world.owner.start(false);
+    world.owner.open("c");
+  }
+
+  @AfterEach
+  void close() {
+    world.close();
+  }
+
+  /** The result that the collector on the other node produces. */
+  private StatusReply<PartitionResults> ask(PartitionRequest request) {
+    TestProbe<StatusReply<PartitionResults>> replyTo = world.other.createTestProbe();
+    ActorRef<PartitionReply> collector =
+        world.other.spawn(ReplyCollector.create(request.isChange(), TIMEOUT, replyTo.ref()));
+    collector.tell(new PartitionReply.Expected(0, 1, false));
+    world.fromOther(world.owner.partition()).tell(new TopicPartition.Ask(request, 0, collector));
+    return replyTo.receiveMessage(TIMEOUT);
+  }
+
+  @Test
+  void requestsAndRepliesCrossNodes() {
+    world.owner.publish("one", "two", "three");
+    Position first =
+        ask(new FindPosition(SeekTarget.BEGINNING, ALL)).getValue().as(Position.class).get(0);
+    assertThat(first.end()).isEqualTo(first.first() + 3);
+    List<PartitionOffset> last = List.of(new PartitionOffset(0, first.end() - 1));
+    assertThat(ask(new SeekChannel(C, ALL, last, false)).getValue().as(SeekResult.class).get(0))
+        .isEqualTo(new SeekResult(first.first(), first.end() - 1, first.end(), 0, 2, 0));
+    assertThat(ask(new PauseChannel(C, true)).getValue().as(Applied.class)).containsOnlyKeys(0);
+    assertThat(world.owner.stats("c").paused()).isTrue();
+  }
+
+  @Test
+  void rejectionsKeepTheirReason() {
+    BrokerException refusal =
+        (BrokerException) ask(new PauseChannel(new ChannelName("x"), true)).getError();
+    assertThat(refusal.reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
+  }
+}

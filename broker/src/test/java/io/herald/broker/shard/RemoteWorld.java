@@ -1,0 +1,109 @@
+package io.herald.broker.shard;
+
+import akka.actor.ExtendedActorSystem;
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorRefResolver;
+import akka.actor.typed.javadsl.Adapter;
+import akka.remote.RemoteActorRefProvider;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigValueFactory;
+import io.herald.broker.partition.PartitionWorld;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.cluster.routing.RemoteWatch;
+import io.herald.config.Settings;
+import io.herald.testkit.Await;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/** A partition on one node, and a second node that joins it over TCP. Both run in this JVM. */
+final class RemoteWorld implements AutoCloseable {
+  static final String NODE =
+      """
+      akka {
+        loglevel = WARNING
+        remote { warn-about-direct-use = off, warn-unsafe-watch-outside-cluster = off }
+        log-dead-letters = off
+        log-dead-letters-during-shutdown = off
+        actor { provider = remote, allow-java-serialization = off }
+        remote.artery {
+          transport = tcp
+          canonical { hostname = "127.0.0.1", port = 0 }
+        }
+        coordinated-shutdown {
+          exit-jvm = off
+          run-by-actor-system-terminate = off # a node that is closed here just ends
+        }
+      }
+      """;
+
+  private static final Duration WATCH_TIMEOUT = Duration.ofSeconds(12);
+
+  /** The node with the partition. */
+  final PartitionWorld owner;
+
+  /** The other node. */
+  final ActorTestKit other;
+
+  volatile boolean isTopicDeleted;
+
+  private RemoteWorld(PartitionWorld owner, ActorTestKit other) {
+    this.owner = owner;
+    this.other = other;
+  }
+
+  static RemoteWorld start(Path directory, String... flags) {
+    long frameBytesMax = Settings.ofFlags(flags).broker().appendBytesMax();
+    Config node =
+        ConfigFactory.parseString(NODE)
+            .withValue(
+                "akka.remote.artery.advanced.maximum-frame-size",
+                ConfigValueFactory.fromAnyRef(frameBytesMax));
+    PartitionWorld owner =
+        PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE, node, flags);
+    ActorTestKit other =
+        ActorTestKit.create("partition", node.withFallback(ConfigFactory.load()).resolve());
+    RemoteWatch.start(owner.kit.system(), WATCH_TIMEOUT);
+    RemoteWatch.start(other.system(), WATCH_TIMEOUT);
+    return new RemoteWorld(owner, other);
+  }
+
+  /** The partition's proxy on the other node. */
+  ActorRef<TopicPartition.Command> remotePartition() {
+    return remotePartition(fromOther(owner.partition()));
+  }
+
+  ActorRef<TopicPartition.Command> remotePartition(ActorRef<TopicPartition.Command> partition) {
+    return other.spawn(RemotePartition.create(0, partition, () -> isTopicDeleted));
+  }
+
+  /** The other node's reference to an actor on the owner's node. */
+  <T> ActorRef<T> fromOther(ActorRef<T> actor) {
+    String path = ActorRefResolver.get(owner.kit.system()).toSerializationFormat(actor);
+    return ActorRefResolver.get(other.system()).resolveActorRef(path);
+  }
+
+  /** Silently disconnects the other node. */
+  void cutOffOther() {
+    shutTransport(other);
+  }
+
+  /** Silently disconnects the owner's node. */
+  void cutOffOwner() {
+    shutTransport(owner.kit);
+  }
+
+  private static void shutTransport(ActorTestKit kit) {
+    ExtendedActorSystem system = (ExtendedActorSystem) Adapter.toClassic(kit.system());
+    Await.until(
+        "the transport has ended",
+        ((RemoteActorRefProvider) system.provider()).transport().shutdown()::isCompleted);
+  }
+
+  @Override
+  public void close() {
+    other.shutdownTestKit();
+    owner.close();
+  }
+}

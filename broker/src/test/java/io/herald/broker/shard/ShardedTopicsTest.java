@@ -1,0 +1,586 @@
+package io.herald.broker.shard;
+
+import static io.herald.broker.request.PartitionRequest.ALL;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.Done;
+import akka.actor.DeadLetter;
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.Adapter;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.pattern.StatusReply;
+import akka.persistence.query.PersistenceQuery;
+import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import io.herald.broker.connection.ConnectionMessage;
+import io.herald.broker.partition.DiskReserve;
+import io.herald.broker.partition.RevocableOwnership;
+import io.herald.broker.partition.TopicOutline;
+import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.request.Applied;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Change.ConfigChange;
+import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.Change.DeclareTopic;
+import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.request.Change.EmptyChannel;
+import io.herald.broker.request.Change.PauseChannel;
+import io.herald.broker.request.OrderingRules.Expanded;
+import io.herald.broker.request.PartitionAccess;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.Published;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.topic.AnnouncedTopics;
+import io.herald.broker.topic.Publisher;
+import io.herald.broker.topic.Topic;
+import io.herald.broker.topic.TopicContext;
+import io.herald.broker.topic.TopicDirectory;
+import io.herald.broker.topic.TopicDirectory.PartitionChoice;
+import io.herald.broker.topic.TopicDirectory.PartitionRef;
+import io.herald.broker.topic.TopicHeap;
+import io.herald.broker.topic.Topics;
+import io.herald.broker.topic.UndeliveredResponder;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.routing.ShardHost;
+import io.herald.config.Endpoint;
+import io.herald.config.HeapBudget;
+import io.herald.config.Settings;
+import io.herald.lookup.announce.Listing;
+import io.herald.persistence.PersistencePlugins;
+import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.EmbeddedReadJournal;
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.replicated.status.PeerDisks;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Topics and partitions on a {@link ShardHost} with a real store, whose leadership the test
+ * controls.
+ */
+@Order(1)
+class ShardedTopicsTest {
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final TopicName ORDERS = new TopicName("orders");
+  private static final ChannelName ARCHIVE = new ChannelName("archive");
+
+  @TempDir private Path directory;
+  private ActorTestKit kit;
+  private TopicContext shared;
+  private Shards shards;
+  private ActorRef<Topics.Command> topics;
+  private final List<ConnectionMessage> expansions = new CopyOnWriteArrayList<>();
+  private final ManualLeadership leadership = new ManualLeadership();
+  private final AnnouncedTopics announced = new AnnouncedTopics();
+  private volatile Optional<String> storeTrouble = Optional.empty();
+
+  @BeforeEach
+  void start() {
+    Config config =
+        ConfigFactory.parseString(
+                "akka { actor.testkit.typed.system-shutdown-default = 60s, loglevel = WARNING,"
+                    + " log-dead-letters = off, actor.allow-java-serialization = off }\n"
+                    + "herald.embedded-store { durability = process, dir = \""
+                    + directory
+                    + "\" }")
+            .withFallback(ConfigFactory.load());
+    kit = ActorTestKit.create("herald", config);
+    PersistencePlugins plugins =
+        new PersistencePlugins(
+            "herald.persistence.embedded-journal",
+            "herald.persistence.embedded-snapshot-store",
+            EmbeddedReadJournal.IDENTIFIER);
+    Settings settings = Settings.defaults();
+    shared =
+        new TopicContext(
+            settings.broker(),
+            settings.store(),
+            plugins,
+            Optional.empty(),
+            EmbeddedStore.of(kit.system()),
+            new TopicDirectory(),
+            new BrokerStats(Instant.EPOCH, 10_000),
+            new TopicHeap(
+                new BrokerStats(Instant.EPOCH, 10_000), new HeapBudget("topics", 16 << 20), true),
+            new HeapBudget("cache", 1 << 20),
+            new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
+            PersistenceQuery.get(kit.system())
+                .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
+            announced,
+            anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
+            1,
+            () -> 0);
+    shards = new Shards(kit.system(), shared, leadership, () -> storeTrouble);
+    var unused = shards.start((CurrentPersistenceIdsQuery) shared.history());
+    leadership.elect();
+    topics = kit.spawn(Topics.create(shared, shards, true, 3, expansions::add), "topics");
+  }
+
+  /** Stops like a real node, which first stops using the topics. */
+  @AfterEach
+  void stop() {
+    TestProbe<Done> drained = kit.createTestProbe();
+    topics.tell(new Topics.Drain(drained.ref()));
+    drained.receiveMessage(TIMEOUT);
+    assertThat(shards.stop()).succeedsWithin(TIMEOUT);
+    kit.shutdownTestKit();
+  }
+
+  @Test
+  void aTopicIsCreatedWithItsPartitionsAndDeletedWithThem() {
+    expectReason(answer(new CreateChannel(ARCHIVE, List.of())), Reason.TOPIC_NOT_FOUND);
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    for (int n = 0; n < 20; n++) {
+      publish("message " + n);
+    }
+    assertThat(shared.directory().find(ORDERS).partitions()).hasSize(3);
+    assertThat(announced.topics()).containsExactly("orders");
+    assertThat(announced.channels()).containsExactly("orders/archive");
+
+    expectDone(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo));
+    assertThat(shared.directory().find(ORDERS)).isNull();
+    kit.createTestProbe().awaitAssert(TIMEOUT, () -> expectNothingAnnounced());
+    expectReason(
+        this.<Done>ask(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo)), Reason.TOPIC_NOT_FOUND);
+  }
+
+  @Test
+  void topicsAndChannelsThatDoNotFitIntoTheHeapAreRejected() {
+    expectReason(
+        this.<Done>ask(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1024), replyTo)),
+        Reason.NOT_STORED);
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
+    expectReason(
+        this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 1024, false, replyTo)),
+        Reason.NOT_STORED);
+    Map<ChannelName, Map<String, String>> channels = new HashMap<>();
+    for (int n = 0; n < 200; n++) {
+      channels.put(new ChannelName(n % 2 == 0 ? "c" + n : "c" + n + "#ephemeral"), Map.of());
+    }
+    expectReason(answer(DeclareTopic.of(0, Map.of(), channels)), Reason.NOT_STORED);
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    publish("what exists is served");
+  }
+
+  @Test
+  void aDeletedTopicIsRecreatedByItsNextPublisher() {
+    publish("before");
+    expectDone(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo));
+    publish("after");
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+  }
+
+  @Test
+  void aShardStopsWhenItResignsAndStartsWithoutClientsWhenItIsElected() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    TestProbe<Done> drained = kit.createTestProbe();
+    topics.tell(new Topics.Drain(drained.ref())); // no gateway asks for the partitions
+    drained.receiveMessage(TIMEOUT);
+
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    assertThat(shards.partitions()).isZero();
+    assertThat(announced.topics()).isEmpty();
+
+    leadership.elect();
+    Await.until("all partitions run again", () -> shards.partitions() == 3);
+    topics = kit.spawn(Topics.create(shared, shards, true, 3, expansions::add));
+  }
+
+  @Test
+  void aRequestWaitsForTheNextElectionAfterOwnershipIsLost() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    leadership.ownership.lose();
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    TestProbe<PartitionReply> replies = kit.createTestProbe();
+    shards.tell(ORDERS, new Topic.Ask(new CreateChannel(ARCHIVE, List.of()), replies.ref()));
+    replies.expectNoMessage();
+
+    leadership.elect();
+    replies.expectMessageClass(PartitionReply.Expected.class, TIMEOUT);
+    replies.expectMessageClass(PartitionReply.Answered.class, TIMEOUT);
+  }
+
+  @Test
+  void retriesDoNotFillTheQueueOfAShardWithoutALeader() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    for (int retry = 0; retry < 2 * ShardHost.UNROUTED_MAX; retry++) {
+      shards.tell(ORDERS, Topic.Wake.INSTANCE);
+    }
+    TestProbe<PartitionReply> replies = kit.createTestProbe();
+    shards.tell(ORDERS, new Topic.Ask(new CreateChannel(ARCHIVE, List.of()), replies.ref()));
+    leadership.elect();
+    replies.expectMessageClass(PartitionReply.Expected.class, TIMEOUT);
+  }
+
+  @Test
+  void aPartitionRestartsInTheSameEpochAfterALateLeaseRenewal() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    leadership.ownership.valid(false);
+    assertThat(tryPublish("unconfirmed").isSuccess()).isFalse();
+    Await.until("the partition has stopped", () -> shards.partitions() == 0);
+
+    leadership.ownership.valid(true);
+    Await.until("the partition accepts messages", () -> tryPublish("again").isSuccess());
+  }
+
+  /** The earlier one has a higher number if its node's clock was ahead. */
+  @Test
+  void deletingAnEarlierIncarnationDoesNothing() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    for (long earlier : List.of(1L, Long.MAX_VALUE)) {
+      shards.tell(ORDERS, new Topic.Delete(earlier));
+      TestProbe<Done> deleted = kit.createTestProbe();
+      var delete = new TopicPartition.Delete(deleted.ref());
+      shards.tell(ORDERS, 0, new PartitionEntity.Forward(earlier, delete));
+      deleted.expectMessage(TIMEOUT, Done.getInstance());
+      expectApplied(new PauseChannel(ARCHIVE, true));
+      assertThat(shards.partitions()).isOne();
+    }
+  }
+
+  @Test
+  void aMissingChannelIsNotFoundRegardlessOfItsKind() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    for (ChannelName name : List.of(ARCHIVE, new ChannelName("passing#ephemeral"))) {
+      expectReason(answer(new PauseChannel(name, true)), Reason.CHANNEL_NOT_FOUND);
+      expectReason(answer(new EmptyChannel(name)), Reason.CHANNEL_NOT_FOUND);
+      expectReason(answer(new DeleteChannel(name)), Reason.CHANNEL_NOT_FOUND);
+      expectApplied(new CreateChannel(name, List.of()));
+      assertThat(answer(new PauseChannel(name, true)).getValue().as(Applied.class))
+          .containsOnlyKeys(0, 1, 2);
+      expectApplied(new DeleteChannel(name));
+      expectReason(answer(new DeleteChannel(name)), Reason.CHANNEL_NOT_FOUND);
+    }
+  }
+
+  @Test
+  void aRequestReachesAllPartitionsOrOnlyTheSelectedOne() {
+    expectReason(answer(new WhichPartition(ALL)), Reason.TOPIC_NOT_FOUND);
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    assertThat(answer(new WhichPartition(ALL)).getValue().as(WhichPartition.Answer.class))
+        .isEqualTo(Map.of(0, answerOf(0), 1, answerOf(1), 2, answerOf(2)));
+    assertThat(answer(new WhichPartition(1)).getValue().as(WhichPartition.Answer.class))
+        .isEqualTo(Map.of(1, answerOf(1)));
+    expectReason(answer(new WhichPartition(3)), Reason.PARTITION_NOT_FOUND);
+  }
+
+  @Test
+  void newPartitionsGetTheTopicsExistingChannels() {
+    expectReason(
+        this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 2, false, replyTo)),
+        Reason.TOPIC_NOT_FOUND);
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    PartitionRef first = shared.directory().find(ORDERS).partitions().get(0);
+
+    assertThat(
+            this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 3, false, replyTo))
+                .getValue()
+                .partitions())
+        .isEqualTo(3);
+    kit.createTestProbe()
+        .awaitAssert(
+            TIMEOUT, () -> assertThat(shared.directory().find(ORDERS).partitions()).hasSize(3));
+    assertThat(shared.directory().find(ORDERS).partitions()).contains(first);
+    assertThat(expansions).containsExactly(new ConnectionMessage.TopicExpanded(ORDERS, 3));
+    assertThat(answer(new PauseChannel(ARCHIVE, true)).getValue().as(Applied.class))
+        .containsOnlyKeys(0, 1, 2);
+
+    assertThat(
+            this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 3, false, replyTo))
+                .getValue()
+                .partitions())
+        .isEqualTo(3);
+    expectReason(
+        this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 2, false, replyTo)),
+        Reason.INVALID);
+    publish("still");
+  }
+
+  @Test
+  void settingsReachEveryPartition() {
+    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    ConfigChange ofArchive = new ConfigChange(Optional.of(ARCHIVE), Map.of("max-attempts", "5"));
+    expectReason(answer(ofArchive), Reason.CHANNEL_NOT_FOUND);
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    ConfigChange ofTopic = new ConfigChange(Optional.empty(), Map.of("ttl", "1h"));
+    expectApplied(ofTopic);
+    expectApplied(ofArchive);
+    TopicConfig expected =
+        new TopicConfig(
+            SettingValues.of(Map.of("ttl", "1h")),
+            Map.of(ARCHIVE, SettingValues.of(Map.of("max-attempts", "5"))));
+    for (int partition = 0; partition < 3; partition++) {
+      assertThat(answer(new ConfigOf(partition)).getValue().as(ConfigShown.class))
+          .isEqualTo(
+              Map.of(partition, new ConfigShown(Set.of(ARCHIVE), expected, TopicSpec.UNSPECIFIED)));
+    }
+  }
+
+  private record ConfigOf(int partition) implements PartitionRequest {
+    @Override
+    public void handle(PartitionAccess access, ReplyTarget replyTo) {
+      new ShowConfig().handle(access, replyTo);
+    }
+  }
+
+  private static WhichPartition.Answer answerOf(int partition) {
+    return new WhichPartition.Answer(partition);
+  }
+
+  private record WhichPartition(int partition) implements PartitionRequest {
+    record Answer(int index) implements PartitionResult {}
+
+    @Override
+    public void handle(PartitionAccess access, ReplyTarget replyTo) {
+      replyTo.answer(new Answer(access.id().index()));
+    }
+  }
+
+  @Test
+  void aRequestToAPartitionOfADeletedTopicIsRejected() {
+    kit.spawn(UndeliveredResponder.create());
+    TestProbe<PartitionReply> replyTo = kit.createTestProbe();
+    TopicPartition.Ask ask = new TopicPartition.Ask(new EmptyChannel(ARCHIVE), 0, replyTo.ref());
+    shards.tell(ORDERS, 0, new PartitionEntity.Forward(1, ask));
+    PartitionReply.Refused refused =
+        replyTo.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
+    assertThat(refused.reason().reason()).isEqualTo(Reason.NOT_AVAILABLE);
+  }
+
+  @Test
+  void requestsWaitingForATopicGetAReplyWhenTheNodeDrains() {
+    TestProbe<Topic.Command> neverOpen = kit.createTestProbe();
+    Topics.Router cluster =
+        (name, mayCreate, spec, owner) ->
+            Optional.of(
+                Behaviors.monitor(Topic.Command.class, neverOpen.ref(), Behaviors.ignore()));
+    ActorRef<Topics.Command> stopping =
+        kit.spawn(Topics.create(shared, cluster, true, 1, message -> {}));
+    TestProbe<StatusReply<Done>> waiting = kit.createTestProbe();
+    TestProbe<Done> drained = kit.createTestProbe();
+    stopping.tell(new Topics.CreateTopic(ORDERS, TopicSpec.of(1), waiting.ref()));
+    stopping.tell(new Topics.Drain(drained.ref()));
+    expectReason(waiting.receiveMessage(TIMEOUT), Reason.OUTCOME_UNKNOWN);
+    drained.receiveMessage(TIMEOUT);
+  }
+
+  /** Otherwise the caller would time out before receiving the reason. */
+  @Test
+  void aTopicThatCannotStartWithoutItsStoreReportsTheReason() {
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    storeTrouble = Optional.of("Cassandra does not answer");
+    StatusReply<Done> reply =
+        ask(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectReason(reply, Reason.OUTCOME_UNKNOWN); // it will exist once Cassandra is back
+    assertThat(reply.getError()).hasMessageContaining("Cassandra does not answer");
+  }
+
+  @Test
+  void aCommandIsForwardedOnlyToALaterLeaderThanItsSenderKnows() {
+    TestProbe<DeadLetter> sent = followAnotherNode(5);
+    ActorRef<ShardHost.Command> host = NodeActors.on(kit.system(), "akka://herald", ShardHost.NAME);
+    var key = TopicOrPartition.of(ORDERS);
+    host.tell(new ShardHost.Envelope(key, new Topic.Delete(0), 6));
+    host.tell(new ShardHost.Envelope(key, Topic.Wake.INSTANCE, 4));
+    assertThat(nextEnvelope(sent)).isEqualTo(new ShardHost.Envelope(key, Topic.Wake.INSTANCE, 5));
+
+    leadership.follow(7);
+    assertThat(nextEnvelope(sent)).isEqualTo(new ShardHost.Envelope(key, new Topic.Delete(0), 7));
+  }
+
+  @Test
+  void aPartitionOfADeletedTopicMakesWayForThatOfTheRecreatedOne() {
+    TestProbe<DeadLetter> sent = followAnotherNode(5);
+    ActorRef<PartitionEntity.Command> entity = spawnPartition();
+    var describe = (Topic.Describe) nextEnvelope(sent).command();
+    describe.replyTo().tell(described(1, false));
+    describe.replyTo().tell(described(2, true));
+    kit.createTestProbe().expectTerminated(entity, TIMEOUT);
+  }
+
+  /** Messages that it accepted would be lost with the deleted topic's log. */
+  @Test
+  void aPartitionThatADeposedLeaderDescribedIsNotLocatedForTheRecreatedTopic() {
+    TestProbe<DeadLetter> sent = followAnotherNode(5);
+    ActorRef<PartitionEntity.Command> entity = spawnPartition();
+    ((Topic.Describe) nextEnvelope(sent).command()).replyTo().tell(described(1, true));
+    Await.until("the partition runs", () -> shards.partitions() == 1);
+    TestProbe<TopicGateway.Located> gateway = kit.createTestProbe();
+    entity.tell(new PartitionEntity.Locate(2, gateway.ref()));
+    ((Topic.Describe) nextEnvelope(sent).command()).replyTo().tell(described(2, true));
+    gateway.expectTerminated(entity, TIMEOUT);
+    gateway.expectNoMessage();
+  }
+
+  @Test
+  void aPartitionThatStopsWhileStartingIsNoLongerAnnounced() {
+    TestProbe<DeadLetter> sent = followAnotherNode(5);
+    ActorRef<PartitionEntity.Command> entity = spawnPartition();
+    announced.topicOpened(ORDERS); // as its first channel does in the lookup registry
+    ((Topic.Describe) nextEnvelope(sent).command()).replyTo().tell(described(1, true));
+    entity.tell(PartitionEntity.Leave.INSTANCE);
+    Await.until("the topic is unregistered", () -> announced.topics().isEmpty());
+  }
+
+  /** Without remoting, the commands for that node become dead letters. */
+  private TestProbe<DeadLetter> followAnotherNode(long epoch) {
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    leadership.follow(epoch);
+    TestProbe<DeadLetter> sent = kit.createTestProbe();
+    Adapter.toClassic(kit.system())
+        .getEventStream()
+        .subscribe(Adapter.toClassic(sent.ref()), DeadLetter.class);
+    return sent;
+  }
+
+  private static ShardHost.Envelope nextEnvelope(TestProbe<DeadLetter> sent) {
+    return sent.receiveMessage(TIMEOUT).message() instanceof ShardHost.Envelope envelope
+        ? envelope
+        : nextEnvelope(sent);
+  }
+
+  private ActorRef<PartitionEntity.Command> spawnPartition() {
+    return kit.spawn(PartitionEntity.create(shared, ORDERS, 0, leadership.ownership, shards));
+  }
+
+  private static Topic.Described described(long incarnation, boolean isLive) {
+    var outline = new TopicOutline(1, Set.of(), false, false, TopicConfig.NONE);
+    return new Topic.Described(incarnation, outline, isLive);
+  }
+
+  /** One shard that has no leader unless the test elects one. */
+  private static final class ManualLeadership implements Leadership {
+    private Listener listener;
+    private RevocableOwnership ownership;
+    private long epoch;
+    private volatile Optional<Leader> other = Optional.empty();
+
+    void follow(long itsEpoch) {
+      other = Optional.of(new Leader(new Endpoint("other", 1), itsEpoch));
+      listener.leaderChanged(0);
+    }
+
+    void elect() {
+      ownership = new RevocableOwnership(++epoch);
+      listener.elected(0, ownership);
+    }
+
+    CompletionStage<Done> resign() {
+      return listener.resigned(0);
+    }
+
+    @Override
+    public int shards() {
+      return 1;
+    }
+
+    @Override
+    public int shardOf(TopicOrPartition key) {
+      return 0;
+    }
+
+    @Override
+    public Optional<Leader> leader(int shard) {
+      return other;
+    }
+
+    @Override
+    public void listen(Listener only) {
+      listener = only;
+    }
+
+    @Override
+    public CompletionStage<Done> transfer(int shard, Endpoint to) {
+      return resign();
+    }
+
+    @Override
+    public CompletionStage<Done> leave() {
+      return resign();
+    }
+  }
+
+  @Test
+  void anEphemeralTopicHasOnePartition() {
+    TopicName name = new TopicName("passing#ephemeral");
+    expectDone(replyTo -> new Topics.CreateTopic(name, TopicSpec.of(5), replyTo));
+    assertThat(shared.directory().find(name).partitions()).hasSize(1);
+  }
+
+  private Object expectNothingAnnounced() {
+    assertThat(announced.topics()).isEmpty();
+    return Done.getInstance();
+  }
+
+  private void publish(String body) {
+    assertThat(tryPublish(body).isSuccess()).isTrue();
+  }
+
+  private StatusReply<Published> tryPublish(String body) {
+    List<byte[]> bodies = List.of(body.getBytes(java.nio.charset.StandardCharsets.UTF_8));
+    Publisher.Layout layout = Publisher.layOut(bodies, 0, PublishMetadata.UNKNOWN);
+    return ask(replyTo -> new Topics.Publish(ORDERS, "", PartitionChoice.ANY, layout, replyTo));
+  }
+
+  private void expectDone(Function<ActorRef<StatusReply<Done>>, Topics.Command> command) {
+    assertThat(ask(command)).isEqualTo(StatusReply.ack());
+  }
+
+  private void expectApplied(TopicRequest request) {
+    assertThat(answer(request).getValue().as(Applied.class)).isNotEmpty();
+  }
+
+  private static void expectReason(StatusReply<?> reply, Reason reason) {
+    assertThat(((BrokerException) reply.getError()).reason()).isEqualTo(reason);
+  }
+
+  private StatusReply<PartitionResults> answer(TopicRequest request) {
+    return ask(replyTo -> new Topics.Ask(ORDERS, request, replyTo));
+  }
+
+  private <T> StatusReply<T> ask(Function<ActorRef<StatusReply<T>>, Topics.Command> command) {
+    TestProbe<StatusReply<T>> probe = kit.createTestProbe();
+    topics.tell(command.apply(probe.ref()));
+    return probe.receiveMessage(TIMEOUT);
+  }
+}

@@ -1,0 +1,131 @@
+package io.herald.broker.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.Done;
+import akka.NotUsed;
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import akka.stream.javadsl.Source;
+import io.herald.broker.request.Applied;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.PartitionReply;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.ToIntFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class TopicLoaderTest {
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+  private static final int TOPICS = 3 * TopicLoader.AT_ONCE;
+
+  /** A starting topic, and the actor to notify when it has started. */
+  private record Beginning(TopicName topic, ActorRef<PartitionReply> replyTo) {
+    void hasBegun() {
+      replyTo.tell(new PartitionReply.Expected(0, 1, false));
+      replyTo.tell(new PartitionReply.Answered(0, Applied.INSTANCE));
+    }
+
+    void isGone() {
+      BrokerException gone = new BrokerException(Reason.TOPIC_NOT_FOUND, "no such topic");
+      replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, gone));
+    }
+  }
+
+  private final ActorTestKit kit = ActorTestKit.create();
+  private final CompletableFuture<Done> loaded = new CompletableFuture<>();
+
+  @AfterEach
+  void stop() {
+    kit.shutdownTestKit();
+  }
+
+  private static Source<String, NotUsed> stored() {
+    List<String> ids =
+        IntStream.range(0, TOPICS)
+            .boxed()
+            .flatMap(n -> List.of("topic|t" + n, "manifest|t" + n + "|1|0").stream())
+            .toList();
+    return Source.from(ids);
+  }
+
+  private ActorRef<TopicLoader.Command> loader(
+      ToIntFunction<TopicOrPartition> shardOf, TestProbe<Beginning> probe) {
+    return loader(shardOf, probe, TIMEOUT);
+  }
+
+  private ActorRef<TopicLoader.Command> loader(
+      ToIntFunction<TopicOrPartition> shardOf, TestProbe<Beginning> probe, Duration retry) {
+    return kit.spawn(
+        TopicLoader.create(
+            TopicLoaderTest::stored,
+            shardOf,
+            TopicLoader.repeating(
+                (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo)), retry),
+            true,
+            loaded));
+  }
+
+  @Test
+  void aLostCommandIsRepeated() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    loader(key -> key.topic().equals("t7") ? 1 : 0, probe, Duration.ofMillis(10))
+        .tell(new TopicLoader.Leads(1, true));
+    Beginning lost = probe.receiveMessage(TIMEOUT);
+    assertThat(probe.receiveMessage(TIMEOUT)).isEqualTo(lost);
+  }
+
+  @Test
+  void aPartitionOfAnElectedShardStartsEvenIfItsTopicIsInAnotherShard() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    var partition = new TopicOrPartition("t7", 0);
+    loader(key -> key.equals(partition) ? 1 : 0, probe).tell(new TopicLoader.Leads(1, true));
+    assertThat(probe.receiveMessage(TIMEOUT).topic().value()).isEqualTo("t7");
+    probe.expectNoMessage();
+  }
+
+  @Test
+  void topicsOfAnUnavailableShardDoNotStarveThoseOfThisNode() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    String last = "t" + (TOPICS - 1);
+    loader(key -> key.isTopic() && !key.topic().equals(last) ? 1 : 0, probe)
+        .tell(new TopicLoader.Leads(0, true));
+    assertThat(probe.receiveMessage(TIMEOUT).topic().value()).isEqualTo(last);
+  }
+
+  @Test
+  void concurrentStartsAreLimitedAndAllTopicsEventuallyStart() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    loader(key -> 0, probe).tell(new TopicLoader.Leads(0, true));
+    Deque<Beginning> underWay =
+        new ArrayDeque<>(probe.receiveSeveralMessages(TopicLoader.AT_ONCE, TIMEOUT));
+    Set<TopicName> begun = new HashSet<>();
+    underWay.forEach(each -> begun.add(each.topic()));
+    while (begun.size() < TOPICS) {
+      probe.expectNoMessage(Duration.ofMillis(5)); // the maximum number are in progress
+      Beginning oldest = underWay.remove();
+      if (begun.size() % 2 == 0) {
+        oldest.hasBegun();
+      } else {
+        oldest.isGone();
+      }
+      Beginning next = probe.receiveMessage(TIMEOUT);
+      assertThat(begun.add(next.topic())).as("%s begins once", next.topic()).isTrue();
+      underWay.add(next);
+    }
+    assertThat(loaded).isNotDone();
+    underWay.forEach(Beginning::hasBegun);
+    assertThat(loaded).succeedsWithin(TIMEOUT);
+  }
+}

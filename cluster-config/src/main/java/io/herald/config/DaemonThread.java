@@ -1,0 +1,26 @@
+package io.herald.config;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+
+/** Creates threads that do not keep the process alive. */
+public record DaemonThread(String name) implements ThreadFactory {
+  @Override
+  public Thread newThread(Runnable task) {
+    var thread = new Thread(task, name);
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  /** A bounded pool whose threads exit after being idle for 30 seconds. */
+  public ExecutorService pool(int threads) {
+    var pool =
+        new ThreadPoolExecutor(threads, threads, 30, SECONDS, new LinkedBlockingQueue<>(), this);
+    pool.allowCoreThreadTimeOut(true);
+    return pool;
+  }
+}

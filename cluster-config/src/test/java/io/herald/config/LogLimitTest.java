@@ -1,0 +1,22 @@
+package io.herald.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class LogLimitTest {
+  @Test
+  void linesAreLimitedPerIntervalAndTheRestAreCounted() {
+    LogLimit limit = new LogLimit(2, Duration.ofNanos(10));
+    assertThat(limit.suffix(-5)).isEmpty();
+    assertThat(limit.suffix(-5)).isEmpty();
+    assertThat(limit.suffix(-5)).isNull();
+    assertThat(limit.suffix(4)).isNull();
+    assertThat(limit.suffix(5)).isEqualTo(" (2 similar failures suppressed)");
+    assertThat(limit.suffix(14)).isEmpty();
+    assertThat(limit.suffix(14)).isNull();
+  }
+}

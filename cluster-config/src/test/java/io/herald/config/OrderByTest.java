@@ -1,0 +1,68 @@
+package io.herald.config;
+
+import static io.herald.config.RuntimeSettings.CHANNEL;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@Tag("fast")
+class OrderByTest {
+  @ParameterizedTest
+  @CsvSource({
+    "none, ''",
+    "KEY, key",
+    "partition, partition",
+    "publisher, publisher",
+    "Header:Tenant:Id, header:Tenant:Id",
+    "json:$.a.b, json:$.a.b"
+  })
+  void aValueIsStoredInItsNormalForm(String given, String stored) {
+    assertThat(CHANNEL.checkGiven("order-by", given)).isEqualTo(stored);
+    assertThat(OrderBy.parse(stored)).isEqualTo(OrderBy.parse(given));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "id, /id",
+    "$id, /$id",
+    "customer.id, /customer/id",
+    "$.customer.id, /customer/id",
+    ".customer.id, /customer/id",
+    "items[0].id, /items/0/id",
+    "$[1][2], /1/2",
+    "[1], /1",
+    "a/b~c, /a~1b~0c",
+    "/a.b/c~1d, /a.b/c~1d"
+  })
+  void aPathIsDottedOrAJsonPointer(String path, String pointer) {
+    assertThat(OrderBy.parse("json:" + path).pointer()).hasToString(pointer);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "keys",
+        "key:id",
+        "header",
+        "header:",
+        "header: a",
+        "header:a\nb",
+        "json:",
+        "json:$",
+        "json:a..b",
+        "json:a.",
+        "json:a.*",
+        "json:a[*]",
+        "json:a[-1]",
+        "json:$['a']",
+        "json:/a~2"
+      })
+  void anErrorListsTheValidForms(String given) {
+    assertThatThrownBy(() -> CHANNEL.checkGiven("order-by", given))
+        .hasMessageStartingWith("order-by: must be key, partition, publisher, header:NAME, json:");
+  }
+}

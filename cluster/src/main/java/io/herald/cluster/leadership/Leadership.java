@@ -1,0 +1,78 @@
+package io.herald.cluster.leadership;
+
+import akka.Done;
+import io.herald.config.Endpoint;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Elects one leader for each shard. A shard is a fixed set of topics and partitions, and they run
+ * on its leader. All methods are thread-safe and do not block.
+ */
+public interface Leadership {
+  /** The number of shards, which is the same on all nodes; 0 until a new node knows its cluster. */
+  int shards();
+
+  /**
+   * The zero-based shard of a topic or partition, once there are shards. Nothing else maps names to
+   * shards.
+   */
+  int shardOf(TopicOrPartition key);
+
+  /**
+   * The leader that this node knows of, for routing only: it may have been replaced already.
+   *
+   * @return empty during an election, and while this node is cut off from the shard's leader
+   */
+  Optional<Leader> leader(int shard);
+
+  /** Sets the only listener, and reports the shards that this node leads from now on. */
+  void listen(Listener listener);
+
+  /**
+   * Moves a shard that this node leads to another node. The listener is told to resign first.
+   *
+   * @param to the node's cluster address
+   * @return completes when this node no longer leads the shard; fails if it did not lead the shard
+   *     or remains its leader
+   */
+  CompletionStage<Done> transfer(int shard, Endpoint to);
+
+  /**
+   * Transfers all shards to other nodes before a shutdown, and accepts no new ones. {@link #leader}
+   * keeps working, so this node can still serve its clients.
+   *
+   * @return completes when all transfers have succeeded or failed
+   */
+  CompletionStage<Done> leave();
+
+  /**
+   * The leader of a shard.
+   *
+   * @param node its cluster address
+   * @param epoch higher than the epochs of the shard's earlier leaders
+   */
+  record Leader(Endpoint node, long epoch) {}
+
+  /**
+   * Receives changes of leadership, on any thread, and must not block. For each shard, {@link
+   * #elected} and {@link #resigned} alternate, and the next {@code elected} waits until the stage
+   * of {@code resigned} has completed. It may have the same epoch if a transfer failed.
+   */
+  interface Listener {
+    /** This node leads the shard, and can read everything that earlier leaders have stored. */
+    void elected(int shard, Ownership ownership);
+
+    /**
+     * This node must stop the shard's topics and partitions. In a planned transfer, the ownership
+     * is still valid and they may flush their cursors, until the returned stage completes or the
+     * transfer's deadline ends the ownership. Otherwise it has ended already.
+     *
+     * @return completes when they have stopped; never fails
+     */
+    CompletionStage<Done> resigned(int shard);
+
+    /** The result of {@link Leadership#leader} has changed. */
+    void leaderChanged(int shard);
+  }
+}

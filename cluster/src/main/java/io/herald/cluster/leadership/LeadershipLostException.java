@@ -1,0 +1,36 @@
+package io.herald.cluster.leadership;
+
+import akka.actor.typed.Behavior;
+import akka.actor.typed.SupervisorStrategy;
+import akka.actor.typed.javadsl.Behaviors;
+
+/**
+ * Thrown when this node may no longer own the data that an actor has just written, which
+ * invalidates the write. The actor fails and restarts from the store when the node owns the data
+ * again.
+ */
+public final class LeadershipLostException extends RuntimeException {
+  private static final long serialVersionUID = 1L;
+
+  public LeadershipLostException() {
+    super(
+        "this node may no longer lead the shard",
+        null,
+        false,
+        false); // expected, so a stack trace is useless
+  }
+
+  /** Throws unless the ownership is valid now. */
+  public static void check(Ownership ownership) {
+    if (!ownership.isValid()) {
+      throw new LeadershipLostException();
+    }
+  }
+
+  /** Suppresses the log entry for this exception; the watching actor handles it. */
+  public static <T> Behavior<T> expectedBy(Behavior<T> actor) {
+    return Behaviors.supervise(actor)
+        .onFailure(
+            LeadershipLostException.class, SupervisorStrategy.stop().withLoggingEnabled(false));
+  }
+}

@@ -1,0 +1,36 @@
+package io.herald.cluster.leadership;
+
+import akka.Done;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** This node's leadership of a shard in one epoch, which may end at any time. */
+public interface Ownership {
+  /** Higher than the epochs of the shard's earlier leaders; 0 if there is only ever one. */
+  long epoch();
+
+  /**
+   * Whether the store itself rejects the writes of a former leader. If not, events are stamped with
+   * the epoch so that readers can skip late ones.
+   */
+  default boolean isFencedByStore() {
+    return epoch() == 0;
+  }
+
+  /**
+   * Whether this node may act as the leader right now. Thread-safe and cheap, because it is checked
+   * between each write and its OK. After a missed lease renewal, this can become true again, but
+   * only if no other node has been the leader in the meantime. If the store {@linkplain
+   * #isFencedByStore fences} writes, it can be true for a moment after another node was elected.
+   */
+  boolean isValid();
+
+  /**
+   * Completes when no earlier write of this node to the shard can still take effect, so that a
+   * restarted topic or partition reads the final state of its predecessor. Never fails, and need
+   * not complete once the ownership has ended.
+   */
+  default CompletionStage<Done> awaitWrites() {
+    return CompletableFuture.completedFuture(Done.getInstance());
+  }
+}

@@ -1,0 +1,54 @@
+package io.herald.cluster.lease;
+
+import io.herald.config.DaemonThread;
+import io.herald.config.NodeClock;
+import java.time.Duration;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.LoggerFactory;
+
+/** The system clock and a dedicated thread, so that renewals never queue behind other work. */
+public final class LeaseThread implements LeaseTime, AutoCloseable {
+  private final ScheduledThreadPoolExecutor thread =
+      new ScheduledThreadPoolExecutor(
+          1,
+          new DaemonThread("herald-leases"),
+          new ThreadPoolExecutor.DiscardPolicy()); // after the node has stopped
+
+  @Override
+  public long nanoTime() {
+    return System.nanoTime();
+  }
+
+  @Override
+  public long wallMillis() {
+    return NodeClock.millis();
+  }
+
+  @Override
+  public void after(Duration delay, Runnable task) {
+    ScheduledFuture<?> unused =
+        thread.schedule(() -> run(task), delay.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  @Override
+  public void execute(Runnable task) {
+    thread.execute(() -> run(task));
+  }
+
+  /** Logs a failure, which the executor would discard. */
+  private static void run(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException bug) {
+      LoggerFactory.getLogger(LeaseThread.class).error("A lease task failed; continuing", bug);
+    }
+  }
+
+  @Override
+  public void close() {
+    thread.shutdownNow();
+  }
+}

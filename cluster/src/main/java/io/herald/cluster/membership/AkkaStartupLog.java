@@ -1,0 +1,61 @@
+package io.herald.cluster.membership;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.LoggerContext;
+import java.util.List;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Silences Akka logging while the node starts remoting and opens its ports. Akka reports a port in
+ * use repeatedly and with stack traces; the start command reports it in one line.
+ */
+public final class AkkaStartupLog {
+  private static final List<String> LOGGERS =
+      List.of("akka.cluster", "akka.stream.Materializer", "akka.remote.artery");
+
+  /**
+   * Loggers for events that Herald reports more concisely: connections and members ({@link Peers}),
+   * unavailable topics ({@code TopicGateway}), and slow shutdowns.
+   */
+  private static final List<String> REPORTED_BY_HERALD =
+      List.of(
+          "akka.stream.Materializer",
+          "akka.remote.artery",
+          "akka.remote.PhiAccrualFailureDetector",
+          "akka.cluster.Cluster",
+          "akka.actor.CoordinatedShutdown");
+
+  private static final List<String> PORTS = List.of("akka.io.TcpListener");
+
+  private AkkaStartupLog() {}
+
+  /** Turns the log off; call before the ActorSystem starts. */
+  public static void silence() {
+    set(null, REPORTED_BY_HERALD);
+    set(Level.OFF, LOGGERS);
+    set(Level.OFF, PORTS);
+  }
+
+  /** Re-enables logging for ports once all are open. */
+  public static void restorePorts() {
+    set(null, PORTS);
+  }
+
+  /** Re-enables the remaining loggers once remoting has started. */
+  public static void restore() {
+    set(null, REPORTED_BY_HERALD);
+    set(null, LOGGERS); // inherits the level again
+  }
+
+  /** Like {@link #restore}, but loggers for events that Herald reports itself log only errors. */
+  static void restoreErrors() {
+    restore();
+    set(Level.ERROR, REPORTED_BY_HERALD);
+  }
+
+  private static void set(Level level, List<String> loggers) {
+    if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
+      loggers.forEach(name -> context.getLogger(name).setLevel(level));
+    }
+  }
+}

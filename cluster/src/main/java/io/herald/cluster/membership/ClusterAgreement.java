@@ -1,0 +1,139 @@
+package io.herald.cluster.membership;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import io.herald.config.HeraldVersion;
+import io.herald.config.Settings;
+import io.herald.protocol.text.GoDuration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The settings that must be the same on all nodes. {@link Peers} compares them in each heartbeat.
+ */
+public final class ClusterAgreement {
+  private static final String PATH = "herald.cluster-agreement.";
+  private static final String WITHOUT = "without";
+  private static final String VERSION = "version";
+  private static final List<String> POINTS =
+      List.of(
+          "cluster-name",
+          VERSION,
+          "store",
+          "cassandra-keyspace",
+          "lease-duration",
+          "max-msg-size",
+          "max-body-size",
+          "default-partitions");
+
+  /**
+   * The key of the schema ID, which identifies the tables themselves. Two Cassandra clusters may
+   * each have a keyspace with the same name.
+   */
+  private static final String SCHEMA_ID = "cassandra-schema-id";
+
+  private ClusterAgreement() {}
+
+  /** The values to compare, as part of a node's configuration. */
+  static Map<String, Object> config(Settings settings) {
+    Map<String, Object> values = new LinkedHashMap<>();
+    values.put(PATH + "cluster-name", settings.cluster().clusterName());
+    values.put(PATH + VERSION, series(HeraldVersion.HERALD_VERSION));
+    values.put(PATH + "store", settings.store().store().name().toLowerCase(Locale.ROOT));
+    shared(settings).forEach((point, value) -> values.put(PATH + point, value));
+    values.put(
+        PATH + "default-partitions", Integer.toString(settings.cluster().defaultPartitions()));
+    return values;
+  }
+
+  /**
+   * The settings that must match because nodes share partitions, which is the case only with a
+   * shared store.
+   */
+  private static Map<String, String> shared(Settings settings) {
+    Map<String, String> points = new LinkedHashMap<>();
+    points.put("cassandra-keyspace", settings.cassandra().cassandraKeyspace());
+    // Nodes check each other's leases at an interval that depends on their own setting.
+    points.put("lease-duration", GoDuration.format(settings.cassandra().leaseDuration()));
+    // A message accepted by one node may be delivered by another.
+    points.put("max-msg-size", Integer.toString(settings.broker().maxMsgSize()));
+    points.put("max-body-size", Integer.toString(settings.broker().maxBodySize()));
+    if (!settings.store().store().isShared()) {
+      points.replaceAll((point, value) -> WITHOUT);
+    }
+    return points;
+  }
+
+  /**
+   * Nodes also compare the schema ID, which is generated randomly when the Cassandra tables are
+   * created.
+   */
+  public static Config ofCassandra(String schemaId) {
+    return ConfigFactory.parseMap(Map.of(PATH + SCHEMA_ID, schemaId), "cluster agreement");
+  }
+
+  /** This node's values, by name. */
+  static Map<String, String> values(Config own) {
+    return Stream.concat(POINTS.stream(), Stream.of(SCHEMA_ID))
+        .filter(point -> own.hasPath(PATH + point))
+        .collect(Collectors.toMap(point -> point, point -> own.getString(PATH + point)));
+  }
+
+  /** How the {@link #values} of another node differ from this node's; empty if they do not. */
+  static String differences(Map<String, String> theirs, Map<String, String> own) {
+    String differences = differences(POINTS, theirs, own);
+    return differences.isEmpty() ? differences(List.of(SCHEMA_ID), theirs, own) : differences;
+  }
+
+  /** Major and minor version. */
+  static String series(String version) {
+    String[] parts = version.split("[.-]", -1);
+    return parts.length < 2 ? version : parts[0] + "." + parts[1];
+  }
+
+  /** A release series is compatible with itself and with the next one. */
+  private static boolean isNear(String series, String other) {
+    String[] one = series.split("\\.", -1);
+    String[] two = other.split("\\.", -1);
+    return series.equals(other)
+        || (one.length == 2
+            && two.length == 2
+            && one[0].equals(two[0])
+            && (one[1] + two[1]).matches("[0-9]{2,8}")
+            && Math.abs(Integer.parseInt(one[1]) - Integer.parseInt(two[1])) <= 1);
+  }
+
+  /** Leaves out values that only one side has, because the difference in store explains them. */
+  private static String differences(
+      List<String> points, Map<String, String> theirs, Map<String, String> own) {
+    return points.stream()
+        .filter(point -> !agree(point, theirs, own))
+        .filter(point -> !WITHOUT.equals(theirs.get(point)) && !WITHOUT.equals(own.get(point)))
+        .map(
+            point ->
+                "%s is %s here and %s"
+                    .formatted(
+                        point,
+                        own.getOrDefault(point, "unknown"),
+                        theirs.getOrDefault(point, "unknown")))
+        .collect(Collectors.joining(", "));
+  }
+
+  /** A value that only one side has was added in a newer version. */
+  private static boolean agree(String point, Map<String, String> theirs, Map<String, String> own) {
+    String there = theirs.getOrDefault(VERSION, "");
+    String here = own.getOrDefault(VERSION, "");
+    boolean isNear = isNear(there, here);
+    return point.equals(VERSION)
+        ? isNear
+        : Objects.equals(theirs.get(point), own.get(point))
+            || (isNear
+                && !there.equals(here)
+                && theirs.containsKey(point) != own.containsKey(point));
+  }
+}

@@ -1,0 +1,247 @@
+package io.herald.cluster.membership;
+
+import static java.util.function.Predicate.not;
+
+import akka.Done;
+import akka.actor.Address;
+import akka.actor.CoordinatedShutdown;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Props;
+import akka.actor.typed.javadsl.AskPattern;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.NodeId;
+import io.herald.config.Endpoint;
+import io.herald.config.HeraldVersion;
+import io.herald.config.Settings;
+import java.io.IOException;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The other nodes as this one sees them, with any store. {@link Peers} maintains the view, and
+ * reading it sends no messages. It has no say in who leads a shard. Thread-safe.
+ */
+public final class ClusterView {
+  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
+
+  /** The longest that an unresponsive machine can delay startup. */
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(1);
+
+  private final ActorSystem<?> system;
+  private final Settings settings;
+  private final boolean isStoreShared;
+  private final NodeId self;
+  private final ActorRef<Peers.Command> peers;
+  private final CompletableFuture<Done> learned = new CompletableFuture<>();
+  private volatile Supplier<NodeProfile> profile = () -> NodeProfile.UNKNOWN;
+  private volatile List<Member> others = List.of();
+  private volatile Set<Endpoint> reachable = Set.of();
+
+  private ClusterView(ActorSystem<?> system, Settings settings, ReplicatedRegistry lookup) {
+    this.system = system;
+    this.settings = settings;
+    this.isStoreShared = settings.store().store().isShared();
+    this.self = NodeId.of(system);
+    Optional<LookupGossip> gossip =
+        isStoreShared ? Optional.of(new LookupGossip(system)) : Optional.empty();
+    this.peers =
+        NodeActors.start(
+            system,
+            Peers.create(
+                new Peers.Setup(
+                    self, settings, lookup, gossip, () -> profile.get(), learned, this::update)),
+            Peers.NAME,
+            Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
+  }
+
+  /** Starts discovering the other nodes, without waiting for them. */
+  public static ClusterView join(
+      ActorSystem<?> system, Settings settings, ReplicatedRegistry lookup) {
+    AkkaStartupLog.restoreErrors();
+    ClusterView view = new ClusterView(system, settings, lookup);
+    Peers.first(settings).forEach(view::probe);
+    CoordinatedShutdown.get(system)
+        .addTask(CoordinatedShutdown.PhaseBeforeClusterShutdown(), "herald-leave", view::leave);
+    return view;
+  }
+
+  private void update(List<Member> nodes) {
+    others = List.copyOf(nodes);
+    reachable =
+        nodes.stream()
+            .filter(Member::isReachable)
+            .map(node -> Endpoint.parse(node.endpoint()))
+            .collect(Collectors.toUnmodifiableSet());
+  }
+
+  /**
+   * Checks in the background whether a node's port is open, because startup waits only for such
+   * nodes.
+   */
+  private void probe(Endpoint endpoint) {
+    system
+        .dispatchers()
+        .lookup(DispatcherSelector.blocking())
+        .execute(
+            () -> {
+              try (Socket socket = new Socket()) {
+                socket.connect(endpoint.socketAddress(), (int) CONNECT_TIMEOUT.toMillis());
+              } catch (IOException unreachable) {
+                peers.tell(new Peers.PortClosed(endpoint));
+              }
+            });
+  }
+
+  private CompletionStage<Done> leave() {
+    return AskPattern.ask(peers, Peers.Leave::new, ASK_TIMEOUT, system.scheduler());
+  }
+
+  /**
+   * Completes when this node has the registry of the nodes that respond, after ten seconds at the
+   * latest. Fails with a message for the operator if their settings differ.
+   */
+  public CompletionStage<Done> syncRegistry() {
+    return learned;
+  }
+
+  /**
+   * The message for a node that reaches none of its seeds and previously known nodes, with possible
+   * reasons; empty if it has none.
+   */
+  public static Optional<String> noResponseFromSeeds(Settings settings) {
+    Endpoint own = settings.cluster().advertisedAddress();
+    List<Endpoint> tried = Peers.first(settings).stream().filter(not(own::equals)).toList();
+    return tried.isEmpty()
+        ? Optional.empty()
+        : Optional.of(Peers.noResponseFrom(tried, settings.cluster()));
+  }
+
+  /** Starts announcing this node's profile, which is read for each heartbeat. */
+  public void announce(Supplier<NodeProfile> own) {
+    profile = own;
+  }
+
+  /** The cluster addresses of the other nodes with which this node has two-way contact. */
+  public Set<Endpoint> reachable() {
+    return reachable;
+  }
+
+  /** Like {@link #reachable}, as Akka addresses; {@code own} is this node's. */
+  public List<Address> others(Address own) {
+    return reachable.stream().map(node -> NodeActors.address(own, node)).toList();
+  }
+
+  /** Whether this node is currently the only one in the cluster. */
+  public boolean isAlone() {
+    return others.stream().allMatch(Member::isLost);
+  }
+
+  /** Whether another node is reachable that could take over partitions. */
+  public boolean hasSuccessor() {
+    return isStoreShared && !reachable.isEmpty();
+  }
+
+  /** The value of {@code --cluster-name}. */
+  public String name() {
+    return settings.cluster().clusterName();
+  }
+
+  /** Whether the nodes share one store. */
+  public boolean isStoreShared() {
+    return isStoreShared;
+  }
+
+  /** This node. */
+  public Member self() {
+    String own = endpoint(self.address());
+    return new Member(own, HeraldVersion.HERALD_VERSION, profile.get(), true, false);
+  }
+
+  /** All nodes including this one, sorted by endpoint. */
+  public List<Member> members() {
+    return Stream.concat(Stream.of(self()), others.stream())
+        .sorted(Comparator.comparing(Member::endpoint))
+        .toList();
+  }
+
+  /** Removes nodes with this name or cluster address from all lists, unless they still respond. */
+  public CompletionStage<RemovalResult> forget(String node) {
+    return AskPattern.ask(
+        peers,
+        (ActorRef<RemovalResult> replyTo) -> new Peers.ForgetEverywhere(node, replyTo),
+        ASK_TIMEOUT,
+        system.scheduler());
+  }
+
+  /** Like {@link NodeActors#endpoint}, but takes the address as a string. */
+  static String endpoint(String address) {
+    int at = address.indexOf('@');
+    return at < 0 ? "" : address.substring(at + 1);
+  }
+
+  /** A node. It counts as lost once it has been unreachable long enough for lookup to omit it. */
+  public record Member(
+      String endpoint, String version, NodeProfile profile, boolean isReachable, boolean isLost) {}
+
+  /**
+   * The information that a node announces about itself.
+   *
+   * @param name the node's {@code --node-name}
+   * @param tcp the address for NSQ clients; all addresses have the form {@code host:port}
+   * @param http the address of the nsqd HTTP API
+   * @param lookupTcp the address where nsqd instances register
+   * @param lookupHttp the address where consumers look up topics
+   * @param partitions the number of partitions on the node
+   * @param load the load of those partitions, in messages per second
+   * @param replicas the node's replicas; empty unless the store is replicated
+   */
+  public record NodeProfile(
+      String name,
+      String tcp,
+      String http,
+      String lookupTcp,
+      String lookupHttp,
+      int partitions,
+      long load,
+      List<ReplicaSummary> replicas) {
+    /** A placeholder for a node that has not sent its profile yet. */
+    static final NodeProfile UNKNOWN = new NodeProfile("", "", "", "", "", -1, -1, List.of());
+
+    private static final ObjectMapper MAPPER = new ObjectMapper();
+
+    /** The profile without the values that change while the node runs. */
+    public NodeProfile withoutLoad() {
+      return new NodeProfile(name, tcp, http, lookupTcp, lookupHttp, -1, -1, List.of());
+    }
+
+    String toJson() {
+      try {
+        return MAPPER.writeValueAsString(this);
+      } catch (JsonProcessingException impossible) {
+        throw new IllegalStateException(impossible);
+      }
+    }
+
+    /** Parses a profile; returns {@link #UNKNOWN} if the JSON is invalid. */
+    static NodeProfile fromJson(String json) {
+      try {
+        return MAPPER.readValue(json, NodeProfile.class);
+      } catch (JsonProcessingException foreign) {
+        return UNKNOWN;
+      }
+    }
+  }
+}

@@ -1,0 +1,84 @@
+package io.herald.cluster.membership;
+
+import io.herald.cluster.membership.ClusterView.NodeProfile;
+import io.herald.cluster.node.NodeId;
+import io.herald.config.Endpoint;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes the addresses of the other nodes to {@code DIR/cluster-members}, one per line, so that
+ * this node finds them after a restart. Otherwise a node without seeds, which may be the seed of
+ * all others, would come back as a separate cluster.
+ *
+ * <p>Each node's profile follows its address as JSON, so that missing nodes can be named.
+ */
+final class KnownMembers {
+  private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
+  private static final String FILE = "cluster-members";
+  private static final String OWN_FILE = "cluster-address";
+
+  private KnownMembers() {}
+
+  /** The other members when this node last ran; empty if the file is missing or unreadable. */
+  static Map<Endpoint, NodeProfile> read(Path directory) {
+    try {
+      Map<Endpoint, NodeProfile> members = new LinkedHashMap<>();
+      for (String line : Files.readAllLines(directory.resolve(FILE))) {
+        String[] words = line.split(" ", 2);
+        members.put(
+            Endpoint.parse(words[0]), NodeProfile.fromJson(words.length < 2 ? "" : words[1]));
+      }
+      return members;
+    } catch (IOException | IllegalArgumentException unknown) {
+      return Map.of();
+    }
+  }
+
+  static void write(Path directory, Map<Endpoint, NodeProfile> others) {
+    List<String> lines = new ArrayList<>();
+    others.forEach((node, profile) -> lines.add(node + " " + profile.toJson()));
+    Collections.sort(lines);
+    write(directory.resolve(FILE), lines);
+  }
+
+  /**
+   * Records this incarnation and returns the previous one if it had another address. A node is
+   * identified by its data directory.
+   */
+  static Optional<NodeId> moved(Path directory, NodeId self) {
+    Path file = directory.resolve(OWN_FILE);
+    try {
+      String[] before = (Files.exists(file) ? Files.readString(file).strip() : "").split("#", 2);
+      Files.writeString(file, self + "\n");
+      return before[0].isEmpty() || before[0].equals(self.address())
+          ? Optional.empty()
+          : Optional.of(new NodeId(before[0], before.length < 2 ? 0 : Long.parseLong(before[1])));
+    } catch (IOException | NumberFormatException unknown) {
+      return Optional.empty(); // the other nodes will drop the old address eventually
+    }
+  }
+
+  private static void write(Path file, List<String> others) {
+    try {
+      Path written = Files.write(file.resolveSibling(FILE + ".new"), others);
+      Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
+    } catch (IOException failure) {
+      LOG.warn(
+          "Cannot write {}, so this node may not find its cluster after a restart unless it has"
+              + " --cluster-seed: {}",
+          file,
+          failure.toString());
+    }
+  }
+}

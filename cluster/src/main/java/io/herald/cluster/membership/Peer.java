@@ -1,0 +1,212 @@
+package io.herald.cluster.membership;
+
+import akka.actor.typed.ActorRef;
+import io.herald.cluster.node.NodeId;
+import java.time.Duration;
+
+/**
+ * This node's view of another node. Reads no clock: callers pass monotonic nanoseconds. Not
+ * thread-safe; owned by {@link Peers}.
+ */
+final class Peer {
+  /** The time after which an unacknowledged registry page is resent. */
+  private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(2);
+
+  /** The timeout is extended to this multiple of the longest recent gap between greetings. */
+  private static final int GAPS_PER_TIMEOUT = 2;
+
+  /** A gap longer than this multiple of the configured timeout is an outage, not slowness. */
+  private static final int TIMEOUTS_PER_OUTAGE = 2;
+
+  /** How long a gap between greetings extends the timeout. */
+  private static final Duration GAP_MEMORY = Duration.ofSeconds(30);
+
+  private final ActorRef<Peers.Command> actor;
+  private final long timeoutNanos;
+  private final boolean isSeed;
+
+  /** The peer's last profile, perhaps from an earlier run of this node; null if never admitted. */
+  private ClusterView.NodeProfile profile;
+
+  private Peers.Greeting greeting; // the latest; null if the peer has not responded since startup
+  private boolean isListed;
+  private boolean isRefused;
+  private long heardAt;
+  private long gapNanos;
+  private long gapAt;
+
+  /**
+   * The revision of the peer's registry that this node has merged, and its revision at first
+   * contact.
+   */
+  private long merged;
+
+  private long toMerge;
+
+  /** The revisions of this node's registry that the peer last acknowledged and was last sent. */
+  private long confirmed;
+
+  private long sent;
+  private long sentAt;
+
+  /**
+   * Creates a peer. {@code before} is its profile from this node's previous run, or null. Seeds are
+   * never removed. {@code timeout} is {@code --cluster-failure-after}.
+   */
+  Peer(
+      ActorRef<Peers.Command> actor,
+      boolean isSeed,
+      ClusterView.NodeProfile before,
+      Duration timeout,
+      long now) {
+    this.timeoutNanos = timeout.toNanos();
+    this.actor = actor;
+    this.isSeed = isSeed;
+    this.profile = before;
+    this.heardAt = now;
+  }
+
+  ActorRef<Peers.Command> actor() {
+    return actor;
+  }
+
+  boolean isSeed() {
+    return isSeed;
+  }
+
+  Peers.Greeting greeting() {
+    return greeting;
+  }
+
+  /** Whether the peer has responded since this node started. */
+  boolean isKnown() {
+    return greeting != null;
+  }
+
+  /** Whether the peer was admitted and has not left since. */
+  boolean isMember() {
+    return profile != null;
+  }
+
+  ClusterView.NodeProfile profile() {
+    return profile;
+  }
+
+  /** Whether {@code /lookup} and {@code /nodes} list the peer. */
+  boolean isListed() {
+    return isListed;
+  }
+
+  boolean isSilentFor(Duration duration, long now) {
+    return now - heardAt > duration.toNanos();
+  }
+
+  /**
+   * Whether the peer's greetings arrive. A peer that has recently been slow gets up to four times
+   * the timeout, so that an overloaded machine does not flap.
+   */
+  boolean isHeard(long now) {
+    return isListed && now - heardAt <= Math.max(timeoutNanos, GAPS_PER_TIMEOUT * gapNanos);
+  }
+
+  /** Whether the peer, as of its last greeting, receives those of this incarnation. */
+  boolean hears(NodeId self) {
+    return isKnown()
+        && greeting.seenRun() == self.incarnation()
+        && greeting.hears().contains(self.address());
+  }
+
+  /** Whether this is the listed incarnation of the node. */
+  boolean is(NodeId run) {
+    return isListed && greeting.from().equals(run);
+  }
+
+  /**
+   * Records a greeting; returns whether the peer is newly listed or is a new incarnation of a
+   * listed node.
+   */
+  boolean greeted(Peers.Greeting now, NodeId self, long at) {
+    boolean isNew = !is(now.from());
+    if (isNew) {
+      merged = 0;
+      toMerge = now.revision();
+      sent = 0;
+      gapNanos = 0;
+    } else {
+      recordGap(at - heardAt, at);
+    }
+    greeting = now;
+    if (profile == null || !now.profile().equals(ClusterView.NodeProfile.UNKNOWN)) {
+      profile = now.profile(); // a starting node does not know its ports yet
+    }
+    heardAt = at;
+    isListed = true;
+    isRefused = false;
+    confirmed = now.seenRun() == self.incarnation() ? now.seenRevision() : 0;
+    return isNew;
+  }
+
+  private void recordGap(long nanos, long at) {
+    boolean isLongest = nanos >= gapNanos || at - gapAt > GAP_MEMORY.toNanos();
+    if (isLongest && nanos <= TIMEOUTS_PER_OUTAGE * timeoutNanos) {
+      gapNanos = nanos;
+      gapAt = at;
+    }
+  }
+
+  /**
+   * Records a greeting with mismatched settings; returns whether it is the first from this
+   * incarnation.
+   */
+  boolean refused(Peers.Greeting now, long at) {
+    boolean isNews = !isRefused || !greeting.from().equals(now.from());
+    greeting = now;
+    heardAt = at;
+    isListed = false;
+    isRefused = true;
+    return isNews;
+  }
+
+  /** Removes the peer from the lists. If it returns, it sends its whole registry again. */
+  void unlist() {
+    isListed = false;
+    merged = 0;
+  }
+
+  /** The peer's incarnation as known to this node, for the next greeting; 0 if none. */
+  long seenRun() {
+    return isKnown() ? greeting.from().incarnation() : 0;
+  }
+
+  long merged() {
+    return merged;
+  }
+
+  /** Whether this node has merged everything that the peer had at first contact. */
+  boolean isMerged() {
+    return isListed && merged >= toMerge;
+  }
+
+  /** Records a merged page that started at {@code since}; earlier pages may have been lost. */
+  void merged(long since, long upTo) {
+    if (since <= merged) {
+      merged = Math.max(merged, upTo);
+    }
+  }
+
+  /** Whether to send the peer a page now. */
+  boolean isBehind(long revision, long now) {
+    boolean isUnderWay = sent > confirmed && now - sentAt < PAGE_TIMEOUT.toNanos();
+    return isListed && confirmed < revision && !isUnderWay;
+  }
+
+  /** The revision at which the next page starts. */
+  long confirmed() {
+    return confirmed;
+  }
+
+  void sent(long upTo, long now) {
+    sent = upTo;
+    sentAt = now;
+  }
+}

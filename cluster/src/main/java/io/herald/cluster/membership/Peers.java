@@ -1,0 +1,595 @@
+package io.herald.cluster.membership;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.cluster.membership.ClusterView.Member;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.NodeId;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.config.ClusterSettings;
+import io.herald.config.Endpoint;
+import io.herald.config.HeraldVersion;
+import io.herald.config.Settings;
+import io.herald.protocol.text.GoDuration;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Maintains the list of nodes. The list decides nothing, so it needs no consensus, and no node ever
+ * stops because of another. Each node greets all known nodes twice a second, lists those that greet
+ * it, and keeps retrying those that do not respond.
+ *
+ * <pre>
+ *   Greeting: the sender's identity, its reachable peers, and how much of your registry it has merged
+ *   Page:     the next batch of unacknowledged changes to the sender's registry
+ * </pre>
+ *
+ * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, and from the previous
+ * run ({@link KnownMembers}). With a shared store, pages are sent only to nodes that are starting
+ * or that {@link LookupGossip} does not reach.
+ */
+final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
+  private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
+  static final String NAME = "herald-peers";
+
+  private static final String REFUSED =
+      "Rejected a node that tried to join the cluster because its settings" + " differ: {} there";
+
+  /** How often to check for registry changes. */
+  private static final Duration TICK = Duration.ofMillis(100);
+
+  private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
+
+  /** The number of missed greetings after which a node is considered unreachable, at least. */
+  private static final int GREETINGS_PER_FAILURE = 3;
+
+  /** The size at which a page is considered full. Each part of a page is at most 256 KiB. */
+  private static final int PAGE_BYTES = 128 << 10;
+
+  /** How long startup waits for nodes that accept connections but have not responded yet. */
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
+
+  /** How long to try an address that was never a member and is not configured. */
+  private static final Duration UNCONFIRMED_ADDRESS_TTL = Duration.ofMinutes(1);
+
+  /** How long a node that has moved announces that it left its former address. */
+  private static final Duration MOVING = Duration.ofMinutes(1);
+
+  /** A longer gap between two messages means that this node itself was paused or starved. */
+  private static final Duration STEP_MAX = Duration.ofMillis(600);
+
+  /** Messages from other nodes, and local commands. */
+  sealed interface Command {}
+
+  /**
+   * The state of a node, sent periodically and after changes.
+   *
+   * @param version the Herald version
+   * @param agreement the settings that must be the same on all nodes
+   * @param hears the addresses of the nodes that the sender receives greetings from
+   * @param revision the revision of the sender's registry
+   * @param seenRun the receiver's incarnation as known to the sender; 0 if unknown
+   * @param seenRevision the revision of the receiver's registry that the sender has merged
+   * @param hasJoined whether the sender belongs to an Akka cluster
+   * @param getsGossip whether the sender needs no pages, because it shares an Akka cluster with the
+   *     receiver and has merged its earlier changes
+   */
+  record Greeting(
+      NodeId from,
+      String version,
+      Map<String, String> agreement,
+      ClusterView.NodeProfile profile,
+      List<String> hears,
+      long revision,
+      long seenRun,
+      long seenRevision,
+      boolean hasJoined,
+      boolean getsGossip)
+      implements Command, NodeMessage {}
+
+  /** Changes to a node's registry after revision {@code since}, up to revision {@code upTo}. */
+  record Page(NodeId from, long since, long upTo, Map<Integer, byte[]> parts)
+      implements Command, NodeMessage {}
+
+  record Leaving(NodeId from) implements Command, NodeMessage {}
+
+  /**
+   * Reports that an operator has permanently removed a node, or that its address has changed.
+   *
+   * @param incarnation the one that has moved; empty if the operator means any
+   */
+  record Forget(String address, Optional<Long> incarnation) implements Command, NodeMessage {
+    boolean means(NodeId node) {
+      return node.address().equals(address)
+          && incarnation.map(run -> run == node.incarnation()).orElse(true);
+    }
+  }
+
+  /** Notifies the other nodes that this node is stopping. */
+  record Leave(ActorRef<Done> replyTo) implements Command {}
+
+  /** Permanently removes unresponsive nodes, by name or endpoint, from this and all other nodes. */
+  record ForgetEverywhere(String node, ActorRef<RemovalResult> replyTo) implements Command {}
+
+  /** Reports that an endpoint does not accept connections, so startup need not wait for it. */
+  record PortClosed(Endpoint endpoint) implements Command {}
+
+  private record Merged(Page page) implements Command {}
+
+  private enum Tick implements Command {
+    INSTANCE
+  }
+
+  private enum StartIsOver implements Command {
+    INSTANCE
+  }
+
+  /**
+   * The state that the actor shares with {@link ClusterView}.
+   *
+   * @param gossip empty unless the store is shared
+   * @param learned completes when startup can proceed
+   * @param publish receives the listed nodes whenever they change, and periodically
+   */
+  record Setup(
+      NodeId self,
+      Settings settings,
+      ReplicatedRegistry lookup,
+      Optional<LookupGossip> gossip,
+      Supplier<ClusterView.NodeProfile> profile,
+      CompletableFuture<Done> learned,
+      Consumer<List<Member>> publish) {}
+
+  private final Setup setup;
+  private final Map<String, String> agreement;
+  private final Duration failureAfter;
+  private final Duration listedFor;
+  private final Duration greetingInterval;
+  private final Path directory;
+  private final Map<String, Peer> peers = new TreeMap<>();
+  private final Set<String> awaited = new HashSet<>();
+  private final Set<String> unreachable = new HashSet<>(); // as logged
+  private final Optional<NodeId> former;
+  private Set<NodeId> serving = Set.of();
+  private Map<Endpoint, ClusterView.NodeProfile> remembered;
+  private long greetedAt;
+  private long steppedAt = System.nanoTime();
+
+  /** Nanoseconds since startup, without this node's own pauses, which are no fault of a peer. */
+  private long now;
+
+  private Peers(ActorContext<Command> context, TimerScheduler<Command> timers, Setup setup) {
+    super(context);
+    this.setup = setup;
+    this.agreement = ClusterAgreement.values(context.getSystem().settings().config());
+    this.failureAfter = setup.settings().cluster().clusterFailureAfter();
+    this.listedFor = setup.settings().lookup().inactiveProducerTimeout();
+    this.greetingInterval =
+        Collections.min(
+            List.of(failureAfter.dividedBy(GREETINGS_PER_FAILURE), GREETING_INTERVAL_MAX));
+    this.directory = setup.settings().node().dataPath();
+    this.former = KnownMembers.moved(directory, setup.self());
+    this.remembered = KnownMembers.read(directory);
+    for (Endpoint seed : setup.settings().cluster().clusterSeed()) {
+      add(address(seed), true, remembered.get(seed));
+    }
+    remembered.forEach((known, profile) -> add(address(known), false, profile));
+    awaited.addAll(peers.keySet());
+    endStartIfLearned();
+    boolean isAlone = ClusterConfig.isAlone(setup.settings()); // no peer is waiting for changes
+    timers.startTimerWithFixedDelay(Tick.INSTANCE, isAlone ? greetingInterval : TICK);
+    timers.startSingleTimer(StartIsOver.INSTANCE, START_TIMEOUT);
+    greetAll();
+  }
+
+  static Behavior<Command> create(Setup setup) {
+    return Behaviors.setup(
+        context -> Behaviors.withTimers(timers -> new Peers(context, timers, setup)));
+  }
+
+  /** The message for nodes that do not respond, with possible reasons. */
+  static String noResponseFrom(List<Endpoint> nodes, ClusterSettings settings) {
+    return "no response from "
+        + nodes.stream().map(Endpoint::toString).collect(Collectors.joining(" or "))
+        + ". Check that it is running, that it "
+        + secrecy(settings)
+        + ", and that the address exactly matches its --cluster-address"
+        + Endpoint.unresolvedAmong(nodes);
+  }
+
+  private static String secrecy(ClusterSettings settings) {
+    if (!settings.clusterTlsPath().isEmpty()) {
+      return "uses --cluster-tls-path with a certificate of the same CA";
+    }
+    return settings.isAuthenticated()
+        ? "has the same --cluster-secret and --cluster-name"
+        : "has no --cluster-secret either";
+  }
+
+  /** The addresses to contact: configured seeds first, then previously known nodes. */
+  static Set<Endpoint> first(Settings settings) {
+    Set<Endpoint> first = new LinkedHashSet<>(settings.cluster().clusterSeed());
+    first.addAll(KnownMembers.read(settings.node().dataPath()).keySet());
+    return first;
+  }
+
+  @Override
+  public Behavior<Command> onMessage(Command command) {
+    long nanos = System.nanoTime();
+    now += Math.min(nanos - steppedAt, STEP_MAX.toNanos());
+    steppedAt = nanos;
+    if (command instanceof Greeting greeting) {
+      onGreeting(greeting);
+    } else if (command instanceof Page page) {
+      onPage(page);
+    } else if (command instanceof Merged merged) {
+      onMerged(merged.page());
+    } else if (command instanceof Leaving leaving) {
+      onLeaving(leaving.from());
+    } else if (command instanceof Forget forget) {
+      forget(forget);
+    } else if (command instanceof ForgetEverywhere forget) {
+      forget.replyTo().tell(forgetEverywhere(forget.node()));
+    } else if (command instanceof PortClosed closed) {
+      awaited.remove(address(closed.endpoint()));
+      endStartIfLearned();
+    } else if (command == StartIsOver.INSTANCE) {
+      onStartIsOver();
+    } else if (command == Tick.INSTANCE) {
+      onTick();
+    } else if (command instanceof Leave leave) {
+      peers.values().stream()
+          .filter(Peer::isListed)
+          .forEach(peer -> peer.actor().tell(new Leaving(setup.self())));
+      leave.replyTo().tell(Done.getInstance());
+      return Behaviors.stopped();
+    } else {
+      throw new AssertionError("unhandled " + command);
+    }
+    return this;
+  }
+
+  private void onGreeting(Greeting greeting) {
+    Peer peer = add(greeting.from().address(), false, null);
+    boolean wasKnown = peer.isListed();
+    boolean wasHeard = isHeard(peer);
+    boolean wasReachable = isReachable(peer);
+    String differences = ClusterAgreement.differences(greeting.agreement(), agreement);
+    if (!differences.isEmpty()) {
+      refuse(peer, greeting, differences);
+    } else {
+      boolean isNew = peer.greeted(greeting, setup.self(), now);
+      greeting.hears().forEach(address -> add(address, false, null));
+      if (isNew) {
+        LOG.info("{} {}", describe(greeting), wasKnown ? "has restarted" : "has joined");
+        unreachable.remove(greeting.from().address());
+      }
+      if (isNew || wasReachable != isReachable(peer)) {
+        publish();
+      }
+      learnedFrom(greeting.from().address(), peer);
+    }
+    // Respond immediately if the peer does not know yet that this incarnation hears it.
+    if (greeting.seenRun() != setup.self().incarnation() || (!wasHeard && isHeard(peer))) {
+      greet(peer);
+    }
+    send(peer);
+  }
+
+  /**
+   * Rejects a peer whose settings differ. A joining node aborts its startup; a running node
+   * continues without the peer.
+   */
+  private void refuse(Peer peer, Greeting greeting, String differences) {
+    boolean isNews = peer.refused(greeting, now);
+    boolean isStarting =
+        setup
+            .learned()
+            .completeExceptionally(
+                new IllegalStateException(
+                    "this node's settings differ from the cluster's: " + differences + " there"));
+    if (isNews && !isStarting) {
+      LOG.warn(REFUSED, differences);
+    }
+  }
+
+  private void onPage(Page page) {
+    Peer peer = peers.get(page.from().address());
+    if (peer != null && peer.is(page.from())) {
+      getContext()
+          .pipeToSelf(
+              setup.lookup().merge(page.parts()),
+              (merged, failure) -> failure == null ? new Merged(page) : Tick.INSTANCE);
+    }
+  }
+
+  private void onMerged(Page page) {
+    Peer peer = peers.get(page.from().address());
+    if (peer != null && peer.is(page.from())) {
+      peer.merged(page.since(), page.upTo());
+      greet(peer); // so that it sends the next page
+      learnedFrom(page.from().address(), peer);
+    }
+  }
+
+  private void learnedFrom(String address, Peer peer) {
+    if (peer.isMerged() && awaited.remove(address)) {
+      endStartIfLearned();
+    }
+  }
+
+  private void endStartIfLearned() {
+    if (awaited.isEmpty()) {
+      setup.learned().complete(Done.getInstance());
+    }
+  }
+
+  private void onStartIsOver() {
+    setup.learned().complete(Done.getInstance());
+    List<Endpoint> silent =
+        peers.entrySet().stream()
+            .filter(each -> each.getValue().isSeed() && !each.getValue().isKnown())
+            .map(each -> Endpoint.parse(ClusterView.endpoint(each.getKey())))
+            .toList();
+    if (!silent.isEmpty()) {
+      LOG.warn(
+          "Running without some of the seeds; will join them when they are reachable:" + " {}",
+          noResponseFrom(silent, setup.settings().cluster()));
+    }
+  }
+
+  private void onLeaving(NodeId from) {
+    Peer peer = peers.get(from.address());
+    if (peer != null && peer.is(from)) {
+      LOG.info("{} has left the cluster", describe(peer.greeting()));
+      remove(from.address());
+      setup.gossip().ifPresent(gossip -> gossip.down(from::equals));
+    }
+  }
+
+  /** Removes the nodes with this name or address, except those that still respond. */
+  private RemovalResult forgetEverywhere(String node) {
+    Map<String, Peer> meant = new HashMap<>(peers);
+    meant.entrySet().removeIf(each -> !isMeant(node, each.getKey(), each.getValue()));
+    if (meant.isEmpty()) {
+      return RemovalResult.UNKNOWN;
+    }
+    meant.values().removeIf(this::isHeard);
+    meant.keySet().forEach(address -> forgetEverywhere(new Forget(address, Optional.empty())));
+    return meant.isEmpty() ? RemovalResult.REACHABLE : RemovalResult.DONE;
+  }
+
+  private void forgetEverywhere(Forget forget) {
+    forget(forget);
+    peers.values().stream().filter(this::isHeard).forEach(peer -> peer.actor().tell(forget));
+  }
+
+  private static boolean isMeant(String node, String address, Peer peer) {
+    return address.endsWith("@" + node) || (peer.isMember() && peer.profile().name().equals(node));
+  }
+
+  private void forget(Forget forget) {
+    String address = forget.address();
+    Peer peer = peers.get(address);
+    if (peer != null && isHeard(peer)) {
+      return;
+    }
+    if (peer != null && (peer.isMember() || !peer.isSeed())) {
+      LOG.info(
+          "Forgot the node at {}: it was removed by herald cluster forget, or has a new address",
+          ClusterView.endpoint(address));
+      remove(address);
+    }
+    setup.gossip().ifPresent(gossip -> gossip.down(forget::means));
+  }
+
+  private void remove(String address) {
+    Peer removed = peers.remove(address);
+    unreachable.remove(address);
+    if (removed.isSeed()) {
+      add(address, true, null); // a new node may start there
+    }
+    publish();
+  }
+
+  private void onTick() {
+    if (now - greetedAt >= greetingInterval.toNanos()) {
+      dropSilent();
+      setup.gossip().ifPresent(this::joinGossip);
+      greetAll();
+      leaveFormerAddress();
+      publish();
+    }
+    peers.values().forEach(this::send);
+  }
+
+  private void joinGossip(LookupGossip gossip) {
+    if (!setup.learned().isCompletedExceptionally()) {
+      gossip.join(heard(), setup.learned().isDone());
+    }
+  }
+
+  private void dropSilent() {
+    for (Peer peer : peers.values()) {
+      if (peer.isListed() && peer.isSilentFor(listedFor, now)) {
+        LOG.warn(
+            "{} has been unreachable for {}; /lookup and /nodes omit it until it"
+                + " returns. If it is permanently lost, remove it with herald cluster forget",
+            describe(peer.greeting()),
+            GoDuration.format(listedFor));
+        peer.unlist();
+      }
+    }
+    peers
+        .values()
+        .removeIf(
+            peer ->
+                !peer.isSeed()
+                    && !peer.isMember()
+                    && peer.isSilentFor(UNCONFIRMED_ADDRESS_TTL, now));
+  }
+
+  /**
+   * Notifies the other nodes that this node has left its former address. Otherwise, they would list
+   * it twice and send consumers to the stale address until it times out, which takes minutes.
+   */
+  private void leaveFormerAddress() {
+    if (now < MOVING.toNanos()) {
+      former.ifPresent(
+          run -> forgetEverywhere(new Forget(run.address(), Optional.of(run.incarnation()))));
+    }
+  }
+
+  private void greetAll() {
+    greetedAt = now;
+    peers.values().forEach(this::greet);
+  }
+
+  private void greet(Peer peer) {
+    List<String> hears = heard().stream().map(each -> each.from().address()).toList();
+    peer.actor()
+        .tell(
+            new Greeting(
+                setup.self(),
+                HeraldVersion.HERALD_VERSION,
+                agreement,
+                setup.profile().get(),
+                hears,
+                setup.lookup().revision(),
+                peer.seenRun(),
+                peer.merged(),
+                setup.gossip().map(LookupGossip::hasJoined).orElse(false),
+                peer.isMerged() && isGossiping(peer)));
+  }
+
+  private void send(Peer peer) {
+    if (peer.isBehind(setup.lookup().revision(), now)
+        && !(peer.greeting().getsGossip() && isGossiping(peer))) {
+      long since = peer.confirmed();
+      ReplicatedRegistry.Changes changes = setup.lookup().changesSince(since, PAGE_BYTES);
+      peer.sent(changes.upTo(), now);
+      peer.actor().tell(new Page(setup.self(), since, changes.upTo(), changes.parts()));
+    }
+  }
+
+  private boolean isGossiping(Peer peer) {
+    return setup.gossip().filter(gossip -> gossip.reaches(peer.greeting().from())).isPresent();
+  }
+
+  /** The latest greetings of the nodes that this one hears. */
+  private List<Greeting> heard() {
+    return peers.values().stream().filter(this::isHeard).map(Peer::greeting).toList();
+  }
+
+  private boolean isHeard(Peer peer) {
+    return peer.isHeard(now);
+  }
+
+  private boolean isReachable(Peer peer) {
+    return isHeard(peer) && peer.hears(setup.self());
+  }
+
+  /**
+   * Whether lookup lists a node's producers. An independent node has messages that no other node
+   * can deliver. With a shared store, a node is omitted as soon as no node hears it.
+   */
+  private boolean isPresent(String address, Peer peer) {
+    return peer.isListed()
+        && (setup.gossip().isEmpty()
+            || isHeard(peer)
+            || heard().stream().anyMatch(other -> other.hears().contains(address)));
+  }
+
+  private Peer add(String address, boolean isSeed, ClusterView.NodeProfile before) {
+    if (address.equals(setup.self().address())) {
+      return new Peer(getContext().getSystem().ignoreRef(), false, null, failureAfter, now);
+    }
+    return peers.computeIfAbsent(
+        address,
+        added ->
+            new Peer(
+                NodeActors.on(getContext().getSystem(), added, NAME),
+                isSeed,
+                before,
+                failureAfter,
+                now));
+  }
+
+  /** Formats an address as in a {@link NodeId}, because nodes compare addresses as strings. */
+  private String address(Endpoint endpoint) {
+    String self = setup.self().address();
+    return self.substring(0, self.indexOf('@') + 1) + endpoint;
+  }
+
+  private static String describe(Greeting greeting) {
+    String endpoint = ClusterView.endpoint(greeting.from().address());
+    String name = greeting.profile().name();
+    return "Node " + (name.isEmpty() ? endpoint : name + " (" + endpoint + ")");
+  }
+
+  /** Publishes the list of nodes to the registry, {@code /cluster} and this node's next run. */
+  private void publish() {
+    Set<NodeId> present = new HashSet<>(Set.of(setup.self()));
+    Set<NodeId> reachable = new HashSet<>(present);
+    List<Member> nodes = new ArrayList<>();
+    Map<Endpoint, ClusterView.NodeProfile> toRemember = new HashMap<>();
+    peers.forEach(
+        (address, peer) -> {
+          boolean isPresent = isPresent(address, peer);
+          if (isPresent) {
+            present.add(peer.greeting().from());
+          }
+          if (isReachable(peer)) {
+            reachable.add(peer.greeting().from());
+          }
+          if (peer.isMember()) {
+            String endpoint = ClusterView.endpoint(address);
+            String version = peer.isKnown() ? peer.greeting().version() : "";
+            nodes.add(new Member(endpoint, version, peer.profile(), isReachable(peer), !isPresent));
+            toRemember.put(Endpoint.parse(endpoint), peer.profile().withoutLoad());
+          }
+          logReachability(address, peer);
+        });
+    serving = reachable;
+    setup.lookup().members(present, reachable);
+    setup.publish().accept(nodes);
+    if (!toRemember.equals(remembered)) {
+      remembered = toRemember;
+      KnownMembers.write(directory, toRemember);
+    }
+  }
+
+  private void logReachability(String address, Peer peer) {
+    if (isReachable(peer)) {
+      if (unreachable.remove(address)) {
+        LOG.info("{} is reachable again", describe(peer.greeting()));
+      }
+    } else if (peer.isListed() && serving.contains(peer.greeting().from())) {
+      unreachable.add(address);
+      LOG.atLevel(setup.gossip().isPresent() ? Level.WARN : Level.INFO)
+          .log("{} is unreachable", describe(peer.greeting()));
+    }
+  }
+}

@@ -1,0 +1,516 @@
+package io.herald.cluster.routing;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.ChildFailed;
+import akka.actor.typed.PostStop;
+import akka.actor.typed.Props;
+import akka.actor.typed.Signal;
+import akka.actor.typed.Terminated;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.LeadershipLostException;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.config.Endpoint;
+import io.herald.config.LogLimit;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the topics and partitions (the entities) of the shards that this node leads, and routes
+ * commands for all others to their leader's node. Messages do not pass through this actor.
+ *
+ * <pre>
+ * following ──elected──► leading ──resigned──► stopping ──all entities stopped──► following
+ * </pre>
+ *
+ * <p>An entity starts with its first command, and is restarted from the store if it fails. Commands
+ * wait, for a limited time, while their shard has no leader or their entity cannot run. Delivery is
+ * at most once, so senders retry.
+ */
+public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command> {
+  public static final String NAME = "herald-shards";
+
+  private static final Logger LOG = LoggerFactory.getLogger(ShardHost.class);
+
+  /** Maximum number of waiting commands on this node; any more are rejected. */
+  static final int WAITING_MAX = 20_000;
+
+  /**
+   * The limit for commands without a leader, which leaves room for those of healthy shards. They
+   * are all sent after an election, so they must also fit into the outbound queue of Artery.
+   */
+  public static final int UNROUTED_MAX = 10_000;
+
+  /** Outlasts a failover, but is shorter than the timeouts of requests, which get the reason. */
+  private static final Duration WAIT_MAX = Duration.ofSeconds(15);
+
+  /** The limit while this node knows why it cannot use the store. */
+  private static final Duration WAIT_MAX_WITHOUT_STORE = Duration.ofSeconds(3);
+
+  /** Time for entities to flush their state; longer than any normal write. */
+  private static final Duration STOPPING_MAX = Duration.ofSeconds(15);
+
+  private static final Duration TICK = Duration.ofMillis(250);
+
+  /** Creates entities, and knows their commands. */
+  public interface Entities {
+    Behavior<Object> create(TopicOrPartition key, Ownership ownership);
+
+    Props props(TopicOrPartition key);
+
+    /** The command that makes an entity flush its state and stop. */
+    Object stopCommand(TopicOrPartition key);
+
+    /** Called when an entity has failed, before it is restarted. */
+    void failed(TopicOrPartition key);
+
+    /** Replies to a command that will not be delivered. */
+    void reject(TopicOrPartition key, NodeMessage command, String reason);
+
+    /** Why this node cannot use the store; empty if it can. */
+    Optional<String> storeTrouble();
+  }
+
+  public sealed interface Command {}
+
+  /**
+   * A command for an entity on any node.
+   *
+   * @param epoch in which the sending node takes the receiver for the leader; 0 on the first node.
+   *     It is forwarded only to a later leader, so it cannot loop, and it waits only on a node that
+   *     has yet to learn of a change
+   */
+  public record Envelope(TopicOrPartition key, NodeMessage command, long epoch)
+      implements Command, NodeMessage {}
+
+  public record Elected(int shard, Ownership ownership) implements Command {}
+
+  public record Resigned(int shard, CompletableFuture<Done> stopped) implements Command {}
+
+  public record LeaderChanged(int shard) implements Command {}
+
+  /** Stops all entities permanently, because the node is shutting down. */
+  public record Stop(CompletableFuture<Done> stopped) implements Command {}
+
+  /** An entity is about to stop by itself; later commands are for its successor. */
+  public record Passivate(TopicOrPartition key) implements Command {}
+
+  private record MayStart(Entity entity) implements Command {}
+
+  private record Restart(Entity entity) implements Command {}
+
+  private enum Tick implements Command {
+    INSTANCE
+  }
+
+  private record Waiting(Envelope envelope, long sinceNanos) {}
+
+  /** A shard that this node leads, or whose entities it is still stopping. */
+  private static final class Shard {
+    final int number;
+    final Ownership ownership;
+    final Map<TopicOrPartition, Entity> entities = new HashMap<>();
+    final CompletableFuture<Done> stopped = new CompletableFuture<>();
+    boolean isStopping;
+    long stoppingSinceNanos;
+
+    Shard(int number, Ownership ownership) {
+      this.number = number;
+      this.ownership = ownership;
+    }
+  }
+
+  private static final class Entity {
+    final Shard shard;
+    final TopicOrPartition key;
+    final Queue<Waiting> waiting = new ArrayDeque<>(1);
+    ActorRef<Object> actor; // null until it may start, and after it has failed
+    boolean isPassivating;
+    Backoff backoff; // null unless it has failed
+
+    Entity(Shard shard, TopicOrPartition key) {
+      this.shard = shard;
+      this.key = key;
+    }
+  }
+
+  private final TimerScheduler<Command> timers;
+  private final Leadership leadership;
+  private final Entities factory;
+  private final Map<Integer, Shard> shards = new HashMap<>();
+  private final Map<ActorRef<?>, Entity> byActor = new HashMap<>();
+
+  /** Commands for shards whose leader is unknown, or is not ready; by shard. */
+  private final Map<Integer, Queue<Waiting>> unrouted = new HashMap<>();
+
+  /** All waiting commands. A sender's retries are equal to its first command, and are dropped. */
+  private final Set<Envelope> held = new HashSet<>();
+
+  private final LogLimit restartLog = new LogLimit(Duration.ofSeconds(10));
+  private boolean isShuttingDown;
+
+  private ShardHost(
+      ActorContext<Command> context,
+      TimerScheduler<Command> timers,
+      Leadership leadership,
+      Entities factory) {
+    super(context);
+    context.setLoggerName(ShardHost.class);
+    this.timers = timers;
+    this.leadership = leadership;
+    this.factory = factory;
+  }
+
+  public static Behavior<Command> create(Leadership leadership, Entities factory) {
+    return Behaviors.setup(
+        context ->
+            Behaviors.withTimers(timers -> new ShardHost(context, timers, leadership, factory)));
+  }
+
+  @Override
+  public Behavior<Command> onMessage(Command command) {
+    if (command instanceof Envelope envelope) {
+      route(new Waiting(envelope, System.nanoTime()));
+    } else if (command instanceof MayStart may) {
+      onMayStart(may.entity());
+    } else if (command instanceof Restart restart) {
+      awaitWrites(restart.entity());
+    } else if (command instanceof Passivate passivate) {
+      onPassivate(passivate.key());
+    } else if (command instanceof Elected elected) {
+      onElected(elected);
+    } else if (command instanceof Resigned resigned) {
+      whenDone(stop(shards.get(resigned.shard())), resigned.stopped());
+    } else if (command instanceof LeaderChanged changed) {
+      reroute(unrouted.remove(changed.shard()));
+    } else if (command instanceof Stop stop) {
+      onStop(stop);
+    } else if (command == Tick.INSTANCE) {
+      onTick();
+    } else {
+      throw new AssertionError("unhandled " + command);
+    }
+    return this;
+  }
+
+  @Override
+  public Behavior<Command> onSignal(Signal signal) {
+    if (signal instanceof Terminated terminated) {
+      Entity entity = byActor.remove(terminated.getRef());
+      onTerminated(entity, signal instanceof ChildFailed failed ? failed.cause() : null);
+    } else if (signal == PostStop.instance()) {
+      shards.values().forEach(shard -> shard.stopped.complete(Done.getInstance()));
+    }
+    return this;
+  }
+
+  // ---- routing
+
+  private void route(Waiting command) {
+    Envelope envelope = command.envelope();
+    if (leadership.shards() == 0) { // the sender takes this new node for its predecessor
+      reject(command, "its node is starting");
+      return;
+    }
+    int number = leadership.shardOf(envelope.key());
+    Shard shard = shards.get(number);
+    if (shard != null && !shard.isStopping) {
+      deliver(shard, command);
+      return;
+    }
+    Optional<Leadership.Leader> leader =
+        leadership
+            .leader(number)
+            .filter(known -> known.epoch() > envelope.epoch())
+            .filter(
+                known ->
+                    !address(known.node()).equals(getContext().getSystem().address().toString()));
+    if (leader.isPresent()) {
+      NodeActors.on(getContext().getSystem(), address(leader.get().node()), NAME)
+          .tell(new Envelope(envelope.key(), envelope.command(), leader.get().epoch()));
+    } else {
+      hold(unrouted.computeIfAbsent(number, key -> new ArrayDeque<>()), command, UNROUTED_MAX);
+    }
+  }
+
+  private String address(Endpoint node) {
+    return NodeActors.address(getContext().getSystem().address(), node).toString();
+  }
+
+  private void deliver(Shard shard, Waiting command) {
+    TopicOrPartition key = command.envelope().key();
+    Entity entity = shard.entities.get(key);
+    if (entity == null) {
+      entity = new Entity(shard, key);
+      shard.entities.put(key, entity);
+      hold(entity.waiting, command, WAITING_MAX);
+      awaitWrites(entity);
+    } else if (entity.actor == null || entity.isPassivating) {
+      hold(entity.waiting, command, WAITING_MAX);
+    } else {
+      entity.actor.tell(command.envelope().command());
+    }
+  }
+
+  private void hold(Queue<Waiting> queue, Waiting command, int limit) {
+    if (held.size() >= limit && !held.contains(command.envelope())) {
+      reject(command, "too many requests are waiting for a leader");
+    } else if (held.add(command.envelope())) {
+      queue.add(command);
+      startTicking();
+    }
+  }
+
+  /** Routes waiting commands again; {@code queue} may be null. */
+  private void reroute(Queue<Waiting> queue) {
+    if (queue != null) {
+      take(queue).forEach(this::route);
+    }
+  }
+
+  private List<Waiting> take(Queue<Waiting> queue) {
+    List<Waiting> commands = new ArrayList<>(queue);
+    queue.clear();
+    commands.forEach(command -> held.remove(command.envelope()));
+    return commands;
+  }
+
+  private void reject(Waiting command, String reason) {
+    TopicOrPartition key = command.envelope().key();
+    factory.reject(key, command.envelope().command(), key + ": " + reason);
+  }
+
+  // ---- entities
+
+  /** Starts an entity at once if possible, so that a burst of new ones does not fill the queue. */
+  private void awaitWrites(Entity entity) {
+    ActorRef<Command> self = getContext().getSelf();
+    CompletableFuture<Done> written = entity.shard.ownership.awaitWrites().toCompletableFuture();
+    if (written.isDone()) {
+      onMayStart(entity);
+    } else {
+      var unused = written.thenRun(() -> self.tell(new MayStart(entity)));
+    }
+  }
+
+  private void onMayStart(Entity entity) {
+    Shard shard = entity.shard;
+    if (shard.isStopping) {
+      return;
+    } else if (!shard.ownership.isValid()) { // a late lease renewal can make it valid again
+      getContext().scheduleOnce(TICK, getContext().getSelf(), new Restart(entity));
+      return;
+    }
+    Behavior<Object> behavior =
+        LeadershipLostException.expectedBy(
+            startingWith(take(entity.waiting), factory.create(entity.key, shard.ownership)));
+    entity.actor = getContext().spawnAnonymous(behavior, factory.props(entity.key));
+    getContext().watch(entity.actor);
+    byActor.put(entity.actor, entity);
+    if (entity.backoff != null) {
+      entity.backoff.begun(System.nanoTime());
+    }
+  }
+
+  /**
+   * Delivers the first commands before any other message. Otherwise, a new topic could finish its
+   * recovery and stop before it receives the command that creates it.
+   */
+  private static Behavior<Object> startingWith(List<Waiting> commands, Behavior<Object> entity) {
+    return Behaviors.withStash(
+        commands.size(),
+        first -> {
+          commands.forEach(command -> first.stash(command.envelope().command()));
+          commands.clear(); // Akka keeps the initial behavior
+          return first.unstashAll(entity);
+        });
+  }
+
+  private void onPassivate(TopicOrPartition key) {
+    Shard shard = shards.get(leadership.shardOf(key));
+    Entity entity = shard == null ? null : shard.entities.get(key);
+    if (entity != null && entity.actor != null) {
+      entity.isPassivating = true;
+    }
+  }
+
+  /** Handles the end of an entity's actor; {@code failure} is null if it stopped normally. */
+  private void onTerminated(Entity entity, Throwable failure) {
+    Shard shard = entity.shard;
+    entity.actor = null;
+    entity.isPassivating = false;
+    if (failure == null || shard.isStopping) {
+      shard.entities.remove(entity.key);
+      reroute(entity.waiting);
+      finishStopping(shard);
+      return;
+    }
+    factory.failed(entity.key);
+    long now = System.nanoTime();
+    String ending = failure instanceof LeadershipLostException ? restartLog.suffix(now) : null;
+    if (ending != null) { // Akka has logged any other failure
+      LOG.warn(
+          "{}: stopped because this node may no longer lead shard {}; it restarts from the store on"
+              + " the shard's leader, and in-flight messages are redelivered{}",
+          entity.key,
+          shard.number,
+          ending);
+    }
+    if (entity.backoff == null) {
+      entity.backoff = new Backoff(new SplittableRandom(), now);
+    }
+    Duration wait = entity.backoff.failed(now);
+    getContext().scheduleOnce(wait, getContext().getSelf(), new Restart(entity));
+  }
+
+  // ---- shards
+
+  private void onElected(Elected elected) {
+    if (!isShuttingDown) {
+      var shard = new Shard(elected.shard(), elected.ownership());
+      shards.put(shard.number, shard);
+      reroute(unrouted.remove(shard.number));
+    }
+  }
+
+  private void onStop(Stop stop) {
+    isShuttingDown = true;
+    CompletableFuture<?>[] all =
+        List.copyOf(shards.values()).stream().map(this::stop).toArray(CompletableFuture<?>[]::new);
+    whenDone(CompletableFuture.allOf(all), stop.stopped());
+  }
+
+  private static void whenDone(CompletableFuture<?> stage, CompletableFuture<Done> done) {
+    var unused = stage.thenRun(() -> done.complete(Done.getInstance()));
+  }
+
+  /** Stops the entities of a shard, which is null if they have stopped already. */
+  private CompletableFuture<Done> stop(Shard shard) {
+    if (shard == null) {
+      return CompletableFuture.completedFuture(Done.getInstance());
+    }
+    if (!shard.isStopping) {
+      shard.isStopping = true;
+      shard.stoppingSinceNanos = System.nanoTime();
+      for (Entity entity : List.copyOf(shard.entities.values())) {
+        reroute(entity.waiting);
+        if (entity.actor == null) {
+          shard.entities.remove(entity.key);
+        } else if (shard.ownership.isValid()) {
+          entity.actor.tell(factory.stopCommand(entity.key));
+        } else {
+          getContext().stop(entity.actor);
+        }
+      }
+      startTicking();
+      finishStopping(shard);
+    }
+    return shard.stopped;
+  }
+
+  private void finishStopping(Shard shard) {
+    if (shard.isStopping && shard.entities.isEmpty()) {
+      shards.remove(shard.number);
+      shard.stopped.complete(Done.getInstance());
+    }
+  }
+
+  // ---- timeouts
+
+  private void startTicking() {
+    if (!timers.isTimerActive(Tick.INSTANCE)) {
+      timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK);
+    }
+  }
+
+  private void onTick() {
+    long now = System.nanoTime();
+    List<Queue<Waiting>> queues = new ArrayList<>(unrouted.values());
+    boolean isAnyStopping = false;
+    for (Shard shard : shards.values()) {
+      isAnyStopping |= shard.isStopping;
+      // Without ownership, nothing that an entity could still store would count.
+      boolean isOverdue =
+          shard.isStopping
+              && (!shard.ownership.isValid()
+                  || now - shard.stoppingSinceNanos > STOPPING_MAX.toNanos());
+      for (Entity entity : shard.entities.values()) {
+        if (isOverdue) {
+          getContext().stop(entity.actor);
+        } else if (!entity.waiting.isEmpty()) {
+          queues.add(entity.waiting);
+        }
+      }
+    }
+    if (!held.isEmpty()) {
+      expire(queues, now);
+    } else if (!isAnyStopping) {
+      timers.cancel(Tick.INSTANCE);
+    }
+  }
+
+  private void expire(List<Queue<Waiting>> queues, long now) {
+    Optional<String> trouble = factory.storeTrouble();
+    long limit = (trouble.isPresent() ? WAIT_MAX_WITHOUT_STORE : WAIT_MAX).toNanos();
+    for (Queue<Waiting> queue : queues) {
+      while (!queue.isEmpty() && now - queue.element().sinceNanos() > limit) {
+        held.remove(queue.element().envelope());
+        reject(queue.remove(), trouble.orElse("it is not running on any reachable node"));
+      }
+    }
+  }
+
+  /**
+   * Calculates restart delays: doubled after each failure up to a few seconds, plus up to half at
+   * random, so that many restarts do not coincide. Starts over after a long enough success.
+   */
+  static final class Backoff {
+    private static final long FIRST_MILLIS = 500;
+    private static final long LONGEST_MILLIS = 8_000;
+    private static final long RESET_AFTER_NANOS = Duration.ofSeconds(20).toNanos();
+
+    private final SplittableRandom random;
+    private long nextMillis = FIRST_MILLIS;
+    private long begunAt;
+
+    Backoff(SplittableRandom random, long now) {
+      this.random = random;
+      this.begunAt = now;
+    }
+
+    /** Notes the start of an attempt, by {@link System#nanoTime}. */
+    void begun(long now) {
+      begunAt = now;
+    }
+
+    /** Notes a failure and returns the delay before the next attempt. */
+    Duration failed(long now) {
+      if (now - begunAt >= RESET_AFTER_NANOS) {
+        nextMillis = FIRST_MILLIS;
+      }
+      long millis = nextMillis + random.nextLong(nextMillis / 2);
+      nextMillis = Math.min(LONGEST_MILLIS, nextMillis * 2);
+      return Duration.ofMillis(millis);
+    }
+  }
+}

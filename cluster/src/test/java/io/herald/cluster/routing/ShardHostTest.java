@@ -1,0 +1,114 @@
+package io.herald.cluster.routing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.Props;
+import akka.actor.typed.javadsl.Behaviors;
+import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.SoleLeader;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.testkit.Await;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class ShardHostTest {
+  private enum Command implements NodeMessage {
+    WAKE,
+    STOP
+  }
+
+  private final ActorTestKit kit = ActorTestKit.create();
+  private final CompletableFuture<Void> allSent = new CompletableFuture<>();
+
+  /** The first message of each entity, or the reason for a rejection. */
+  private final Queue<Object> outcomes = new ConcurrentLinkedQueue<>();
+
+  @AfterEach
+  void stop() {
+    kit.shutdownTestKit();
+  }
+
+  @Test
+  void everyEntityOfALargeBurstStartsWithItsCommand() {
+    int count = ShardHost.WAITING_MAX + 1000;
+    ActorRef<ShardHost.Command> host = kit.spawn(ShardHost.create(SoleLeader.INSTANCE, new Once()));
+    host.tell(new ShardHost.Elected(0, SoleLeader.INSTANCE));
+    for (int n = 0; n < count; n++) {
+      var key = new TopicOrPartition("t" + n, TopicOrPartition.NONE);
+      host.tell(new ShardHost.Envelope(key, Command.WAKE, 0));
+    }
+    allSent.complete(null);
+    Await.until("every command has an outcome", () -> outcomes.size() >= count);
+    assertThat(outcomes.stream().distinct()).containsExactly(Command.WAKE);
+  }
+
+  @Test
+  void repeatedFailuresBackOffUpToAFewSeconds() {
+    long now = Long.MAX_VALUE - 5; // System.nanoTime may overflow
+    var backoff = new ShardHost.Backoff(new SplittableRandom(1), now);
+    long before = 0;
+    for (int n = 0; n < 4; n++) {
+      long wait = backoff.failed(now).toMillis();
+      assertThat(wait).isGreaterThan(before);
+      before = wait;
+    }
+    for (int n = 0; n < 100; n++) {
+      assertThat(backoff.failed(now).toMillis()).isBetween(8_000L, 12_000L);
+    }
+    assertThat(backoff.failed(now + Duration.ofMinutes(1).toNanos()).toMillis())
+        .as("after a long success")
+        .isLessThan(1_000);
+  }
+
+  /** Creates entities that recover at once and record their first message. */
+  private final class Once implements ShardHost.Entities {
+    @Override
+    public Behavior<Object> create(TopicOrPartition key, Ownership ownership) {
+      allSent.join();
+      return Behaviors.setup(
+          context -> {
+            context.getSelf().tell("recovered");
+            return Behaviors.receiveMessage(
+                first -> {
+                  outcomes.add(first);
+                  return Behaviors.ignore();
+                });
+          });
+    }
+
+    @Override
+    public Props props(TopicOrPartition key) {
+      return Props.empty();
+    }
+
+    @Override
+    public Object stopCommand(TopicOrPartition key) {
+      return Command.STOP;
+    }
+
+    @Override
+    public void failed(TopicOrPartition key) {
+      outcomes.add("failed");
+    }
+
+    @Override
+    public void reject(TopicOrPartition key, NodeMessage command, String reason) {
+      outcomes.add("rejected");
+    }
+
+    @Override
+    public Optional<String> storeTrouble() {
+      return Optional.empty();
+    }
+  }
+}

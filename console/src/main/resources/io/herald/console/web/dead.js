@@ -1,0 +1,188 @@
+// Dead letters: a channel's list, grouped by reason, and the details on a message's page.
+
+import {html, nothing} from './lib/lit-html/lit-html.js';
+import {count, plural} from './format.js';
+import {ask, call, change, entry, messages, path, pollAgain, polled, query, time, unanswered} from './parts.js';
+
+/** The most that a node redrives for one request. */
+const LIMIT = 10000;
+const REASONS_SHOWN = 10;
+
+/** Sends redrive requests one by one, and adds up the responses of all nodes. */
+async function send(names, filters) {
+  const sum = {redriven: 0, more: false, problems: []};
+  for (const filter of filters) {
+    const outcome = await change('channel/redrive', {...names, limit: LIMIT, ...filter}).catch(failure => {
+      throw sum.redriven ? new Error(`${plural(sum.redriven, 'message')} redriven, then the redrive failed: ${failure.message}`) : failure;
+    });
+    for (const answer of Object.values(outcome.answers)) {
+      sum.redriven += answer.redriven;
+      sum.more ||= answer.more;
+    }
+    sum.problems.push(...outcome.problems);
+  }
+  return sum;
+}
+
+async function redrive(page, names, filters) {
+  if (page.state.isRedriving) return; // two redrives at once could both publish the same message
+  page.state.isRedriving = true;
+  const outcome = await page.run(() => send(names, filters), {done: ({redriven, more}) => redriven
+    ? `${plural(redriven, 'message')} redriven to ${names.channel}.${more ? ' More remain.' : ''}`
+    : 'Nothing was redriven. The dead letters are already gone, or a consumer of the dead-letter topic has them.'});
+  page.state.isRedriving = false;
+  if (outcome) page.state.chosen = undefined;
+  pollAgain(page);
+}
+
+/** Selects dead letters by ID, per node, because independent nodes can assign the same ID. */
+const byId = letters => [...new Set(letters.map(letter => letter.node))]
+  .map(node => ({node, id: letters.filter(letter => letter.node === node).map(letter => letter.dead_letter_id)}));
+
+const idOf = letter => `${letter.node}/${letter.dead_letter_id}`;
+const reasonText = reason => reason || '(no reason)';
+
+/** A channel's dead letters. */
+export function deadLetters(page) {
+  const [topic, channel] = page.names;
+  const names = {topic, channel};
+  const {reason, skip} = page.query;
+  const only = reason === undefined ? [] : [reason];
+  const target = `view/dead?${query({...names, reason: only, skip})}`;
+  const counts = polled(page, 'reasons', '', () => call(`view/reasons?${query(names)}`));
+  const listed = polled(page, 'list', target, () => call(target));
+  const trouble = (counts.failure ?? listed.failure)?.message ?? unanswered(counts.value);
+  const warning = trouble ? html`<p class="urgent">Incomplete: ${trouble}</p>` : nothing;
+  if (!counts.value) return trouble ? warning : html`<p class="soft late">Reading the dead letters…</p>`;
+  if (!counts.value.total && counts.value.complete) {
+    return html`${warning}<p class="soft">No dead letters. A message is dead-lettered when it reaches max-attempts, or when a consumer requests it.</p>`;
+  }
+  const tab = changes => `topics/${path(topic, channel)}?${query({tab: 'dead', reason: only, ...changes})}`;
+  const chosen = page.state.chosen ??= {reasons: new Set(), letters: new Set()};
+  const list = listed.value?.messages ?? [];
+  return html`${warning}
+    ${page.me.may_change ? actions(page, names, counts.value, list, chosen) : nothing}
+    ${reasons(page, counts.value, chosen, tab)}
+    <h2>${only.length ? html`Messages with the reason “${reasonText(reason)}” <a class="plain" href=${tab({reason: []})}>Show all reasons</a>` : 'Messages'}</h2>
+    ${listed.value ? letters(page, names, listed.value, chosen, counts.value.dead_letter_topic, tab) : nothing}`;
+}
+
+function checkbox(page, label, set, key, isImplied = false) {
+  const toggle = event => {
+    set[event.target.checked ? 'add' : 'delete'](key);
+    page.update();
+  };
+  return page.me.may_change
+    ? html`<input type="checkbox" aria-label=${label} .checked=${isImplied || set.has(key)} ?disabled=${isImplied} @change=${toggle}>` : nothing;
+}
+
+function actions(page, names, counts, list, chosen) {
+  const groups = counts.reasons.filter(group => chosen.reasons.has(group.reason));
+  const singles = list.filter(letter => chosen.letters.has(idOf(letter)) && !chosen.reasons.has(letter.reason));
+  const selected = groups.reduce((sum, group) => sum + group.count, singles.length);
+  const confirm = async (total, isExact, filters, one) => {
+    const amount = `${isExact ? '' : 'at least '}${plural(total, 'message')}`;
+    const given = await ask({
+      title: `Redrive ${amount} to ${names.channel}`,
+      text: `${total > LIMIT ? `One redrive moves at most ${count(LIMIT)} messages per node${groups.length > 1 ? ' and reason' : ''}. ` : ''
+      }They will be delivered immediately. To test your consumers first, redrive only one; it returns here if it fails again.`,
+      first: 'Redrive only one',
+      action: 'Redrive'
+    });
+    if (given) redrive(page, names, given.first ? await one() : filters);
+  };
+  const oldest = reason => () => call(`view/dead?${query({...names, reason, limit: 1})}`)
+    .then(found => byId(found.messages.slice(0, 1)), () => []);
+  const redriveSelected = () => {
+    const filters = [...byId(singles), ...groups.map(group => ({reason: [group.reason]}))];
+    if (selected === 1 && !groups.length) redrive(page, names, filters);
+    else confirm(selected, counts.complete || !groups.length, filters, singles.length ? () => byId(singles.slice(0, 1)) : oldest([groups[0].reason]));
+  };
+  return html`<div class="bar">
+    <button class="do ${selected ? 'main' : ''}" ?disabled=${!selected} @click=${redriveSelected}>Redrive ${selected ? `${count(selected)} ` : ''}selected</button>
+    <button class="do" @click=${() => confirm(counts.total, counts.complete, [{}], oldest([]))}>Redrive all to ${names.channel}</button>
+    <span class="soft">Select whole reasons or single messages.</span></div>`;
+}
+
+function reasons(page, counts, chosen, tab) {
+  const shown = page.state.showsAllReasons ? counts.reasons : counts.reasons.slice(0, REASONS_SHOWN);
+  const showAll = () => {
+    page.state.showsAllReasons = true;
+    page.update();
+  };
+  return html`<table class="reasons">
+    <thead><tr><th>Reason</th><th class="n">Messages</th><th class="n">Latest</th></tr></thead>
+    <tbody>${shown.map(({reason, count: n, last_at}) => html`<tr>
+      <td class="name">${checkbox(page, `Select reason ${reasonText(reason)}`, chosen.reasons, reason)}<a href=${tab({reason: [reason]})}
+        aria-current=${page.query.reason === reason ? 'true' : nothing}>${reasonText(reason)}</a></td>
+      <td class="n">${count(n)}</td>
+      <td class="n">${time(last_at)}</td></tr>`)}</tbody></table>
+    ${shown.length < counts.reasons.length ? html`<p><button class="do" @click=${showAll}>Show ${plural(counts.reasons.length - shown.length, 'more reason')}</button></p>` : nothing}
+    ${counts.other ? html`<p class="soft">There are too many distinct reasons to list. Not shown: ${plural(counts.other, 'message')}.</p>` : nothing}
+    ${counts.complete ? nothing : html`<p class="notice">These counts cover only the oldest ${plural(counts.total, 'dead letter')}.</p>`}`;
+}
+
+function letters(page, names, {messages: list, skip, next}, chosen, deadLetterTopic, tab) {
+  return html`
+    ${list.length ? messages(page, names.topic, list, {
+      before: letter => checkbox(page, `Select message ${letter.id}`, chosen.letters, idOf(letter), chosen.reasons.has(letter.reason)),
+      link: letter => `messages/${path(deadLetterTopic, letter.dead_letter_id)}`, // the original may no longer be retained
+      where: ['Dead-lettered', letter => html`${time(letter.dead_lettered_at)} <span class="soft">${reasonText(letter.reason)}, ${plural(letter.attempts, 'attempt')}</span>`],
+      more: letter => page.me.may_change ? html`<button class="do" @click=${() => redrive(page, names, byId([letter]))}>Redrive</button>` : nothing
+    }) : html`<p class="soft">${next ? 'None in this part of the dead-letter topic.' : 'No more messages.'}</p>`}
+    ${skip || next ? html`<div class="pages">
+      ${skip ? html`<a class="do" href=${tab({})}>First page</a>` : nothing}
+      ${next ? html`<a class="do" href=${tab({skip: next})}>Next</a>` : nothing}</div>` : nothing}`;
+}
+
+/** Why a message was dead-lettered, on the page of the original message or of the dead letter. */
+export function failures(page, message) {
+  const own = parsed(message);
+  return [
+    own ? ownFailure(page, message, own) : nothing,
+    message.channels.filter(each => each.state === 'dead_lettered').map(each => channelFailure(page, message, each.channel))
+  ];
+}
+
+/** The body of a dead letter. Clients can imitate one, but their messages have a publisher. */
+function parsed(message) {
+  if (message.published_by !== 'unknown' || message.only_for) return undefined;
+  try {
+    const letter = JSON.parse(message.body);
+    return ['topic', 'channel', 'id', 'reason', 'at'].every(field => typeof letter[field] === 'string') ? letter : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function ownFailure(page, message, letter) {
+  const {topic, channel} = letter;
+  const state = message.channels.find(each => each.channel === 'redrive')?.state;
+  const isGone = [undefined, 'finished', 'dead_lettered', 'expired', 'before_start'].includes(state);
+  return failure(page, {topic, channel}, {...letter, dead_lettered_at: letter.at, node: message.node, dead_letter_id: message.id},
+    isGone ? GONE : '', entry('Original', html`<a href=${`messages/${path(topic, letter.id)}`}>${letter.id}</a>`));
+}
+
+function channelFailure(page, message, channel) {
+  const names = {topic: message.topic, channel};
+  const poll = polled(page, `letter ${channel}`, '', () => call(`view/dead?${query({...names, id: message.id, limit: 1})}`));
+  if (!poll.value && !poll.failure) return nothing;
+  const waiting = poll.value?.messages.find(letter => letter.timestamp === message.timestamp);
+  poll.letter = waiting ?? poll.letter; // keep showing the reason after a redrive
+  const trouble = poll.failure?.message ?? unanswered(poll.value);
+  const note = waiting ? '' : trouble ? `The dead letter cannot be read: ${trouble}`
+    : poll.value.next ? 'The dead letter is not among the oldest ones, which are all that this page searches.' : GONE;
+  return failure(page, names, poll.letter, note, nothing);
+}
+
+const GONE = 'The dead letter has been redriven or discarded.';
+
+/** @param note why it cannot be redriven; empty if it can */
+const failure = (page, names, letter, note, more) => html`<section class="failure">
+  <h2>Dead-lettered in <a href=${`topics/${path(names.topic, names.channel)}?tab=dead`}>${names.topic}/${names.channel}</a></h2>
+  ${letter ? html`<dl class="facts">
+    ${entry('Reason', reasonText(letter.reason))} ${entry('Attempts', count(letter.attempts))} ${entry('At', time(letter.dead_lettered_at))} ${more}
+  </dl>` : nothing}
+  ${note ? html`<p class="soft">${note}</p>` : page.me.may_change
+    ? html`<p><button class="do main" @click=${() => redrive(page, names, byId([letter]))}>Redrive to ${names.channel}</button></p>` : nothing}
+</section>`;

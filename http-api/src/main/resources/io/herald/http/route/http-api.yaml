@@ -1,0 +1,1380 @@
+# The HTTP API. This file is the source of /openapi.json and docs/reference/http-api.md, and it
+# decides which query parameters are accepted. Tests compare it with the routes and with real
+# responses. After a change, run make reference.
+#
+# A parameter, header or field is one line, "NAME: TYPE Description."; a ? marks it as optional.
+#
+#   string  boolean  integer  int64  number  time  binary  any  null  or the name of a schema
+#   1..1000    a range             enum(a,b)   one of these words
+#   TYPE[]     an array            TYPE{}      an object with any keys
+#   A|B        either type         TYPE=VALUE  a default
+#
+# TOPIC_SETTINGS and CHANNEL_SETTINGS stand for all runtime settings. An operation has these keys:
+#
+#   id, tag, summary, description
+#   role       none, any (authenticated), read, publish, consume or admin
+#   origin     nsq or youzan; absent for Herald's own endpoints
+#   cluster    true if it accepts cluster=true
+#   relayed    true for an operation of the lookup port that port 4151 passes on
+#   guarded    for an endpoint that ignores unknown parameters: names whose misspellings it rejects
+#   path, query, headers, body (by media type)
+#   returns    a type for JSON, or types by media type; absent for an empty response
+#   returnsHeaders, errors (codes by status, in addition to the common ones)
+
+description: |
+  Each HTTP port serves its own description at `/openapi.json`, because some paths exist on both ports with different meanings. The console port is not described: it serves nsqadmin's API, and endpoints that are private to the console's pages.
+
+  **Errors.** Herald's own endpoints return `{"code":…,"message":…}`, and their headers start with `Herald-`. Endpoints that come from NSQ or Youzan's NSQ keep the form `{"message":CODE}`. Any endpoint may return 400 for an invalid request, 401 or 403 if authentication is enabled, 503 if nothing was changed and the request can be retried, or 504 if the outcome is unknown.
+
+  **Unknown parameters.** Herald's own endpoints reject them with 400. The others ignore them, as NSQ does, unless they resemble one of Herald's parameters.
+
+  **All nodes.** Some operations accept `cluster=true`. The node then forwards the request to every node that is concerned, or only to `node=HOST:PORT`, and returns `{"answers":{NODE:RESPONSE},"problems":[NodeError]}`. The status is 207 if there are problems, and errors always have Herald's form. Because the response type differs, these variants are described separately, at `/openapi.json?scope=cluster`.
+
+  **Compatibility.** Responses may gain fields, and errors may gain codes. Timestamps in nanoseconds exceed the precision of a JavaScript number; use `published_at` there.
+
+# An anchor that is defined after << must not contain << itself: SnakeYAML would drop those keys
+# from its later uses.
+shared: # anchors only
+  - &topic {topic: TopicName The topic.}
+  - &channel {topic: TopicName The topic., channel: ChannelName The channel.}
+  - &body {'body?': 'enum(preview,full,none)=preview How much of each body to return; a preview is the first 1 KiB.'}
+  - &noTopic {404: TOPIC_NOT_FOUND}
+  - &noChannel {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND}
+  - &receipts {text/plain: 'string Receipts, one per line, in addition to those in the query; at most 64 KiB.'}
+  - &settled {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND MESSAGE_NOT_IN_FLIGHT, 413: BODY_TOO_BIG}
+  - &noDryRun [dry_run]
+
+both:
+  GET /ping:
+    id: ping
+    tag: Health
+    role: none
+    origin: nsq
+    summary: Check the node's health
+    description: An unhealthy node returns 500 with the text `NOK - REASON`.
+    returns: {text/plain: string `OK`.}
+    errors: {500: {text/plain: string `NOK - REASON`.}}
+  GET /ready:
+    id: checkReady
+    tag: Health
+    role: none
+    summary: Check whether the node should receive traffic
+    returns: Readiness
+    errors: {503: NOT_READY}
+  GET /alive:
+    id: checkAlive
+    tag: Health
+    role: none
+    summary: Check whether the process is responding
+    returns: Liveness
+    errors: {503: NOT_ALIVE}
+  GET /openapi.json:
+    id: getOpenApi
+    tag: Node
+    role: any
+    summary: Get the OpenAPI description of this port
+    query:
+      scope?: enum(node,cluster)=node With `cluster`, describes the operations as they are with `cluster=true`.
+    returns: any{}
+  POST /topic/apply:
+    id: applyTopic
+    tag: Topics
+    role: admin
+    cluster: true
+    summary: Create or update a topic and its channels
+    description: Nothing is deleted, and settings that the body omits keep their values.
+    query: *topic
+    body: {application/json: TopicDeclaration At most 64 KiB.}
+    returns: AppliedTopic
+    errors: {409: TOPIC_NOT_ORDERED, 413: BODY_TOO_BIG}
+  POST /loglevel/set:
+    id: setLogLevel
+    tag: Node
+    role: admin
+    origin: youzan
+    summary: Set the log level by number
+    query:
+      loglevel: 0..4 0 is error, 1 is warn, 2 is info, and 3 and 4 are debug.
+  GET /debug/pprof/profile:
+    id: recordProfile
+    tag: Diagnostics
+    role: admin
+    origin: nsq
+    summary: Record the JVM with Java Flight Recorder
+    query:
+      seconds?: integer=30 The duration, which is clamped to between 1 and 50.
+    returns: {application/octet-stream: binary A `.jfr` file.}
+    errors: {503: PROFILE_RUNNING PROFILE_UNAVAILABLE}
+  GET /debug/pprof/heap:
+    id: getHeapUsage
+    tag: Diagnostics
+    role: admin
+    origin: nsq
+    guarded: [histogram]
+    summary: Show memory pools and garbage collectors
+    query:
+      histogram?: boolean=false Also count the instances of each class, which pauses the JVM.
+    returns: {text/plain: string}
+  GET /debug/pprof/goroutine:
+    id: getThreadDump
+    tag: Diagnostics
+    role: admin
+    origin: nsq
+    summary: Show all threads with their stacks
+    returns: {text/plain: string}
+
+nsqd:
+  POST /pub: &pub
+    id: publish
+    tag: Publishing
+    role: publish
+    origin: nsq
+    cluster: true
+    summary: Publish a message
+    description: The topic is created if necessary. The response is sent after the message is stored.
+    query: &publishing
+      <<: *topic
+      defer?: int64=0 The delay before delivery in milliseconds, up to `--max-defer-timeout`.
+      key?: Key The partition key. Messages with the same key go to the same partition.
+      once?: Key The deduplication key. A repeated publish with this key is not stored again.
+      headers?: HeaderParameters Message headers, each sent as `header.NAME=VALUE`.
+      partition?: 0..32767 The partition of an existing topic, as in Youzan's NSQ. Not allowed with `key`, `once` or `defer`.
+      ext?: string Message headers as a JSON object, as in Youzan's NSQ. Request headers named `X-Nsqext-NAME` also become message headers.
+    headers:
+      Idempotency-Key?: Key The same as `once`.
+      traceparent?: string W3C trace context, which becomes a message header.
+      tracestate?: string W3C trace state, which becomes a message header.
+    body:
+      text/plain: string The message, up to `--max-msg-size`.
+      application/octet-stream: binary
+    returns: {text/plain: string `OK`.}
+    returnsHeaders: &published
+      Herald-Message-Id?: MessageId The ID of the message, or of the first one in a batch.
+      Herald-Duplicate?: enum(true) Present if the deduplication key was already known.
+    errors:
+      400: MISSING_ARG_TOPIC INVALID_TOPIC MSG_EMPTY INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST
+      413: MSG_TOO_BIG BODY_TOO_BIG
+  POST /mpub:
+    id: publishBatch
+    tag: Publishing
+    role: publish
+    origin: nsq
+    summary: Publish several messages
+    description: Up to 5 MiB is stored atomically. If a larger body fails partway, the response header `Herald-Published` gives the number of messages that were stored. The keys and headers apply to the whole batch.
+    query:
+      <<: *publishing
+      binary?: boolean=false Whether the body has the binary format.
+    headers:
+      Idempotency-Key?: Key The same as `once`.
+    body:
+      text/plain: string One message per line.
+      application/octet-stream: binary With `binary=true`, a 4-byte count, and then each message after its 4-byte size.
+    returns: {text/plain: string `OK`.}
+    returnsHeaders: *published
+    errorHeaders:
+      Herald-Published?: int64 The number of messages that were stored before the error.
+    errors:
+      400: MISSING_ARG_TOPIC INVALID_TOPIC INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST
+      413: MSG_TOO_BIG BODY_TOO_BIG BAD_BODY BAD_MESSAGE
+  POST /pub_ext:
+    <<: *pub
+    id: publishExt
+    origin: youzan
+    cluster: false
+    summary: Publish a message (Youzan's name for /pub)
+
+  POST /channel/receive:
+    id: receive
+    tag: Consuming
+    role: consume
+    summary: Receive messages
+    description: Waits for at least one message. The topic and channel are created if necessary; ephemeral channels are not supported.
+    query:
+      <<: *channel
+      max?: 1..1000=10 The maximum number of messages. A response is also limited to about 4 MiB.
+      wait?: Duration=20s How long to wait for the first message, from 1s to 50s.
+      timeout?: Duration The time until unfinished messages are redelivered, from 1s to `--max-msg-timeout`. Defaults to `--msg-timeout`.
+    returns: ReceivedMessages
+  POST /channel/finish:
+    id: finish
+    tag: Consuming
+    role: consume
+    summary: Finish received messages
+    query: &settling
+      <<: *channel
+      receipt?: string[] Receipts from `/channel/receive`. At least one is required, here or in the body.
+    body?: *receipts
+    returns: Settlement
+    errors: *settled
+  POST /channel/requeue:
+    id: requeue
+    tag: Consuming
+    role: consume
+    cluster: true
+    summary: Requeue or dead-letter messages
+    description: Takes receipts, or the `id` of a message that a TCP consumer has in flight; only the latter accepts `cluster=true`. With `dead`, the response is sent after the dead letter is stored.
+    query:
+      <<: *settling
+      delay?: Duration=0s The time until redelivery, up to `--max-req-timeout`. It cannot be combined with `dead` or `id`.
+      reason?: string Why the message failed.
+      why?: string The former name of `reason`.
+      dead?: string Dead-letter the message now, with this reason.
+      id?: MessageId A message in flight to a TCP consumer, which must still send FIN or REQ. Requires `dead` or `reason`.
+      timestamp?: string With `id`, the message's timestamp in nanoseconds. Required if several independent nodes have the topic.
+    body?: *receipts
+    returns: Settlement
+    errors: {<<: *settled, 403: FORBIDDEN}
+  POST /channel/touch:
+    id: touch
+    tag: Consuming
+    role: consume
+    summary: Extend the timeout of received messages
+    query: *settling
+    body?: *receipts
+    returns: Settlement
+    errors: *settled
+
+  POST /topic/create:
+    id: createTopic
+    tag: Topics
+    role: admin
+    origin: nsq
+    cluster: true
+    guarded: [partition_num, partitions, ordered, orderedmulti, channels, TOPIC_SETTINGS]
+    summary: Create a topic
+    description: Succeeds if the topic already exists. To include settings and channels, use `/topic/apply`.
+    query:
+      <<: *topic
+      partition_num?: 1..1024 The number of partitions of a new topic.
+      ordered?: boolean=false Whether messages with the same key are delivered in order.
+      orderedmulti?: boolean=false Youzan's name for `ordered`.
+    errors: {409: TOPIC_NOT_ORDERED}
+  POST /topic/partition/expand:
+    id: expandTopic
+    tag: Topics
+    role: admin
+    origin: youzan
+    cluster: true
+    guarded: [partition_num, partitions, remap-keys]
+    summary: Add partitions to a topic
+    description: If the topic or one of its channels is ordered, keys stay on their partitions. A topic with a channel that is ordered by a header, a JSON field or the publisher cannot be expanded.
+    query:
+      <<: *topic
+      partition_num: 1..1024 The new total number of partitions.
+      remap-keys?: boolean=false Whether to spread the keys over all partitions, even if they are ordered. Stop the publishers first. Rejected while an ordered channel has unfinished messages.
+    returns: ExpandedTopic
+    errors: *noTopic
+  GET /topic/describe:
+    id: describeTopic
+    tag: Topics
+    role: read
+    cluster: true
+    summary: Describe a topic's partitions and the lag of its channels
+    query: *topic
+    returns: TopicDescription
+    errors: *noTopic
+  GET /topic/config:
+    id: getTopicSettings
+    tag: Topics
+    role: read
+    cluster: true
+    summary: Get a topic's settings
+    query: *topic
+    returns: Settings
+    errors: *noTopic
+  POST /topic/config:
+    id: updateTopicSettings
+    tag: Topics
+    role: admin
+    cluster: true
+    summary: Change a topic's settings
+    description: At least one setting is required. An empty value resets a setting.
+    query: {<<: *topic, TOPIC_SETTINGS: string}
+    returns: Settings
+    errors: *noTopic
+  POST /topic/pause: &onTopic
+    id: pauseTopic
+    tag: Topics
+    role: admin
+    origin: nsq
+    cluster: true
+    guarded: *noDryRun
+    summary: Stop passing messages to a topic's channels
+    query: *topic
+    errors: *noTopic
+  POST /topic/unpause: {<<: *onTopic, id: unpauseTopic, summary: Resume a paused topic}
+  POST /topic/empty: {<<: *onTopic, id: emptyTopic, summary: Discard the messages that wait in a topic}
+  POST /topic/delete:
+    <<: *onTopic
+    id: deleteTopic
+    summary: Delete a topic with its channels and messages
+    errors: {404: TOPIC_NOT_FOUND, 409: TOPIC_IS_SHARED}
+
+  POST /channel/create:
+    id: createChannel
+    tag: Channels
+    role: admin
+    origin: nsq
+    cluster: true
+    guarded: [from, CHANNEL_SETTINGS]
+    summary: Create a channel
+    description: Without `from`, the channel starts at the next message and may already exist, and the response is empty.
+    query:
+      <<: *channel
+      from?: Position Where the channel starts.
+    returns?: CreatedChannel
+    errors: {404: TOPIC_NOT_FOUND, 409: CHANNEL_EXISTS}
+  GET /channel/config:
+    id: getChannelSettings
+    tag: Channels
+    role: read
+    cluster: true
+    summary: Get a channel's settings
+    query: *channel
+    returns: Settings
+    errors: *noChannel
+  POST /channel/config:
+    id: updateChannelSettings
+    tag: Channels
+    role: admin
+    cluster: true
+    summary: Change a channel's settings
+    description: At least one setting is required. An empty value resets a setting.
+    query: {<<: *channel, CHANNEL_SETTINGS: string}
+    returns: Settings
+    errors: *noChannel
+  POST /channel/pause: &onChannel
+    <<: *onTopic
+    id: pauseChannel
+    tag: Channels
+    summary: Stop delivering a channel's messages
+    query: *channel
+    errors: *noChannel
+  POST /channel/unpause: {<<: *onChannel, id: unpauseChannel, summary: Resume a paused channel}
+  POST /channel/empty: {<<: *onChannel, id: emptyChannel, summary: Discard a channel's messages}
+  POST /channel/delete: {<<: *onChannel, id: deleteChannel, summary: Delete a channel}
+  POST /channel/seek:
+    id: seekChannel
+    tag: Channels
+    role: admin
+    cluster: true
+    summary: Replay or skip messages
+    query:
+      <<: *channel
+      to: Position Where the channel continues.
+      <<: &seeking
+        partition?: 0..32767 The only partition to move. It cannot be combined with a message ID.
+        dry_run?: boolean=false Only report what would happen.
+    returns: SeekResult
+    errors: &notSought {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND PARTITION_NOT_FOUND MESSAGE_NOT_FOUND}
+  POST /channel/setoffset:
+    id: setChannelOffset
+    tag: Channels
+    role: admin
+    origin: youzan
+    guarded: [dry_run, partition]
+    summary: Replay or skip messages (Youzan's form of /channel/seek)
+    query: {<<: [*channel, *seeking]}
+    body: {text/plain: 'string `timestamp:SECONDS`, `msgcount:N`, or `special:-1` for the end.'}
+    returns: SeekResult
+    errors: *notSought
+  POST /channel/cancel:
+    id: cancelDeferred
+    tag: Channels
+    role: admin
+    cluster: true
+    summary: Cancel deferred messages
+    query:
+      <<: *channel
+      id: MessageId[] Up to 100 messages.
+    returns: Cancellation
+    errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND MESSAGE_NOT_FOUND MESSAGE_NOT_DEFERRED}
+  GET /channel/keys:
+    id: listKeys
+    tag: Channels
+    role: read
+    cluster: true
+    summary: List the busiest keys of an ordered channel
+    query:
+      <<: *channel
+      limit?: 1..100=20 The maximum number of keys.
+    returns: ChannelKeys
+    errors: *noChannel
+  POST /channel/unblock:
+    id: unblockKeys
+    tag: Channels
+    role: admin
+    cluster: true
+    summary: Retry or skip messages that block their keys
+    description: The response is sent after the change and any dead letters are stored.
+    query:
+      <<: *channel
+      action: enum(retry,skip) `retry` redelivers the message and resets its attempt count; `skip` dead-letters it.
+      id?: MessageId The blocked message; defaults to all of them.
+    returns: UnblockResult
+    errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND PARTITION_NOT_FOUND MESSAGE_NOT_BLOCKED}
+  POST /channel/redrive:
+    id: redrive
+    tag: Channels
+    role: admin
+    cluster: true
+    summary: Redrive dead letters to their channel
+    query:
+      <<: *channel
+      <<: &deadLetters
+        id?: MessageId[] Only dead letters with one of these IDs, either the original's or the dead letter's; up to 100.
+        reason?: string[] Only dead letters with exactly one of these reasons; up to 100.
+        contains?: string Only dead letters whose body contains this text.
+      limit?: 1..10000=1000 The maximum number of messages.
+      dry_run?: boolean=false Only count the messages.
+    returns: RedriveResult
+    errors: *noChannel
+  GET /channel/dead/reasons:
+    id: countDeadLetters
+    tag: Channels
+    role: read
+    cluster: true
+    summary: Count a channel's dead letters by reason
+    query: *channel
+    returns: DeadLetterReasons
+    errors: *noChannel
+
+  GET /channel/peek:
+    id: peek
+    tag: Messages
+    role: read
+    cluster: true
+    summary: List a channel's messages without consuming them
+    description: The filters `id`, `reason` and `contains` require `state=dead`.
+    query:
+      <<: *channel
+      state?: enum(ready,inflight,deferred,waiting_for_key,blocked,dead,gave_up)=ready The messages to list; `ready` includes `waiting_for_key` and `blocked`, and `gave_up` lists the latest ones that clients discarded at their own attempt limit.
+      limit?: 1..1000=10 The maximum number of messages.
+      skip?: string The `next` field of the previous page.
+      <<: [*body, *deadLetters]
+    returns: PeekedMessages
+    errors: *noChannel
+  GET /message/search:
+    id: searchMessages
+    tag: Messages
+    role: read
+    cluster: true
+    summary: Search a topic's retained messages
+    query:
+      <<: *topic
+      partition?: 0..1023 The only partition to search.
+      from?: Position=beginning Where the search starts.
+      to?: string The time at which the search ends, in one of the forms of `Position`.
+      contains?: string Text that the body must contain; up to 4,096 characters, as for the other filters.
+      field?: string The path of a JSON field, such as `a.b`. Requires `value`.
+      value?: string The value that the field must have.
+      header?: string A header that the message must have, as `NAME=VALUE`.
+      limit?: 1..1000=100 The maximum number of messages from each partition.
+      scan?: 1..67108864=67108864 The maximum number of bytes to search in each partition.
+      <<: *body
+    returns: SearchResult
+    errors: {404: TOPIC_NOT_FOUND PARTITION_NOT_FOUND MESSAGE_NOT_FOUND}
+  GET /message/trace:
+    id: traceMessage
+    tag: Messages
+    role: read
+    cluster: true
+    summary: Get a message and its state in every channel
+    query: {<<: *topic, id: MessageId The message., <<: *body}
+    returns: TracedMessage
+    errors: {404: TOPIC_NOT_FOUND MESSAGE_NOT_FOUND}
+  POST /message/trace/enable:
+    id: enableTracing
+    tag: Messages
+    role: admin
+    cluster: true
+    summary: Record the timelines of new messages
+    query:
+      <<: &traced {topic: TopicName The topic., 'channel?': ChannelName The channel; defaults to the whole topic.}
+      one_in?: 1..999999999=1 Trace one in this many messages.
+    returns: Settings
+    errors: *noChannel
+  POST /message/trace/disable:
+    id: disableTracing
+    tag: Messages
+    role: admin
+    cluster: true
+    summary: Stop recording timelines
+    query: *traced
+    returns: Settings
+    errors: *noChannel
+  GET /message/read:
+    id: readMessages
+    tag: Messages
+    role: read
+    summary: Read a partition in bulk
+    query:
+      <<: *topic
+      partition?: 0..1023=0 The partition.
+      from?: Position=beginning Where to start.
+      keys?: boolean=false Whether messages with a partition key include it, in frames of type 4.
+    returns: {application/octet-stream: binary About 1 MiB of message frames.}
+    returnsHeaders:
+      Herald-From: int64 The offset of the first message.
+      Herald-Next: int64 The offset to continue from.
+      Herald-End: int64 The end of the partition.
+    errors: {404: TOPIC_NOT_FOUND PARTITION_NOT_FOUND MESSAGE_NOT_FOUND}
+
+  GET /stats:
+    id: getStats
+    tag: Monitoring
+    role: read
+    origin: nsq
+    cluster: true
+    guarded: [local]
+    summary: Get the statistics of topics, channels and clients
+    query:
+      format?: enum(text,json)=text The format of the response.
+      <<: &filters {'topic?': string Only this topic., 'channel?': string Only this channel.}
+      include_clients?: boolean=true Whether to list the clients.
+      include_mem?: boolean=true Whether to include memory statistics.
+      local?: boolean=false With `topic` and a shared store, report only this node's partitions even if it has none.
+    returns: {application/json: Stats, text/plain: string}
+    errors: {502: NODE_UNAVAILABLE}
+  GET /stats/history:
+    id: getStatsHistory
+    tag: Monitoring
+    role: read
+    cluster: true
+    summary: Get past message rates and backlogs
+    query:
+      topic?: string[] Up to 200 topics; defaults to the whole node.
+      channel?: string A channel. Requires exactly one topic.
+      span?: enum(hour,day,weeks)=hour The period.
+      points?: 1..2147483647=360 The maximum number of values in each series.
+      others?: boolean=false Return the history that other nodes have sent to this one.
+      without?: string[] With `others`, the nodes to omit.
+    returns: StatsHistory
+  GET /metrics:
+    id: getMetrics
+    tag: Monitoring
+    role: read
+    summary: Get Prometheus metrics
+    query:
+      <<: *filters
+      topics?: string Only topics whose whole name matches this regular expression.
+      per_topic?: boolean With `false`, returns totals instead of series for each topic. Defaults to `--metrics-per-topic`.
+      format?: enum(nsq_exporter) Use the metric names of nsq_exporter.
+    returns: {text/plain: string, application/openmetrics-text: string}
+  GET /verify:
+    id: verify
+    tag: Monitoring
+    role: read
+    cluster: true
+    summary: Check that every message is accounted for
+    query: {'topic?': TopicName The topic; defaults to all topics.}
+    returns: ConsistencyReport
+    errors: *noTopic
+  GET /verify/replicas:
+    id: verifyReplicas
+    tag: Monitoring
+    role: read
+    cluster: true
+    summary: Compare the replicas
+    query: {'start?': boolean=false Start a comparison unless one is in progress.}
+    returns: ReplicaReport
+    errors: {404: NOT_REPLICATED}
+  GET /audit:
+    id: getAuditLog
+    tag: Monitoring
+    role: read
+    cluster: true
+    summary: List recent administrative requests
+    query: {'limit?': 1..500=500 The maximum number of entries.}
+    returns: AuditLog
+
+  GET /info:
+    id: getInfo
+    tag: Node
+    role: read
+    origin: nsq
+    cluster: true
+    summary: Get the node's version, addresses and limits
+    returns: NodeInfo
+  GET /config/{option}:
+    id: getOption
+    tag: Node
+    role: read
+    origin: nsq
+    cluster: true
+    guarded: [logger]
+    summary: Get a setting of the node
+    path: {option: 'string The name with underscores, such as `log_level`.'}
+    query: &logger {'logger?': 'string For `log_level`, a class or package name; defaults to the root logger.'}
+    returns: {application/json: 'number|boolean|any[]', text/plain: string}
+  PUT /config/{option}:
+    id: setOption
+    tag: Node
+    role: admin
+    origin: nsq
+    cluster: true
+    guarded: [logger]
+    summary: Change a setting of the node until it restarts
+    path: {option: 'enum(log_level,nsqlookupd_tcp_addresses) The setting.'}
+    query: *logger
+    body: {text/plain: 'string `debug`, `info`, `warn`, `error`, `fatal` or `reset`; or a JSON array of addresses.'}
+    returns: integer|string[] The new value.
+    errors: {413: INVALID_VALUE}
+  GET /backup:
+    id: backUp
+    tag: Node
+    role: admin
+    summary: Download a backup
+    query: {'topic?': 'string[] The topics; defaults to all.'}
+    returns: {application/octet-stream: binary The archive.}
+    errors: {409: NO_BACKUP}
+
+  GET /debug/pprof/: &diagnostics
+    id: listDiagnostics
+    tag: Diagnostics
+    role: admin
+    origin: nsq
+    summary: List the diagnostic pages
+    returns: {text/html: string}
+  PUT /debug/setblockrate:
+    id: setBlockRate
+    tag: Diagnostics
+    role: admin
+    origin: nsq
+    summary: Turn lock contention monitoring on or off
+    query: {rate: integer A positive number turns it on.}
+    errors: {400: {text/plain: string The rate is not a number.}}
+  POST /debug/freememory:
+    id: freeMemory
+    tag: Diagnostics
+    role: admin
+    origin: nsq
+    summary: Run the garbage collector
+
+lookup:
+  GET /lookup:
+    id: lookUp
+    tag: Discovery
+    role: any
+    relayed: true
+    origin: nsq
+    guarded: [standby]
+    summary: Find the nodes of a topic
+    query:
+      <<: *topic
+      <<: &access {'access?': 'enum(r,w)=r `r` lists the nodes to consume from, and `w` those to publish to.'}
+      standby?: boolean=false With a shared store, list at least two nodes, so that a consumer stays connected during a failover.
+      metainfo?: boolean=false Add `partitions` and `meta` for Youzan's clients.
+      partition?: 0..32767 With `metainfo=true`, list only this partition.
+    returns: Lookup
+    errors: *noTopic
+  GET /topics:
+    id: listTopics
+    tag: Discovery
+    role: read
+    relayed: true
+    origin: nsq
+    summary: List the topics
+    returns: TopicList
+  GET /channels:
+    id: listChannels
+    tag: Discovery
+    role: read
+    origin: nsq
+    summary: List a topic's channels
+    query: *topic
+    returns: ChannelList
+  GET /nodes:
+    id: listNodes
+    tag: Discovery
+    role: any
+    relayed: true
+    origin: nsq
+    summary: List the nodes and their topics
+    query: *access
+    returns: NodeList
+  GET /listlookup:
+    id: listLookups
+    tag: Discovery
+    role: any
+    origin: youzan
+    summary: List the lookup servers, which is only this node
+    returns: LookupList
+
+  POST /topic/create: &register
+    id: registerTopic
+    tag: Registry
+    role: admin
+    origin: nsq
+    guarded: [ordered, partitions]
+    summary: Register a topic name
+    query:
+      <<: *topic
+      partition_num?: 1..1024 Creates the topic on this node with this number of partitions, as in Youzan's NSQ.
+      orderedmulti?: boolean=false With `partition_num`, whether the topic is ordered.
+    errors: {503: REGISTRY_FULL}
+  POST /channel/create:
+    <<: *register
+    id: registerChannel
+    guarded: [from, CHANNEL_SETTINGS]
+    summary: Register a channel name
+    query: *channel
+  POST /topic/delete: &unregister
+    id: unregisterTopic
+    tag: Registry
+    role: admin
+    origin: nsq
+    guarded: *noDryRun
+    summary: Remove a topic from the registry
+    query: *topic
+  POST /channel/delete:
+    <<: *unregister
+    id: unregisterChannel
+    summary: Remove a channel from the registry
+    query: *channel
+    errors: {404: CHANNEL_NOT_FOUND}
+  POST /topic/tombstone:
+    <<: *unregister
+    id: tombstoneTopic
+    summary: Temporarily hide one node of a topic from lookups
+    query: {<<: *topic, node: 'string The node, as `BROADCAST_ADDRESS:HTTP_PORT`.'}
+    errors: {503: REGISTRY_FULL}
+
+  GET /cluster:
+    id: getCluster
+    tag: Cluster
+    role: read
+    relayed: true
+    summary: List the cluster's members and replicas
+    returns: Cluster
+  POST /cluster/drain:
+    id: drainNode
+    tag: Cluster
+    role: admin
+    relayed: true
+    summary: Drain this node and stop it
+    query: {'until?': enum(empty) Wait until consumers have finished all its messages.}
+  POST /cluster/forget: &removal
+    id: forgetNode
+    tag: Cluster
+    role: admin
+    relayed: true
+    summary: Remove a stopped node from the member list
+    query: &member {node: string The node's name or cluster address.}
+    errors: {404: NODE_NOT_FOUND, 409: NODE_IS_REACHABLE}
+  POST /cluster/replace:
+    <<: *removal
+    id: replaceNode
+    summary: Rebuild the replicas of a permanently lost node on other nodes
+    errors: {404: NODE_NOT_FOUND, 409: NODE_IS_REACHABLE CANNOT_LEAVE}
+  POST /cluster/remove:
+    <<: *removal
+    id: removeNode
+    summary: Move a running node's replicas to other nodes
+    description: Repeat the request to see how many replicas remain.
+    returns: RemovalProgress
+    errors: {409: CANNOT_LEAVE}
+
+  GET /info:
+    id: getInfo
+    tag: Node
+    role: read
+    origin: nsq
+    summary: Get the NSQ version that the node implements
+    returns: LookupInfo
+  GET /debug:
+    id: dumpRegistry
+    tag: Diagnostics
+    role: read
+    origin: nsq
+    summary: Show the whole registry
+    returns: Registration[]{} The nodes of each registration, by `CATEGORY:TOPIC:CHANNEL`.
+  GET /debug/pprof: *diagnostics
+
+# A schema is a line as above, or has a description and either fields (optionally after those of
+# the schemas that it extends) or JSON Schema keywords.
+schemas:
+  TopicName: &name
+    description: 1 to 64 letters, digits, `.`, `_` or `-`, including an optional `#ephemeral` suffix.
+    type: string
+    pattern: ^[.a-zA-Z0-9_-]+(#ephemeral)?$
+    maxLength: 64
+  ChannelName: *name
+  MessageId:
+    description: 16 lowercase hex digits.
+    type: string
+    pattern: ^[0-9a-f]{16}$
+  Key: string 1 to 255 bytes of UTF-8 without control characters.
+  Duration: string A duration such as `500ms`, `20s` or `1h30m`.
+  Position: string `beginning`, `end`, `offset:N`, `id:ID` or a time. A time is `10m` or `2d` (ago), `14:30`, `yesterday`, RFC 3339 or Unix milliseconds.
+  HeaderParameters:
+    description: Query parameters whose names start with `header.`.
+    type: object
+    propertyNames: {pattern: ^header\.}
+    additionalProperties: {type: string}
+  SettingValue: string|number|boolean|null A value as on the command line; null resets the setting.
+
+  Error:
+    description: An error of one of Herald's own endpoints.
+    fields:
+      code: string A stable code, such as `TOPIC_NOT_FOUND`.
+      message: string An explanation for people, which may change.
+      https_port?: integer With `TLS_REQUIRED`, the port that accepts HTTPS.
+      history?: RetainedRange[] With `MESSAGE_NOT_FOUND` from `/message/trace`, what the topic still has.
+      ready?: boolean With `NOT_READY`, false.
+      alive?: boolean With `NOT_ALIVE`, false.
+      problems?: string{} With `NOT_READY` and `NOT_ALIVE`, the failed checks.
+  NsqError:
+    description: An error of an endpoint that comes from NSQ.
+    fields:
+      message: string A code, which may be followed by an explanation, or only an explanation if NSQ has no code for the error.
+      code?: string Present only for errors that are detected outside the endpoint, such as `FOREIGN_ORIGIN`.
+      https_port?: integer With `TLS_REQUIRED`, the port that accepts HTTPS.
+  NodeError:
+    description: The error of one node, with `cluster=true`.
+    fields:
+      node: string The node's HTTP address.
+      code: string A stable code, such as `NODE_UNAVAILABLE`.
+      message: string An explanation for people.
+
+  Readiness:
+    fields:
+      ready: boolean
+      problems: string{} The failed checks.
+  Liveness:
+    fields:
+      alive: boolean
+      problems: string{} The failed checks.
+
+  OfChannel:
+    fields: {topic: TopicName, channel: ChannelName}
+  OfPartition:
+    fields:
+      partition: integer The partition's index.
+  Message:
+    fields:
+      id: MessageId
+      published_at: time
+      timestamp: int64 The publish time in nanoseconds since 1970.
+      key?: string The partition key.
+      headers?: string{}
+      body: string
+      body_encoding: enum(utf-8,base64) Binary bodies are base64-encoded.
+  ReceivedMessage:
+    extends: [Message]
+    fields:
+      receipt: string Identifies this delivery when you finish, requeue or touch the message.
+      attempts: integer The number of deliveries, including this one.
+  ReceivedMessages:
+    extends: [OfChannel]
+    fields:
+      messages: ReceivedMessage[] Empty if none arrived in time.
+  Settlement:
+    extends: [OfChannel]
+    fields:
+      done: integer The number of messages that were affected.
+      not_in_flight: MessageId[] Messages that were already finished or had timed out.
+
+  StoredMessage:
+    extends: [Message, OfPartition]
+    fields:
+      offset: int64
+      published_by: string The publisher's address, or `unknown`.
+      only_for?: ChannelName The only channel that receives the message.
+      scheduled_for?: time When a deferred publish is due.
+      size: integer The size of the whole body in bytes.
+      body_truncated: boolean Whether `body` is only a prefix.
+  MessageState:
+    fields:
+      state: enum(before_start,held,unread,waiting,waiting_for_key,blocked,fetching,in_flight,deferred,other_channel,dead_lettering,finished,dead_lettered,expired)
+      attempts?: integer The number of deliveries.
+      deferred_until?: time
+      client_id?: string The client that has the message in flight.
+      hostname?: string That client's hostname.
+      remote_address?: string That client's address.
+      since?: time When it was delivered to that client.
+      deadline?: time When it times out.
+      finished_at?: string A time, or `unknown` if the message was not traced.
+      finished_by?: string A client, or `unknown` if the message was not traced.
+  PeekedMessage:
+    extends: [StoredMessage, MessageState]
+    fields:
+      reason?: string Why a dead letter last failed.
+      dead_lettered_at?: time
+      dead_letter_id?: MessageId Its ID in the dead-letter topic.
+  PeekedMessages:
+    fields:
+      channel: ChannelName
+      total: int64 The number of messages in this state, regardless of the filters.
+      messages: PeekedMessage[]
+      lost?: MessageId[] Messages in this state that cannot be found in the log.
+      truncated: boolean Whether a size limit shortened the page.
+      next: string The `skip` value for the next page.
+      more: boolean Whether more messages may follow, even if this page is empty.
+  TracedMessage:
+    extends: [StoredMessage]
+    fields:
+      topic: TopicName
+      channels: MessageInChannel[]
+  MessageInChannel:
+    extends: [MessageState]
+    fields:
+      channel: ChannelName
+      timeline?: TimelineEvent[] Present if the message is traced.
+  TimelineEvent:
+    fields:
+      at: time
+      event: string A word such as `delivered`.
+      attempts: integer
+      client_id?: string
+      remote_address?: string
+  RetainedRange:
+    extends: [OfPartition]
+    fields:
+      first_offset: int64
+      end_offset: int64 The offset after the newest message.
+      first_published_at?: time
+      last_published_at?: time
+  SearchResult:
+    fields:
+      topic: TopicName
+      complete: boolean Whether the whole range was searched.
+      messages: StoredMessage[] Oldest first.
+      looked_at: SearchedRange[]
+  SearchedRange:
+    extends: [OfPartition]
+    fields:
+      from_offset: int64
+      next_offset: int64 Where to continue the search.
+      from_time: time|null
+      to_time: time|null
+      messages: int64 The number of messages that were searched.
+      bytes: int64 Their size.
+      complete: boolean
+
+  TopicDeclaration:
+    fields:
+      partitions?: 1..1024 The minimum number of partitions.
+      ordered?: boolean=false Whether messages with the same key are delivered in order.
+      channels?: ChannelDeclaration{}|ChannelName[] Channels with their settings, or only their names.
+      TOPIC_SETTINGS: SettingValue
+  ChannelDeclaration:
+    fields: {CHANNEL_SETTINGS: SettingValue}
+  AppliedTopic:
+    fields:
+      topic: TopicName
+      changes: string[] Empty if the topic already matched.
+      warnings?: string[] The limits of the declared ordering, as sentences.
+  ExpandedTopic:
+    fields:
+      partitions: integer The total number of partitions.
+      key_partitions: integer The number of partitions that receive messages with a key.
+      warnings: string[] What the expansion means for ordering, as sentences.
+  Settings:
+    fields:
+      topic: TopicName
+      channel?: ChannelName
+      settings: Setting[]
+      warnings?: string[] After a change to a channel's ordering, its limits, as sentences.
+  Setting:
+    fields:
+      name: string
+      value: string|null Null if it is not set.
+      effective: string The value that applies, for display.
+      source: enum(channel,topic,node,default) Where the effective value comes from.
+      description: string
+  TopicDescription:
+    fields:
+      topic: TopicName
+      paused: boolean
+      ordered: boolean Whether the topic is ordered. Channels may be ordered even if it is not.
+      order_per_node: boolean Whether there are independent nodes, so that order holds only among the messages published to one node.
+      key_partitions: integer The number of partitions that receive messages with a key.
+      settings: RetentionSettings
+      <<: &contents
+        messages: int64 The number of retained messages.
+        bytes: int64 Their size.
+        held: int64 Messages that wait because the topic is paused or has no channel.
+        channels: ChannelLag[]
+      partitions: PartitionDescription[]
+  RetentionSettings:
+    description: The effective settings. A size or time to live of 0 means no limit.
+    fields:
+      retention_age_ms: int64
+      retention_bytes: int64
+      limit_bytes: int64
+      when_full: string
+      ttl_ms: int64
+  PartitionDescription:
+    extends: [OfPartition]
+    fields:
+      first_offset: int64 The offset of the oldest retained message.
+      next_offset: int64 The offset that the next message gets.
+      segments: integer
+      oldest_message_at: time|null
+      <<: *contents
+  ChannelLag:
+    fields:
+      channel: ChannelName
+      paused: boolean
+      order_by: string The effective `order-by` setting; empty if the channel is not ordered.
+      depth: int64 Messages that are ready for delivery.
+      in_flight: int64
+      deferred: int64
+      dropped: int64 Unfinished messages that were dropped because the topic was full.
+      lag_messages: int64 Unfinished messages in any state.
+      lag_bytes: int64 Their estimated size.
+      oldest_unfinished_age_ms: int64|null
+  CreatedChannel:
+    extends: [OfChannel]
+    fields:
+      partitions: StartPosition[]
+  StartPosition:
+    extends: [OfPartition]
+    fields:
+      offset: int64 Where the channel starts.
+      time: time|null When that message was published.
+      first: int64 The oldest retained offset.
+      first_time: time|null
+      end: int64 The offset after the newest message.
+  SeekResult:
+    extends: [OfChannel]
+    fields:
+      dry_run: boolean
+      <<: &moved
+        replayed: int64 Finished messages that will be redelivered.
+        skipped: int64 Unfinished messages that will not be delivered.
+        dropped: int64 Messages in flight, whose FIN will be ignored.
+      partitions: PartitionSeekResult[]
+  PartitionSeekResult:
+    extends: [OfPartition]
+    fields:
+      was: int64 The previous offset.
+      offset: int64 The new offset.
+      end: int64 The offset after the newest message.
+      <<: *moved
+  Cancellation:
+    extends: [OfChannel]
+    fields:
+      id: MessageId The first message that was canceled.
+      cancelled: boolean
+      done: integer The number of canceled messages.
+      not_deferred: MessageId[] Messages that were not deferred.
+  ChannelKeys:
+    extends: [OfChannel]
+    fields:
+      order_by: string The effective `order-by` setting; empty if the channel is not ordered.
+      active_keys: int64 Keys that have an unfinished message.
+      waiting_for_key: int64 Messages that wait for an earlier one with the same key.
+      blocked_keys: int64 Keys that wait for `/channel/unblock`.
+      limit_reached: boolean Whether a partition has stopped reading ahead, because too many messages wait for their keys.
+      keys: ActiveKey[] First the keys that cause the limit, then blocked keys, then the longest queues.
+  ActiveKey:
+    description: A key, and the state of the message that its other messages wait for.
+    extends: [OfPartition, MessageState]
+    fields:
+      key: string Empty if the channel is ordered by partition.
+      waiting: int64 The key's later messages, as far as the channel has read.
+      at_limit: boolean Whether this is the longest queue of a partition that has reached the limit.
+      id: MessageId
+      reason: string Why the message last failed; empty if unknown.
+  UnblockResult:
+    extends: [OfChannel]
+    fields:
+      action: enum(retry,skip)
+      unblocked: int64 The number of keys.
+  RedriveResult:
+    extends: [OfChannel]
+    fields:
+      dead_letter_topic: TopicName
+      dry_run: boolean
+      redriven: int64
+      left: int64 Dead letters that were read but not selected.
+      more: boolean Whether the limit was reached.
+  DeadLetterReasons:
+    extends: [OfChannel]
+    fields:
+      dead_letter_topic: TopicName
+      total: int64
+      reasons: ReasonCount[] Most frequent first.
+      other: int64 Dead letters beyond the first 1,000 distinct reasons.
+      complete: boolean False if the counts are only lower bounds.
+  ReasonCount:
+    fields: {reason: string, count: int64, last_at: time}
+
+  Stats:
+    fields:
+      version: string The NSQ version that the node implements.
+      health: string `OK`, or `NOK - REASON`.
+      start_time: int64 In seconds since 1970.
+      topics: TopicStats[]|null Null if the requested topic is unknown.
+      memory?: int64{} nsqd's memory statistics, as far as the JVM has them.
+      producers: ClientStats[]|null Connections that have published.
+      connections: ConnectionStats
+      disk?: DiskStats
+  ConnectionStats:
+    fields:
+      open: int64
+      refused_total: int64
+      refused_per_address: int64
+      failed_handshakes: int64
+      first_command_timeouts: int64
+  DiskStats:
+    fields: {free_bytes: int64, min_free_bytes: int64, early_deleted_bytes: int64}
+  TopicStats:
+    fields:
+      topic_name: TopicName
+      node?: string The node that reported it, if that is not the responding node.
+      channels: ChannelStats[]
+      depth: int64 Messages that wait because the topic is paused or has no channel.
+      backend_depth: int64
+      message_count: int64
+      message_bytes: int64
+      paused: boolean
+      e2e_processing_latency: Latency
+      partitions: integer
+      stored_bytes: int64
+      inherited_count?: int64 The part of `message_count` that was published before the partitions moved here.
+      ordered?: boolean Present if the topic is ordered.
+  ChannelStats:
+    fields:
+      channel_name: ChannelName
+      depth: int64 Messages that are ready for delivery.
+      backend_depth: int64
+      in_flight_count: int64
+      deferred_count: int64
+      message_count: int64
+      zone_local_msg_count?: int64
+      region_local_msg_count?: int64
+      global_msg_count?: int64
+      requeue_count: int64
+      timeout_count: int64
+      gave_up_count: int64 Messages that a client probably finished only because it reached the client's attempt limit.
+      gave_up_timestamp?: int64 When that last happened, in nanoseconds since 1970.
+      client_count: integer
+      clients: ClientStats[]|null Null with `include_clients=false`.
+      paused: boolean
+      e2e_processing_latency: Latency
+      dropped_count: int64
+      dead_lettered_count: int64
+      expired_count: int64
+      finish_count: int64
+      oldest_timestamp: int64 When the oldest unfinished message was published, in nanoseconds since 1970; 0 if there is none.
+      backlog_bytes: int64
+      expires_timestamp?: int64 When the channel will be deleted if it stays unused, in nanoseconds since 1970.
+      finish_delay?: Latency The time from when a message is published or due until it is finished.
+      order_by?: string The effective `order-by` setting. This field and the next four are present if the channel is ordered.
+      active_key_count?: int64 Keys that have an unfinished message.
+      waiting_for_key_count?: int64 The part of `depth` that waits for an earlier message with the same key.
+      blocked_key_count?: int64 Keys that wait for `/channel/unblock`.
+      order_limit_count?: int64 Partitions that have stopped reading ahead, because too many messages wait for their keys.
+  ClientStats:
+    fields:
+      client_id: string
+      hostname: string
+      version: string
+      remote_address: string
+      state: integer
+      ready_count: int64
+      in_flight_count: int64
+      message_count: int64
+      finish_count: int64
+      requeue_count: int64
+      connect_ts: int64 In seconds since 1970.
+      sample_rate: integer
+      deflate: boolean
+      snappy: boolean
+      user_agent: string
+      authed?: boolean
+      auth_identity?: string
+      auth_identity_url?: string
+      topology_zone: string
+      topology_region: string
+      pub_counts?: PublishCount[]
+      tls: boolean
+      tls_cipher_suite: string
+      tls_version: string
+      tls_negotiated_protocol: string
+      tls_negotiated_protocol_is_mutual: boolean
+  PublishCount:
+    fields: {topic: TopicName, count: int64}
+  Latency:
+    fields:
+      count: int64
+      percentiles: Percentile[]|null
+  Percentile:
+    fields: {quantile: number, value: number In nanoseconds.}
+  StatsHistory:
+    fields:
+      node: string
+      interval_seconds: integer
+      end: int64 The time of the newest value, in seconds since 1970.
+      series: Series[]
+  Series:
+    description: Values over time, newest last.
+    fields:
+      topic: string Empty for the whole node.
+      channel: string Empty for the whole topic.
+      published: Sample[] Messages per second.
+      finished: Sample[] Messages per second.
+      unfinished: Sample[] Messages at the end of each interval.
+  Sample: number|null Null if the value is unknown.
+  ConsistencyReport:
+    fields:
+      consistent: boolean
+      topics: TopicCounts[]
+  TopicCounts:
+    fields:
+      topic: TopicName
+      partitions: PartitionCounts[]
+  PartitionCounts:
+    extends: [OfPartition]
+    fields:
+      first_offset: int64
+      end_offset: int64
+      channels: ChannelCounts[]
+  ChannelCounts:
+    description: The messages since `from_offset`, by state.
+    fields:
+      channel: ChannelName
+      from_offset: int64
+      published: int64
+      finished: int64
+      dropped: int64
+      ready: int64
+      in_flight: int64
+      deferred: int64
+      dead_lettering: int64
+      dead_lettered: int64
+      expired: int64
+      skipped: int64 Messages for other channels.
+      held: int64
+      cursor: enum(current,behind,none) Whether the stored cursor is up to date.
+      differences: Discrepancy[] Normally empty.
+  Discrepancy:
+    fields:
+      what: string
+      messages: int64
+      offsets: string[] Ranges, as `FIRST..LAST`.
+  ReplicaReport:
+    fields:
+      complete: boolean Whether the comparison has ended.
+      unreachable: string[] Nodes that could not be compared.
+      differences: ReplicaDifference[] At most 1,000.
+  ReplicaDifference:
+    description: Data that is damaged or missing on one node.
+    fields:
+      node: string
+      topic: string
+      partition: integer
+      log: string
+      from_event: int64
+      to_event: int64
+      from_offset: int64 -1 if the log has no messages.
+      to_offset: int64
+      what: string
+  AuditLog:
+    fields:
+      changes: AuditEntry[]
+  AuditEntry:
+    fields:
+      at: time
+      who: string The caller's name; empty if unknown.
+      what: string The method and path.
+      topic: string
+      channel: string
+      query: string The other parameters.
+      value: string
+      from: string The caller's address.
+      result: integer The HTTP status.
+  NodeInfo:
+    extends: [NodeAddress]
+    fields:
+      start_time: int64 In seconds since 1970.
+      max_heartbeat_interval: int64 In nanoseconds.
+      max_output_buffer_size: int64
+      max_output_buffer_timeout: int64 In nanoseconds.
+      max_deflate_level: integer
+
+  NodeAddress:
+    fields:
+      hostname: string
+      broadcast_address: string
+      tcp_port: integer
+      http_port: integer
+      version: string The NSQ version that the node implements.
+      topology_zone: string
+      topology_region: string
+  Producer:
+    description: A node, in NSQ's terms.
+    extends: [NodeAddress]
+    fields: {remote_address: string}
+  Lookup:
+    fields:
+      channels: string[]
+      producers: Producer[]
+      partitions?: Producer{} With `metainfo=true`, the node to use for each partition number.
+      meta?: LookupMeta With `metainfo=true`.
+  LookupMeta:
+    fields:
+      partition_num: integer The number of partitions that keys are hashed over.
+      extend_support: boolean Always true, because every topic supports headers.
+      ordered: boolean Whether the topic was created as ordered.
+  TopicList:
+    fields: {topics: 'string[]'}
+  ChannelList:
+    fields: {channels: 'string[]'}
+  NodeList:
+    fields: {producers: 'ProducerWithTopics[]'}
+  ProducerWithTopics:
+    extends: [Producer]
+    fields:
+      topics: string[] The topics that the caller may read.
+      tombstones: boolean[] One for each topic.
+  LookupList:
+    fields: {lookupdleader: LookupAddress, lookupdnodes: 'LookupAddress[]'}
+  LookupAddress:
+    fields: {NodeIP: string, HttpPort: string}
+  LookupInfo:
+    fields: {version: string}
+  Registration:
+    extends: [NodeAddress]
+    fields:
+      id: string The node's remote address.
+      last_update: int64 In nanoseconds since 1970.
+      tombstoned: boolean
+      tombstoned_at: int64 In nanoseconds since 1970.
+  Cluster:
+    fields:
+      cluster: string The cluster's name.
+      self: string The cluster address of the responding node; empty if it is standalone.
+      leader: string With a shared store, the node that cleans up the registry. Shards have their own leaders.
+      members: Member[]
+  Member:
+    fields:
+      name: string
+      address: string The cluster address.
+      status: string `up`; `lost` if it stopped without leaving; `away` if it holds replicas but was stopped.
+      roles: string[]
+      reachable: boolean
+      version: string
+      tcp_address: string
+      http_address: string
+      lookup_tcp_address: string
+      lookup_http_address: string
+      partitions: integer -1 if unknown.
+      load: int64 Publishes, finishes and KiB per second; -1 if unknown.
+      replicas: Replica[] One for each Raft group of the node.
+  Replica:
+    fields:
+      group: integer
+      role: string `leader`, `follower`, `candidate` or `learner`.
+      term: int64
+      leader: string The leader's cluster address; empty if unknown.
+      commit_index: int64
+      lag: int64 Committed entries that are not applied yet.
+      elections: int64
+      in_sync: boolean
+      stalled_seconds: int64 How long it has been out of sync without progress.
+  RemovalProgress:
+    fields: {remaining_replicas: integer}

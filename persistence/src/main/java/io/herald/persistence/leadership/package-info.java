@@ -1,5 +1,0 @@
-/**
- * Decides which node runs which topics and partitions. Every store implements {@link
- * io.herald.persistence.leadership.Leadership}, and nothing else has a say in ownership.
- */
-package io.herald.persistence.leadership;

@@ -1,0 +1,37 @@
+package io.herald.persistence.replicated.status;
+
+import io.herald.persistence.journal.DiskSpace.Level;
+import java.util.List;
+
+/**
+ * The disks of the other nodes that hold replicas of this node's topics. Only a topic's owner can
+ * delete or reject its messages, so it must monitor these disks as well as its own. Free space is
+ * estimated from the last report, a few seconds old, minus the bytes stored since. Thread-safe and
+ * non-blocking.
+ */
+public interface PeerDisks {
+  /** For unreplicated stores. */
+  PeerDisks NONE = (isFull, reserveBytes) -> false;
+
+  /**
+   * Reports whether this node's disk is full. Called about once a second.
+   *
+   * @param reserveBytes the space this node keeps free; other nodes need twice as much to be
+   *     failover targets
+   * @return whether this node's topics are now failing over to other nodes
+   */
+  boolean failOverIf(boolean isFull, long reserveBytes);
+
+  /** The disks on which low free space triggers the deletion of finished messages. */
+  default List<Level> all() {
+    return List.of();
+  }
+
+  /** The disks that the cluster requires. Publishes are rejected when one of them is full. */
+  default List<Level> needed() {
+    return List.of();
+  }
+
+  /** Accounts for deleted messages before the other nodes report the freed space. */
+  default void deleted(long bytes) {}
+}

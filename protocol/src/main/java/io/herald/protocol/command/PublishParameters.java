@@ -1,0 +1,274 @@
+package io.herald.protocol.command;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.herald.protocol.command.ClientCommand.PublishOptions;
+import io.herald.protocol.error.ErrorCode;
+import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.text.NameSuggestion;
+import io.herald.protocol.text.Printable;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Parses the options of one publish. They follow the topic name in a TCP command and in an HTTP
+ * query, and the rules are the same for both:
+ *
+ * <pre>
+ *   PUB orders key=Jos%C3%A9 once=order-17 header.tenant=shop
+ *   POST /pub?topic=orders&amp;key=José&amp;once=order-17&amp;header.tenant=shop
+ * </pre>
+ *
+ * <p>Names and values are URL-decoded and must be UTF-8. An option may be repeated only with the
+ * same value.
+ */
+public final class PublishParameters {
+  private static final String KEY = "key";
+  private static final String ONCE = "once";
+  private static final String HEADER = "header.";
+
+  /** nsqd's parameters of /pub and /mpub. TCP has commands for them: DPUB and MPUB. */
+  private static final String DEFER = "defer";
+
+  private static final String BINARY = "binary";
+
+  /** The names of the parameters, and what other brokers and Herald's own API call them. */
+  private static final List<List<String>> SYNONYMS =
+      List.of(
+          List.of(KEY, "partition_key", "routing_key", "ordering_key", "sharding_key"),
+          List.of(
+              ONCE, "idempotency_key", "idempotency", "dedup", "dedup_key", "deduplication_key"),
+          List.of(DEFER, "deferred", "defer_ms", "delay", "delay_ms"),
+          List.of(BINARY));
+
+  /** A word and, after a separator, the rest: {@code headers.tenant}, {@code header[tenant]}. */
+  private static final Pattern PREFIXED = Pattern.compile("([A-Za-z]+)(?:[-._:\\[](.*?)]?)?");
+
+  /** The start of another option, joined as in an HTTP query. */
+  private static final Pattern JOINED = Pattern.compile("&(key=|once=|header\\.)");
+
+  private static final int SHOWN_MAX = 80;
+
+  private String key = "";
+  private String once = "";
+  private Map<String, String> headers; // null until there is one
+
+  /** An option breaks a rule. The message starts with its name. */
+  public static final class Invalid extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    private final ErrorCode code;
+
+    private Invalid(ErrorCode code, String name, String problem) {
+      super(Printable.of(name, SHOWN_MAX) + ": " + problem, null, false, false);
+      this.code = code;
+    }
+
+    /** The TCP error code. The HTTP error has the same name without {@code E_}. */
+    public ErrorCode code() {
+      return code;
+    }
+  }
+
+  /**
+   * Adds the token in {@code [from, to)} of a TCP command, in which every {@code NAME=VALUE} must
+   * be an option.
+   *
+   * @return false if it is a bare token, such as the delay of a DPUB
+   */
+  boolean addToken(byte[] line, int from, int to) throws Invalid {
+    int equals = indexOf('=', line, from, to);
+    String name = lenient(line, from, equals);
+    if (indexOf('&', line, from, to) < to
+        && JOINED.matcher(new String(line, from, to - from, UTF_8)).find()) {
+      throw new Invalid(ErrorCode.E_BAD_OPTION, name, "separate options with spaces, not with &");
+    }
+    boolean isOption = add(name, line, from, equals, to);
+    if (!isOption && equals < to) {
+      String hint =
+          meant(name)
+              .filter(each -> !each.equals(BINARY))
+              .map(each -> each.equals(DEFER) ? "use DPUB" : "did you mean " + each + "?")
+              .orElse("the options are key, once and header.NAME");
+      throw new Invalid(ErrorCode.E_BAD_OPTION, name, "unknown option; " + hint);
+    }
+    return isOption;
+  }
+
+  /**
+   * Parses the raw query of an HTTP publish. As in nsqd, other parameters are ignored, unless they
+   * look like a misspelled option.
+   */
+  public static PublishParameters ofQuery(String rawQuery) throws Invalid {
+    PublishParameters parameters = new PublishParameters();
+    byte[] query = rawQuery.getBytes(UTF_8);
+    for (int from = 0; from < query.length; ) {
+      int to = indexOf('&', query, from, query.length);
+      int equals = indexOf('=', query, from, to);
+      String name = lenient(query, from, equals);
+      boolean isNsqds = name.equals("topic") || name.equals(DEFER) || name.equals(BINARY);
+      if (!isNsqds && !parameters.add(name, query, from, equals, to)) {
+        Optional<String> meant = meant(name);
+        if (meant.isPresent()) {
+          throw new Invalid(
+              ErrorCode.E_BAD_OPTION, name, "unknown option; did you mean " + meant.get() + "?");
+        }
+      }
+      from = to + 1;
+    }
+    return parameters;
+  }
+
+  /** Adds {@code NAME=VALUE}, or returns false if the name is not that of an option. */
+  private boolean add(String name, byte[] text, int from, int equals, int to) throws Invalid {
+    int valueAt = Math.min(equals + 1, to);
+    if (name.equals(KEY)) {
+      key = checkedKey(name, key, strict(ErrorCode.E_BAD_KEY, name, text, valueAt, to));
+    } else if (name.equals(ONCE)) {
+      once = checkedKey(name, once, strict(ErrorCode.E_BAD_KEY, name, text, valueAt, to));
+    } else if (name.startsWith(HEADER)) {
+      ErrorCode code = ErrorCode.E_INVALID_JSON_HEADER;
+      String header = strict(code, name, text, from, equals).substring(HEADER.length());
+      if (header.isEmpty() || equals == to) {
+        throw new Invalid(code, name, "must have the form header.NAME=VALUE");
+      }
+      String value = strict(code, name, text, valueAt, to);
+      headers = headers == null ? new LinkedHashMap<>() : headers;
+      if (!headers.computeIfAbsent(header, first -> value).equals(value)) {
+        throw new Invalid(code, name, "has two different values");
+      }
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  /**
+   * Adds the value of the HTTP header {@code Idempotency-Key}, which means the same as {@code
+   * once}. It is not URL-encoded, and may be a quoted string (RFC 8941), as the IETF draft
+   * requires.
+   */
+  public void addIdempotencyKey(String value) throws Invalid {
+    boolean isQuoted = value.length() >= 2 && value.startsWith("\"") && value.endsWith("\"");
+    String text =
+        isQuoted
+            ? value.substring(1, value.length() - 1).replaceAll("\\\\([\"\\\\])", "$1")
+            : value;
+    String name = once.isEmpty() ? "Idempotency-Key" : "Idempotency-Key (the same as once)";
+    once = checkedKey(name, once, text);
+  }
+
+  private static String checkedKey(String name, String earlier, String value) throws Invalid {
+    if (!DedupKey.isValid(value)) {
+      throw new Invalid(ErrorCode.E_BAD_KEY, name, "must be " + DedupKey.RULE);
+    }
+    if (!earlier.isEmpty() && !earlier.equals(value)) {
+      throw new Invalid(ErrorCode.E_BAD_KEY, name, "has two different values");
+    }
+    return value;
+  }
+
+  public PublishOptions options() {
+    return new PublishOptions(
+        key, once.isEmpty() ? Optional.empty() : Optional.of(DedupKey.of(once)));
+  }
+
+  boolean hasHeaders() {
+    return headers != null;
+  }
+
+  /**
+   * The headers of a message as JSON; empty if there are none.
+   *
+   * @param others its headers from other sources, which the options override
+   * @param bytesMax the maximum size of the JSON, in bytes
+   */
+  public String headersJson(Map<String, String> others, int bytesMax) throws Invalid {
+    Map<String, String> all = new LinkedHashMap<>(others);
+    if (headers != null) {
+      all.putAll(headers);
+    }
+    byte[] json = Headers.encode(all);
+    if (json.length > bytesMax) {
+      throw new Invalid(
+          ErrorCode.E_INVALID_JSON_HEADER,
+          "headers",
+          "must be at most %d bytes as JSON (--max-header-size)".formatted(bytesMax));
+    }
+    return new String(json, UTF_8);
+  }
+
+  /** The parameter that an unknown name was probably meant to be. */
+  private static Optional<String> meant(String name) {
+    for (List<String> names : SYNONYMS) {
+      if (NameSuggestion.resembled(name, names).isPresent()) {
+        return Optional.of(names.get(0));
+      }
+    }
+    Matcher prefixed = PREFIXED.matcher(name);
+    if (!prefixed.matches()
+        || NameSuggestion.resembled(prefixed.group(1), List.of("header")).isEmpty()) {
+      return Optional.empty();
+    }
+    String rest = prefixed.group(2);
+    return Optional.of(
+        HEADER + (rest == null || rest.isEmpty() ? "NAME" : Printable.of(rest, SHOWN_MAX)));
+  }
+
+  /** The position of a character in {@code [from, to)}, or {@code to}. */
+  private static int indexOf(char wanted, byte[] text, int from, int to) {
+    int at = from;
+    while (at < to && text[at] != wanted) {
+      at++;
+    }
+    return at;
+  }
+
+  /** Decodes a name, which may belong to another program and so must never cause an error. */
+  private static String lenient(byte[] text, int from, int to) {
+    ByteBuffer bytes = unescaped(text, from, to);
+    return bytes == null
+        ? new String(text, from, to - from, UTF_8)
+        : new String(bytes.array(), bytes.arrayOffset(), bytes.limit(), UTF_8);
+  }
+
+  private static String strict(ErrorCode code, String name, byte[] text, int from, int to)
+      throws Invalid {
+    ByteBuffer bytes = unescaped(text, from, to);
+    if (bytes == null) {
+      throw new Invalid(code, name, "must be URL-encoded; write % as %25");
+    }
+    String decoded = new String(bytes.array(), bytes.arrayOffset(), bytes.limit(), UTF_8);
+    try {
+      return decoded.indexOf('\ufffd') < 0 ? decoded : UTF_8.newDecoder().decode(bytes).toString();
+    } catch (CharacterCodingException binary) {
+      throw new Invalid(code, name, "must be UTF-8");
+    }
+  }
+
+  /** Replaces {@code +} and {@code %XX}; null if an escape is malformed. */
+  private static ByteBuffer unescaped(byte[] text, int from, int to) {
+    ByteBuffer bytes = ByteBuffer.allocate(to - from);
+    for (int at = from; at < to; at += text[at] == '%' ? 3 : 1) {
+      if (text[at] != '%') {
+        bytes.put(text[at] == '+' ? (byte) ' ' : text[at]);
+      } else if (at + 2 < to
+          && HexFormat.isHexDigit(text[at + 1])
+          && HexFormat.isHexDigit(text[at + 2])) {
+        int high = HexFormat.fromHexDigit(text[at + 1]);
+        bytes.put((byte) ((high << 4) | HexFormat.fromHexDigit(text[at + 2])));
+      } else {
+        return null;
+      }
+    }
+    return bytes.flip();
+  }
+}

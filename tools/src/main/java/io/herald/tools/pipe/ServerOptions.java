@@ -1,0 +1,220 @@
+package io.herald.tools.pipe;
+
+import static io.herald.tools.pipe.PartOptions.require;
+
+import io.herald.client.ClientSettings;
+import io.herald.protocol.name.ServerAddress;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Option;
+
+/**
+ * How all of Herald's own commands reach a node: its HTTP address, a token and TLS. A flag takes
+ * precedence over its environment variable. The methods throw an IllegalArgumentException with a
+ * message for the user if a value is invalid.
+ */
+public final class ServerOptions {
+  /** The name under which a command includes these options. */
+  public static final String MIXIN = "server";
+
+  /** The flags that take a value; {@code --tls} is the only other one. */
+  public static final List<String> WITH_VALUE =
+      List.of(
+          "-s",
+          "--server",
+          "--token",
+          "--token-file",
+          "--tls-root-ca-file",
+          "--tls-cert",
+          "--tls-key");
+
+  private static final Pattern ADDRESS =
+      Pattern.compile("(?i)(?:(https?)://)?(\\[[0-9a-f:.]+]|[\\w.-]*)(?::([0-9]{1,5}))?/?");
+
+  /** A pipe component or tool that connects to a node. */
+  public interface User {
+    /** The options to add to its command line; empty for an NSQ tool, which keeps its flags. */
+    Optional<ServerOptions> server();
+  }
+
+  /**
+   * The HTTP port of a node.
+   *
+   * @param address the host and port
+   */
+  public record Server(HostPort address, boolean isTls) {
+    /** The URL, without a path. */
+    public String url() {
+      return (isTls ? "https://" : "http://") + address;
+    }
+  }
+
+  private static final class Flags {
+    @Option(
+        names = {"-s", "--server"},
+        paramLabel = "URL",
+        description =
+            "The node's HTTP address: a URL, HOST or HOST:PORT. Separate several nodes with"
+                + " commas. [HERALD_SERVER, or http://127.0.0.1:4151]")
+    private String server;
+
+    @Option(
+        names = {"--http", "--lookup-http-address"},
+        hidden = true)
+    private String formerServer;
+
+    @Option(
+        names = "--token",
+        paramLabel = "TOKEN",
+        description =
+            "Access token. Other users of this machine can see it; prefer --token-file."
+                + " [HERALD_TOKEN]")
+    private String token;
+
+    @Option(
+        names = "--token-file",
+        paramLabel = "FILE",
+        description = "A file that contains the token. [HERALD_TOKEN_FILE]")
+    private String tokenFile;
+
+    @Option(
+        names = "--tls",
+        description = "Use HTTPS for addresses without a scheme; implied by the options below.")
+    private boolean tls;
+
+    @Option(
+        names = "--tls-root-ca-file",
+        paramLabel = "FILE",
+        description =
+            "CA certificates to trust, in PEM. [HERALD_CLIENT_CA_FILE, or the JVM trust store]")
+    private Path rootCaFile;
+
+    @Option(
+        names = "--tls-cert",
+        paramLabel = "FILE",
+        description = "The client certificate, in PEM. [HERALD_CLIENT_CERT]")
+    private Path certificate;
+
+    @Option(
+        names = "--tls-key",
+        paramLabel = "FILE",
+        description = "The certificate's private key, in PEM. [HERALD_CLIENT_KEY]")
+    private Path key;
+  }
+
+  @ArgGroup(exclusive = false, validate = false, heading = "%nConnection:%n", order = 90)
+  private Flags flags = new Flags();
+
+  private final Map<String, String> environment;
+  private Flags outer = new Flags();
+
+  public ServerOptions() {
+    this(System.getenv());
+  }
+
+  ServerOptions(Map<String, String> environment) {
+    this.environment = environment;
+  }
+
+  /** Uses the flags of an enclosing command as defaults. */
+  public void inherit(ServerOptions command) {
+    outer = command.flags;
+  }
+
+  private <T> Optional<T> flag(Function<Flags, T> field) {
+    return Optional.of(flags).map(field).or(() -> Optional.of(outer).map(field));
+  }
+
+  private Optional<String> variable(String name) {
+    return Optional.ofNullable(environment.get(name)).filter(value -> !value.isEmpty());
+  }
+
+  /** Whether a server is named among the command's own flags. */
+  public boolean isNamed() {
+    return flags.server != null;
+  }
+
+  /** The nodes, in the order in which to try them; at least one. */
+  public List<Server> servers() {
+    Optional<String> flag = flag(it -> it.server == null ? it.formerServer : it.server);
+    String text = flag.or(() -> variable("HERALD_SERVER")).orElse("127.0.0.1");
+    String source = (flag.isPresent() ? "--server=" : "HERALD_SERVER=") + text;
+    boolean isTls = flags.tls || outer.tls || rootCaFile().isPresent() || certificate().isPresent();
+    return Stream.of(text.split(",", -1)).map(each -> parse(each.strip(), isTls, source)).toList();
+  }
+
+  private static Server parse(String text, boolean isTlsByDefault, String source) {
+    String problem = source + ": must be an http:// or https:// URL without a path, or HOST[:PORT]";
+    Matcher parts = ADDRESS.matcher(text);
+    require(parts.matches() && (!parts.group(2).isEmpty() || parts.group(3) != null), problem);
+    String scheme = parts.group(1);
+    boolean isTls = scheme == null ? isTlsByDefault : scheme.equalsIgnoreCase("https");
+    int standard = scheme == null ? (isTls ? 4152 : 4151) : (isTls ? 443 : 80);
+    int port = parts.group(3) == null ? standard : Integer.parseInt(parts.group(3));
+    require(port > 0 && port <= ServerAddress.PORT_MAX, problem);
+    String host = parts.group(2).isEmpty() ? "127.0.0.1" : parts.group(2);
+    return new Server(HostPort.parse(host + ":" + port), isTls);
+  }
+
+  /** The access token, which is also the secret for NSQ's AUTH. */
+  public Optional<String> token() {
+    Optional<String> token =
+        token(flags.token, flags.tokenFile)
+            .or(() -> token(outer.token, outer.tokenFile))
+            .or(() -> variable("HERALD_TOKEN"))
+            .or(() -> variable("HERALD_TOKEN_FILE").map(file -> read("HERALD_TOKEN_FILE", file)));
+    require(
+        token.stream().allMatch(secret -> secret.matches("[!-~]+")),
+        "the token must be printable ASCII without spaces");
+    return token;
+  }
+
+  private static Optional<String> token(String text, String file) {
+    require(text == null || file == null, "--token and --token-file are mutually exclusive");
+    return Optional.ofNullable(file == null ? text : read("--token-file", file));
+  }
+
+  private static String read(String source, String file) {
+    try {
+      return PartOptions.secret("@" + file);
+    } catch (IllegalArgumentException unreadable) {
+      throw new IllegalArgumentException(source + ": " + unreadable.getMessage(), unreadable);
+    }
+  }
+
+  public Optional<Path> rootCaFile() {
+    return flag(it -> it.rootCaFile).or(() -> variable("HERALD_CLIENT_CA_FILE").map(Path::of));
+  }
+
+  /** The client certificate; if there is one, there is also a {@link #key}. */
+  public Optional<Path> certificate() {
+    Optional<Path> file =
+        flag(it -> it.certificate).or(() -> variable("HERALD_CLIENT_CERT").map(Path::of));
+    require(
+        file.isPresent() == key().isPresent(), "--tls-cert and --tls-key must be given together");
+    return file;
+  }
+
+  public Optional<Path> key() {
+    return flag(it -> it.key).or(() -> variable("HERALD_CLIENT_KEY").map(Path::of));
+  }
+
+  /** Adds the token and TLS to the settings of a producer or consumer. */
+  public ClientSettings applyTo(ClientSettings settings) {
+    ClientSettings all = settings.with(ClientSettings.AUTH_SECRET, token().orElse(""));
+    if (servers().stream().noneMatch(Server::isTls)) {
+      return all;
+    }
+    return all.with(ClientSettings.TLS_V1, true)
+        .with(ClientSettings.TLS_ROOT_CA_FILE, rootCaFile())
+        .with(ClientSettings.TLS_CERT, certificate())
+        .with(ClientSettings.TLS_KEY, key());
+  }
+}

@@ -1,0 +1,56 @@
+package io.herald.tools.pipe;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.herald.tools.pipe.ServerOptions.Server;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
+
+class ServerOptionsTest {
+  private static ServerOptions parse(Map<String, String> environment, String... flags) {
+    return CommandLine.populateCommand(new ServerOptions(environment), flags);
+  }
+
+  private static List<String> urls(ServerOptions options) {
+    return options.servers().stream().map(Server::url).toList();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "my_node, http://my_node:4151",
+    ":4251, http://127.0.0.1:4251",
+    "[::1], http://[::1]:4151",
+    "HTTPS://a:1/, https://a:1",
+    "https://a, https://a:443"
+  })
+  void anAddressIsAUrlOrAHost(String given, String url) {
+    assertThat(urls(parse(Map.of(), "-s", given))).containsExactly(url);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "a,", "nats://a", "http://a/path", "a:0", "a:70000", "u:p@a"})
+  void anythingElseIsRejected(String given) {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> parse(Map.of(), "--server", given).servers())
+        .withMessageStartingWith("--server=" + given + ": must be");
+  }
+
+  @Test
+  void ownFlagsOverrideInheritedOnesAndThoseOverrideVariables() {
+    Map<String, String> environment = Map.of("HERALD_SERVER", "a, b:1", "HERALD_TOKEN", "x");
+    assertThat(urls(parse(Map.of()))).containsExactly("http://127.0.0.1:4151");
+    assertThat(urls(parse(environment))).containsExactly("http://a:4151", "http://b:1");
+    assertThat(parse(environment).token()).contains("x");
+
+    ServerOptions part = parse(environment, "--token=own");
+    part.inherit(parse(environment, "-s", "c", "--tls", "--token=outer"));
+    assertThat(urls(part)).containsExactly("https://c:4152");
+    assertThat(part.token()).contains("own");
+  }
+}
