@@ -57,8 +57,16 @@ public record Publication(
     }
   }
 
+  /**
+   * Whether {@code key} may be a partition key or a deduplication key: 1 to 255 bytes of UTF-8,
+   * without control characters.
+   */
+  public static boolean isValidKey(String key) {
+    return DedupKey.isValid(key);
+  }
+
   private static void checkKey(String key) {
-    if (!key.isEmpty() && !DedupKey.isValid(key)) {
+    if (!key.isEmpty() && !isValidKey(key)) {
       throw new IllegalArgumentException("a key must be " + DedupKey.RULE + ": " + key);
     }
   }

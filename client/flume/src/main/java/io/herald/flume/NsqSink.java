@@ -4,7 +4,6 @@ import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
-import io.herald.protocol.message.DedupKey;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -174,7 +173,7 @@ public final class NsqSink extends AbstractSink implements Configurable, BatchSi
   /** Other sources may set keys that Herald would reject, which must not block the sink. */
   private static String keyOf(Event event) {
     String key = event.getHeaders().get(NsqSource.KEY);
-    return key != null && DedupKey.isValid(key) ? key : "";
+    return key != null && Publication.isValidKey(key) ? key : "";
   }
 
   private static Map<String, String> published(Map<String, String> headers) {
