@@ -19,6 +19,13 @@ public record TopicSettings(
     WhenFull whenFull,
     Duration ttl,
     int traceOneIn,
+    int publishRate,
+    long publishByteRate,
+    LimitBy publishLimitBy,
+    WhenLimited whenLimited,
+    long overflowLimitBytes,
+    WhenFull overflowWhenFull,
+    int overflowShare,
     boolean discovering) {
   private static final int ONE_IN_MAX = 1_000_000_000;
   static final Duration AGE_MAX = Duration.ofDays(36_500);
@@ -64,6 +71,52 @@ public record TopicSettings(
               "Record the timeline of one in this many messages, in every channel; 1 ="
                   + " all, 0 = none.");
 
+  static final Setting<Integer> PUBLISH_RATE =
+      Setting.of("publish-rate", ValueType.COUNT, 0)
+          .within(0, Integer.MAX_VALUE)
+          .describedAs(
+              "Number of published messages per second above which when-limited applies; 0 = no"
+                  + " limit.");
+
+  static final Setting<Long> PUBLISH_BYTE_RATE =
+      Setting.of("publish-byte-rate", ValueType.SIZE, 0L)
+          .within(0L, BYTES_MAX)
+          .describedAs(
+              "Number of published body bytes per second above which when-limited applies; 0 ="
+                  + " no limit.");
+
+  static final Setting<LimitBy> PUBLISH_LIMIT_BY =
+      Setting.of("publish-limit-by", ValueType.LIMIT_BY, LimitBy.TOPIC)
+          .describedAs(
+              "What publish-rate and publish-byte-rate apply to: the whole topic, each publisher,"
+                  + " or each value of a header (header:NAME).");
+
+  static final Setting<WhenLimited> WHEN_LIMITED =
+      Setting.of("when-limited", ValueType.words(WhenLimited.class), WhenLimited.WAIT)
+          .describedAs(
+              "What happens to publishes above the limit: wait = the OK is delayed, and HTTP gets"
+                  + " 429; refuse = they fail; overflow = they are stored at low priority.");
+
+  static final Setting<Long> OVERFLOW_LIMIT_BYTES =
+      Setting.of("overflow-limit-bytes", ValueType.SIZE, 0L)
+          .within(0L, BYTES_MAX)
+          .describedAs(
+              "Size at which the overflow is full and overflow-when-full applies; 0 = publishes"
+                  + " are rejected at the node's --retention-bytes.");
+
+  static final Setting<WhenFull> OVERFLOW_WHEN_FULL =
+      Setting.of("overflow-when-full", ValueType.words(WhenFull.class), WhenFull.REJECT)
+          .describedAs(
+              "What happens at overflow-limit-bytes: reject = low-priority publishes fail;"
+                  + " drop-oldest = the oldest low-priority messages are deleted.");
+
+  static final Setting<Integer> OVERFLOW_SHARE =
+      Setting.of("overflow-share", ValueType.COUNT, 5)
+          .within(0, 50)
+          .describedAs(
+              "Percentage of deliveries that low-priority messages get while other messages are"
+                  + " waiting; 0 = only spare capacity.");
+
   static final Setting<Boolean> DISCOVERING = Setting.of("discovering", ValueType.SWITCH, false);
 
   static final List<Setting<?>> ALL =
@@ -82,12 +135,29 @@ public record TopicSettings(
         WHEN_FULL.valueIn(values),
         TTL.valueIn(values),
         TRACE_ONE_IN.valueIn(values),
+        PUBLISH_RATE.valueIn(values),
+        PUBLISH_BYTE_RATE.valueIn(values),
+        PUBLISH_LIMIT_BY.valueIn(values),
+        WHEN_LIMITED.valueIn(values),
+        OVERFLOW_LIMIT_BYTES.valueIn(values),
+        OVERFLOW_WHEN_FULL.valueIn(values),
+        OVERFLOW_SHARE.valueIn(values),
         DISCOVERING.valueIn(values));
   }
 
   /** The settings change that starts or ends the discovery of channels. */
   public static Map<String, String> discovering(boolean isOn) {
     return Map.of(DISCOVERING.name(), isOn ? DISCOVERING.write(true) : "");
+  }
+
+  /** What happens to a publish above publish-rate or publish-byte-rate. */
+  public enum WhenLimited {
+    /** The publish is held until it is within the limit. */
+    WAIT,
+    /** The publish fails. */
+    REFUSE,
+    /** The messages are stored at low priority. */
+    OVERFLOW
   }
 
   /** What happens when a partition reaches limit-bytes. */

@@ -101,6 +101,9 @@ record ValueType<T>(
   static final ValueType<OrderBy> ORDER_BY =
       single("key", OrderBy.FORM, OrderBy::parse, OrderBy::toString);
 
+  static final ValueType<LimitBy> LIMIT_BY =
+      single("group", LimitBy.FORM, LimitBy::parse, LimitBy::toString);
+
   /** Comma-separated numbers, sorted in descending order as in nsqd. */
   static final ValueType<List<Double>> FRACTIONS =
       new ValueType<>(

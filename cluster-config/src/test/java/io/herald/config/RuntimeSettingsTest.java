@@ -43,6 +43,18 @@ class RuntimeSettingsTest {
   }
 
   @Test
+  void aPublishLimitAppliesToTheTopicAPublisherOrAHeader() {
+    assertThat(TopicSettings.DEFAULTS.publishLimitBy()).isEqualTo(LimitBy.TOPIC);
+    for (String valid : new String[] {"topic", "publisher", "header:Tenant"}) {
+      assertThat(RuntimeSettings.TOPIC.checkGiven("publish-limit-by", valid)).isEqualTo(valid);
+    }
+    for (String invalid : new String[] {"key", "none", "json:a", "header:", "client"}) {
+      assertThatThrownBy(() -> RuntimeSettings.TOPIC.checkGiven("publish-limit-by", invalid))
+          .hasMessage("publish-limit-by: must be topic, publisher or header:NAME");
+    }
+  }
+
+  @Test
   void unsetValuesUseTheDefault() {
     assertThat(TopicSettings.DEFAULTS.retentionAge()).isEmpty();
     assertThat(TopicSettings.DEFAULTS.whenFull()).isEqualTo(TopicSettings.WhenFull.REJECT);
