@@ -122,7 +122,8 @@ final class CassandraNodeStore implements NodeStore {
         leases.open(system),
         Optional.empty(),
         () -> restoredMillis,
-        this::unhealthyBecause);
+        this::unhealthyBecause,
+        Optional.empty());
   }
 
   @Override

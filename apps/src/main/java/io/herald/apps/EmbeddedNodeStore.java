@@ -76,7 +76,8 @@ final class EmbeddedNodeStore implements NodeStore {
           return health.isHealthy()
               ? replicas.flatMap(Replicas::unavailableReason)
               : replicas.flatMap(Replicas::stopReason).or(() -> Optional.of(health.reason()));
-        });
+        },
+        Optional.empty());
   }
 
   @Override

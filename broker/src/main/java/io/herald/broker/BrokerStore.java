@@ -3,6 +3,7 @@ package io.herald.broker;
 import akka.persistence.query.javadsl.ReadJournal;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.persistence.PersistencePlugins;
+import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
@@ -22,6 +23,7 @@ import java.util.function.Supplier;
  * @param restoredMillis time of the last restore from a backup, since the epoch; 0 = never. A new
  *     replica learns it before it leads a shard
  * @param trouble the last failure, or empty if the store is healthy
+ * @param archive the object store for sealed segments; empty without {@code --archive}
  */
 public record BrokerStore(
     PersistencePlugins plugins,
@@ -32,7 +34,8 @@ public record BrokerStore(
     Leadership leadership,
     Optional<RaftGroups> parts,
     LongSupplier restoredMillis,
-    Supplier<Optional<String>> trouble) {
+    Supplier<Optional<String>> trouble,
+    Optional<SegmentArchive> archive) {
 
   /** Returns the read journal, which must support the given query type. */
   <Q> Q query(Class<Q> capability) {
