@@ -16,7 +16,8 @@ import java.util.function.Predicate;
 
 /**
  * Finds segments that are listed in a manifest but have no log. A finished segment at the start of
- * a partition may legitimately be missing if its deletion was interrupted.
+ * a partition may legitimately be missing if its deletion was interrupted, and an archived segment
+ * needs no log.
  */
 public final class MissingSegments implements StoreCheck.Contents {
   private static final String MANIFEST = "manifest|";
@@ -99,7 +100,7 @@ public final class MissingSegments implements StoreCheck.Contents {
       boolean hadMessages = segment.isOpen() ? readTo > segment.baseOffset() : segment.bytes() > 0;
       boolean isThere = exists.test(id);
       boolean mayBeDeleted = isFirst && segment.endOffset() <= finishedTo;
-      if (hadMessages && !isThere && !mayBeDeleted) {
+      if (hadMessages && !isThere && !mayBeDeleted && !segment.isArchived()) {
         missing.add(id);
       }
       isFirst &= !isThere;

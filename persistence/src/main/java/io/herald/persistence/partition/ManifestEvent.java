@@ -54,6 +54,19 @@ public sealed interface ManifestEvent {
       long count)
       implements ManifestEvent {}
 
+  /**
+   * A sealed segment was uploaded to the archive and verified. Has no effect if the segment has
+   * been deleted or replaced.
+   *
+   * @param baseOffset the segment's first offset, by which it is found
+   * @param bytes the size of the object
+   */
+  record SegmentArchived(long segment, long baseOffset, String key, long bytes)
+      implements ManifestEvent {}
+
+  /** The local copy of an archived segment was deleted; see {@link SegmentArchived}. */
+  record SegmentEvicted(long segment, long baseOffset) implements ManifestEvent {}
+
   /** The data of a segment was deleted. */
   record SegmentDeleted(long segment) implements ManifestEvent {}
 

@@ -18,6 +18,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 
 /**
  * The durable state of a partition: its segments, channels and deduplication keys. Immutable.
@@ -78,6 +79,17 @@ public record ManifestState(
 
   /** The first segment that contains {@code offset} or a later offset, or null. */
   public Segment segmentFor(long offset) {
+    int position = positionFor(offset);
+    return position < segments.size() ? segments.get(position) : null;
+  }
+
+  /** The current state of a segment with messages; null if it has been deleted or replaced. */
+  public Segment find(long number, long baseOffset) {
+    Segment found = segmentFor(baseOffset);
+    return found != null && found.number() == number ? found : null;
+  }
+
+  private int positionFor(long offset) {
     int low = 0;
     int high = segments.size();
     while (low < high) {
@@ -88,7 +100,7 @@ public record ManifestState(
         high = middle;
       }
     }
-    return low < segments.size() ? segments.get(low) : null;
+    return low;
   }
 
   public ManifestState apply(ManifestEvent event) {
@@ -153,6 +165,13 @@ public record ManifestState(
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
+    }
+    if (event instanceof ManifestEvent.SegmentArchived archived) {
+      ArchivedCopy copy = new ArchivedCopy(archived.key(), archived.bytes(), false);
+      return withCopy(archived.segment(), archived.baseOffset(), old -> copy);
+    }
+    if (event instanceof ManifestEvent.SegmentEvicted evicted) {
+      return withCopy(evicted.segment(), evicted.baseOffset(), ArchivedCopy::evicted);
     }
     if (event instanceof CarryOverStarted started) {
       return carryOverStarted(started.segment());
@@ -225,6 +244,16 @@ public record ManifestState(
             event.sealedAtMillis(),
             event.index()));
     return changed;
+  }
+
+  private ManifestState withCopy(long number, long baseOffset, UnaryOperator<ArchivedCopy> change) {
+    Segment old = find(number, baseOffset);
+    if (old == null) {
+      return this;
+    }
+    List<Segment> changed = new ArrayList<>(segments);
+    changed.set(positionFor(baseOffset), old.with(change.apply(old.archived())));
+    return withSegments(changed);
   }
 
   private static List<Segment> without(List<Segment> all, SegmentDeleted deleted) {

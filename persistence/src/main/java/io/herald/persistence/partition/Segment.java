@@ -11,6 +11,7 @@ package io.herald.persistence.partition;
  * @param sealedAtMillis when it was sealed, in epoch milliseconds; 0 while it is open
  * @param index the sparse offset index; empty while it is open
  * @param carriedCount the number of messages if the segment is compacted; otherwise 0
+ * @param archived its copy in the archive; {@link ArchivedCopy#NONE} if there is none
  */
 public record Segment(
     long number,
@@ -19,7 +20,28 @@ public record Segment(
     long bytes,
     long sealedAtMillis,
     OffsetIndex index,
-    long carriedCount) {
+    long carriedCount,
+    ArchivedCopy archived) {
+
+  /** A segment that is not archived. */
+  public Segment(
+      long number,
+      long baseOffset,
+      long endOffset,
+      long bytes,
+      long sealedAtMillis,
+      OffsetIndex index,
+      long carriedCount) {
+    this(
+        number,
+        baseOffset,
+        endOffset,
+        bytes,
+        sealedAtMillis,
+        index,
+        carriedCount,
+        ArchivedCopy.NONE);
+  }
 
   /** An uncompacted segment, which contains every message in its range. */
   public Segment(
@@ -40,6 +62,21 @@ public record Segment(
   /** Whether the segment is compacted, meaning that finished messages have been removed. */
   public boolean isCompacted() {
     return number < 0;
+  }
+
+  /** Whether the archive has a copy; there may also be a local one. */
+  public boolean isArchived() {
+    return !archived.key().isEmpty();
+  }
+
+  /** Whether the segment is only in the archive, and uses no disk space. */
+  public boolean isEvicted() {
+    return archived.isEvicted();
+  }
+
+  Segment with(ArchivedCopy copy) {
+    return new Segment(
+        number, baseOffset, endOffset, bytes, sealedAtMillis, index, carriedCount, copy);
   }
 
   /** The number of messages in a sealed segment. */
