@@ -1,0 +1,185 @@
+package io.herald.persistence.journal;
+
+import io.herald.persistence.journal.CompressedFile.Frame;
+import io.herald.persistence.journal.CompressedFile.Summary;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.zip.CRC32C;
+
+/**
+ * Writes a {@link CompressedFile}. Its buffers take about half a megabyte, regardless of the size
+ * of the records. Blocking.
+ */
+final class CompressedFileWriter {
+  /** A frame ends at the first record boundary after this size, or when it is full. */
+  private static final int FRAME_BYTES_MIN = 128 * 1024;
+
+  private static final ThreadLocal<ByteBuffer> PER_THREAD =
+      ThreadLocal.withInitial(
+          () ->
+              ByteBuffer.allocateDirect(
+                  FrameCodec.PLAIN_BYTES_MAX + Frame.BYTES + FrameCodec.STORED_BYTES_MAX));
+
+  private final long salt;
+  private final ByteBuffer plain = PER_THREAD.get().slice(0, FrameCodec.PLAIN_BYTES_MAX);
+  private final ByteBuffer output =
+      PER_THREAD.get().slice(plain.capacity(), Frame.BYTES + FrameCodec.STORED_BYTES_MAX);
+  private final List<Frame> frames = new ArrayList<>();
+  private final CRC32C body = new CRC32C();
+  private long position; // in the original, of the first byte in plain
+  private LogRecord.Header record; // the last one that has started; null before the first
+  private int bodyLeft;
+  private LogFile.SparseIndex.Entry lastWrite;
+  private LogFile.SparseIndex.Entry firstWrite; // in the current frame; null if none starts there
+
+  /** Thrown if the original has a damaged record or ends inside an atomic write. */
+  static final class DamagedException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    DamagedException(long position) {
+      super("the log file is damaged near position " + position);
+    }
+  }
+
+  private CompressedFileWriter(long salt) {
+    this.salt = salt;
+  }
+
+  /**
+   * Compresses a log file and checks every record on the way. Does not fsync the target.
+   *
+   * @param bytes the length of the original, which must have at least one record
+   * @param firstSequenceNr the number in the name of the original
+   * @param target an empty file
+   * @throws DamagedException if the original is damaged
+   */
+  static Summary write(
+      Storage.File original,
+      long bytes,
+      String persistenceId,
+      long firstSequenceNr,
+      Storage.File target)
+      throws IOException {
+    var writer = new CompressedFileWriter(LogFile.salt(persistenceId, firstSequenceNr));
+    long indexAt = writer.writeFrames(original, bytes, target);
+    long last = writer.record.sequenceNr();
+    var summary = new Summary(writer.frames.size(), bytes, firstSequenceNr, last, indexAt);
+    var end = ByteBuffer.allocate(summary.frames() * Frame.BYTES + Summary.BYTES);
+    writer.frames.forEach(frame -> frame.encode(end));
+    target.writeFully(end.put(summary.encode()).flip(), indexAt);
+    target.writeFully(summary.encode(), 0);
+    return summary;
+  }
+
+  /**
+   * Reads a compressed file back and compares it with its original.
+   *
+   * @throws IOException if they differ
+   */
+  static void verify(Storage.File original, long bytes, Storage.File stored) throws IOException {
+    CompressedFile copy = CompressedFile.open(stored).orElse(null);
+    boolean isSame = copy != null && copy.bytes() == bytes;
+    int step = FrameCodec.PLAIN_BYTES_MAX;
+    for (long at = 0; isSame && at < bytes; at += step) {
+      int count = (int) Math.min(step, bytes - at);
+      ByteBuffer expected = PER_THREAD.get().slice(0, count);
+      ByteBuffer found = PER_THREAD.get().slice(step, count);
+      isSame =
+          original.readFully(expected, at) == count
+              && copy.readFully(found, at) == count
+              && expected.flip().equals(found.flip());
+    }
+    if (isSame) {
+      copy.checkCopies();
+    }
+    if (!isSame || copy.hasDamagedCopy()) {
+      throw new IOException("the compressed file differs from its original");
+    }
+  }
+
+  /** Estimates the compressed size as a fraction of the original, from a few samples. */
+  static double estimateRatio(Storage.File original, long bytes) throws IOException {
+    var writer = new CompressedFileWriter(0);
+    int sampleBytes = FRAME_BYTES_MIN / 2;
+    long read = 0;
+    long compressed = 0;
+    for (long at = 0; at < bytes; at += Math.max(sampleBytes, bytes / 16)) {
+      read += original.readFully(writer.plain.clear().limit(sampleBytes), at);
+      FrameCodec.compress(writer.plain.flip(), writer.output);
+      compressed += writer.output.remaining();
+    }
+    return (double) compressed / Math.max(1, read);
+  }
+
+  /** Returns the position after the last frame. */
+  private long writeFrames(Storage.File original, long bytes, Storage.File target)
+      throws IOException {
+    long at = target.writeFully(ByteBuffer.allocate(Summary.BYTES), 0);
+    while (position < bytes) {
+      plain.limit((int) Math.min(plain.capacity(), bytes - position));
+      original.readFully(plain, position + plain.position());
+      if (plain.hasRemaining() || position + plain.limit() < LogFile.HEADER_BYTES) {
+        throw new DamagedException(position + plain.position());
+      }
+      LogFile.SparseIndex.Entry continued = lastWrite;
+      int frameBytes = cut();
+      at =
+          target.writeFully(frame(at, frameBytes, firstWrite == null ? continued : firstWrite), at);
+      plain.position(frameBytes).compact();
+      position += frameBytes;
+    }
+    if (record == null || bodyLeft > 0 || record.remaining() > 0) {
+      throw new DamagedException(position);
+    }
+    return at;
+  }
+
+  private ByteBuffer frame(long at, int bytes, LogFile.SparseIndex.Entry write) throws IOException {
+    ByteBuffer compressed = output.clear().slice(Frame.BYTES, FrameCodec.STORED_BYTES_MAX);
+    FrameCodec.compress(plain.slice(0, bytes), compressed);
+    int size = compressed.remaining();
+    int checksum = LogRecord.crc32c(compressed);
+    var frame =
+        new Frame(at, size, position, bytes, write.position(), write.sequenceNr(), checksum);
+    frames.add(frame);
+    frame.encode(output);
+    return output.position(0).limit(Frame.BYTES + size);
+  }
+
+  /** Checks the records at the start of the buffer and returns the size of the next frame. */
+  private int cut() throws DamagedException {
+    firstWrite = null;
+    int at = position == 0 ? LogFile.HEADER_BYTES : 0;
+    do {
+      if (bodyLeft == 0) {
+        startRecord(at);
+        at += LogRecord.Header.BYTES;
+      }
+      int count = Math.min(bodyLeft, plain.limit() - at);
+      body.update(plain.slice(at, count));
+      bodyLeft -= count;
+      at += count;
+      if (bodyLeft == 0 && (int) body.getValue() != record.bodyChecksum()) {
+        throw new DamagedException(position + at);
+      }
+    } while (at < Math.min(FRAME_BYTES_MIN, plain.limit()));
+    return at;
+  }
+
+  private void startRecord(int at) throws DamagedException {
+    boolean fits = at + LogRecord.Header.BYTES <= plain.limit();
+    LogRecord.Header next = fits ? LogRecord.Header.decode(plain, at, salt) : null;
+    if (next == null || (record != null && next.sequenceNr() <= record.sequenceNr())) {
+      throw new DamagedException(position + at);
+    }
+    if (record == null || record.remaining() == 0) {
+      lastWrite = new LogFile.SparseIndex.Entry(position + at, next.sequenceNr());
+      firstWrite = firstWrite == null ? lastWrite : firstWrite;
+    }
+    record = next;
+    bodyLeft = next.bodyBytes();
+    body.reset();
+  }
+}
