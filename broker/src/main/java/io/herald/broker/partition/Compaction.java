@@ -306,7 +306,8 @@ final class Compaction {
   }
 
   private void replace(Segment old, long number, SegmentState state, long count) {
-    if (!log.manifest().segments().contains(old) || log.cleaner().isBeingDeleted(old)) {
+    if (log.manifest().segments().stream().noneMatch(each -> each.number() == old.number())
+        || log.cleaner().isBeingDeleted(old)) {
       end(); // its last messages have since been finished; the next housekeeping run deletes the
       // copy
       return;

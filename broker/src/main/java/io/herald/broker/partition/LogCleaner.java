@@ -14,8 +14,10 @@ import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongConsumer;
@@ -39,6 +41,12 @@ final class LogCleaner {
   /** Minimum size at which an open segment is closed early when the disk is filling up. */
   private static final long CLOSED_PARTLY_FROM_BYTES = 1 << 20;
 
+  /**
+   * Maximum number of logs that are deleted concurrently. Each deletion is a write to the manifest,
+   * and publishes wait for those writes when a segment is sealed.
+   */
+  private static final int PURGES_MAX = 32;
+
   private static final Duration PURGE_AGAIN_AFTER = Duration.ofSeconds(1);
 
   private final ActorContext<TopicPartition.Command> context;
@@ -48,6 +56,7 @@ final class LogCleaner {
   private final KeptState<ManifestEvent, ManifestState> manifest;
   private final PartitionLog log;
   private final Set<Long> purging = new HashSet<>(); // segments being deleted
+  private final Queue<Runnable> queuedPurges = new ArrayDeque<>(); // of those, the ones not started
   private Retention retention;
   private long droppingTo;
   private long blockedBelow; // segments below this offset are being replaced
@@ -273,22 +282,43 @@ final class LogCleaner {
     if (!purging.add(segment.number())) {
       return CompletableFuture.completedFuture(Done.getInstance());
     }
-    CompletableFuture<Done> purged = purge(id.segmentPersistenceId(segment.number()));
-    context.pipeToSelf(
-        purged,
-        (done, failure) ->
-            new TopicPartition.Resumed(() -> segmentPurged(segment.number(), failure == null)));
+    CompletableFuture<Done> purged = new CompletableFuture<>();
+    queuedPurges.add(() -> startPurge(segment, purged));
+    startQueuedPurges();
     return purged;
+  }
+
+  private void startQueuedPurges() {
+    while (!queuedPurges.isEmpty() && purging.size() - queuedPurges.size() < PURGES_MAX) {
+      queuedPurges.remove().run();
+    }
+  }
+
+  private void startPurge(Segment segment, CompletableFuture<Done> purged) {
+    context.pipeToSelf(
+        purge(id.segmentPersistenceId(segment.number())),
+        (done, failure) -> {
+          if (failure == null) {
+            purged.complete(done);
+          } else {
+            purged.completeExceptionally(failure);
+          }
+          return new TopicPartition.Resumed(() -> segmentPurged(segment.number(), failure == null));
+        });
   }
 
   /** Called when the deletion of a segment's data has succeeded or failed. */
   private void segmentPurged(long number, boolean isPurged) {
+    Runnable done =
+        () -> {
+          purging.remove(number);
+          startQueuedPurges();
+        };
     if (isPurged) {
       nextFullCheckMillis = Long.MIN_VALUE;
-      Runnable done = () -> purging.remove(number);
       manifest.persist(List.of(new ManifestEvent.SegmentDeleted(number)), done, done);
     } else {
-      purging.remove(number);
+      done.run();
     }
   }
 
@@ -299,13 +329,19 @@ final class LogCleaner {
    * @param purged runs in the partition's actor
    */
   void purge(List<String> persistenceIds, Runnable purged) {
+    List<String> rest =
+        persistenceIds.subList(Math.min(PURGES_MAX, persistenceIds.size()), persistenceIds.size());
+    Runnable next = rest.isEmpty() ? purged : () -> purge(rest, purged);
     CompletableFuture<?>[] purges =
-        persistenceIds.stream().map(this::purge).toArray(CompletableFuture<?>[]::new);
+        persistenceIds.stream()
+            .limit(PURGES_MAX)
+            .map(this::purge)
+            .toArray(CompletableFuture<?>[]::new);
     context.pipeToSelf(
         CompletableFuture.allOf(purges),
         (done, failure) ->
             new TopicPartition.Resumed(
-                failure == null ? purged : () -> purgeAgain(persistenceIds, purged, failure)));
+                failure == null ? next : () -> purgeAgain(persistenceIds, purged, failure)));
   }
 
   /** Cassandra does not fence a purge, and the next leader may still need the data. */

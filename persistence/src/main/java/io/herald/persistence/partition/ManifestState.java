@@ -52,6 +52,15 @@ public record ManifestState(
       new ManifestState(
           -1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE, 0);
 
+  /**
+   * The number of newest segments that keep their full index, which takes 4 KiB of heap for 64 MiB.
+   * With full indexes, a snapshot of 10,000 segments would not fit in a Raft entry.
+   */
+  private static final int FULLY_INDEXED_SEGMENTS = 1024;
+
+  /** The number of frame bytes between the index entries of older segments. */
+  private static final long COARSE_INDEX_BYTES = 8L << 20;
+
   /** Whether the partition has been created. */
   public boolean exists() {
     return firstOffset >= 0;
@@ -243,6 +252,10 @@ public record ManifestState(
             event.bytes(),
             event.sealedAtMillis(),
             event.index()));
+    int old = changed.size() - 1 - FULLY_INDEXED_SEGMENTS;
+    if (old >= 0) {
+      changed.set(old, changed.get(old).withCoarseIndex(COARSE_INDEX_BYTES));
+    }
     return changed;
   }
 
@@ -257,7 +270,14 @@ public record ManifestState(
   }
 
   private static List<Segment> without(List<Segment> all, SegmentDeleted deleted) {
-    return all.stream().filter(segment -> segment.number() != deleted.segment()).toList();
+    for (int n = 0; n < all.size(); n++) { // usually the first
+      if (all.get(n).number() == deleted.segment()) {
+        List<Segment> fewer = new ArrayList<>(all);
+        fewer.remove(n);
+        return fewer;
+      }
+    }
+    return all;
   }
 
   private ManifestState carryOverStarted(long target) {

@@ -51,6 +51,21 @@ public final class OffsetIndex {
     return new OffsetIndex(moreOffsets, moreSequenceNrs);
   }
 
+  /** This index with at most {@code entriesMax} evenly spaced entries, starting with the first. */
+  OffsetIndex thinnedTo(int entriesMax) {
+    if (size() <= entriesMax) {
+      return this;
+    }
+    long[] fewerOffsets = new long[entriesMax];
+    long[] fewerSequenceNrs = new long[entriesMax];
+    for (int n = 0; n < entriesMax; n++) {
+      int entry = (int) ((long) n * size() / entriesMax);
+      fewerOffsets[n] = offsets[entry];
+      fewerSequenceNrs[n] = sequenceNrs[entry];
+    }
+    return new OffsetIndex(fewerOffsets, fewerSequenceNrs);
+  }
+
   /** A sequence number at or before the event that holds {@code offset}. */
   public long floorSequenceNr(long offset) {
     int found = Arrays.binarySearch(offsets, offset);

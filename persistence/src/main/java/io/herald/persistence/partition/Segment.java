@@ -59,6 +59,12 @@ public record Segment(
     return new Segment(number, baseOffset, Long.MAX_VALUE, 0, 0, OffsetIndex.EMPTY);
   }
 
+  /** This segment with about one index entry for every {@code entryBytes}. */
+  Segment withCoarseIndex(long entryBytes) {
+    OffsetIndex coarse = index.thinnedTo((int) Math.max(1, bytes / entryBytes));
+    return new Segment(number, baseOffset, endOffset, bytes, sealedAtMillis, coarse, carriedCount);
+  }
+
   /** Whether the segment is compacted, meaning that finished messages have been removed. */
   public boolean isCompacted() {
     return number < 0;
