@@ -153,6 +153,7 @@ final class Node {
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
       broker = newBroker(lookup);
+      cluster.exchange(broker.stats().traffic());
       settingsSync =
           TopicSettingsSync.start(system, broker, () -> cluster.others(system.address()));
       backlog = new Backlog(system, broker, cluster::hasSuccessor, shutdown::request);

@@ -19,6 +19,9 @@ import io.herald.broker.connection.PolledConsumer;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.connection.TcpListener;
+import io.herald.broker.limit.PublishLimitException;
+import io.herald.broker.limit.TopicTraffic;
+import io.herald.broker.limit.Verdict;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
@@ -223,6 +226,7 @@ public final class LocalBroker implements Broker {
   /** Waits for the stored topics to load, so that graphs do not start with an empty node. */
   private void sample() {
     shared.heap().count(System.nanoTime());
+    stats.traffic().sweep();
     NodeClock.save(settings.node().clockFile());
     if (recovered.toCompletableFuture().isDone()) {
       stats
@@ -412,6 +416,10 @@ public final class LocalBroker implements Broker {
 
   private CompletionStage<Published> publish(
       Publisher through, TopicName topic, String key, int partition, Publisher.Layout layout) {
+    Verdict verdict = admit(topic, layout);
+    if (verdict.kind() == Verdict.Kind.REFUSE) {
+      return CompletableFuture.failedFuture(new PublishLimitException(verdict));
+    }
     return through.publish(
         topic,
         key,
@@ -420,6 +428,24 @@ public final class LocalBroker implements Broker {
         () ->
             topicRequests.change(
                 replyTo -> new Topics.Publish(topic, key, partition, layout, replyTo)));
+  }
+
+  /** Applies the topic's publish limit. Redriven messages have no publisher, and are exempt. */
+  private Verdict admit(TopicName name, Publisher.Layout layout) {
+    TopicTraffic topic = stats.traffic().find(name);
+    String client = layout.metadata().publisherName();
+    if (topic == null || client.isEmpty()) {
+      return Verdict.ADMIT;
+    }
+    String address = layout.metadata().publisherAddress();
+    Verdict verdict =
+        topic.hasLimit()
+            ? topic.admit(layout.demand(), address, TopicTraffic.Waiting.IMPOSSIBLE)
+            : Verdict.ADMIT;
+    if (verdict.kind() != Verdict.Kind.REFUSE) {
+      topic.published(client, address, layout.count(), layout.bodyBytes());
+    }
+    return verdict;
   }
 
   @Override

@@ -55,6 +55,7 @@ public final class ClientMemory {
 
   private final HeapBudget budget;
   private final HeapBudget heads;
+  private final HeapBudget throttled;
   private final long shortBytes;
   private final WaitQueue publishes;
   private final WaitQueue responses;
@@ -67,6 +68,7 @@ public final class ClientMemory {
   private ClientMemory(HeapBudget budget) {
     this.budget = budget;
     this.heads = new HeapBudget("heads", Math.max(1, budget.bytesMax() / 4));
+    this.throttled = new HeapBudget("throttled", Math.max(1, budget.bytesMax() / 4));
     this.shortBytes = budget.bytesMax() / 4 * 3;
     this.publishes = budget.line(budget.bytesMax());
     this.responses = budget.line(shortBytes);
@@ -116,6 +118,14 @@ public final class ClientMemory {
    */
   public HeapBudget heads() {
     return heads;
+  }
+
+  /**
+   * The part of the budget that publishes may use while they wait for their topic's publish limit;
+   * they are charged to both budgets. Without this limit, they could block all other topics.
+   */
+  public HeapBudget throttled() {
+    return throttled;
   }
 
   public long bytes() {

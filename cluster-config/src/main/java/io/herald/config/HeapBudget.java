@@ -68,6 +68,9 @@ public final class HeapBudget {
   /** Messages that channels have read and cannot deliver yet. */
   public static final HeapBudget READ_AHEAD = new HeapBudget("read_ahead", sixtyFourths(2));
 
+  /** The publishers and header values that publish limits and statistics keep track of. */
+  public static final HeapBudget PUBLISHERS = new HeapBudget("publishers", sixtyFourths(1));
+
   /** Counters of other nodes, from which the console computes rates. */
   public static final HeapBudget CONSOLE = new HeapBudget("console", sixtyFourths(1));
 
@@ -112,6 +115,7 @@ public final class HeapBudget {
         CACHE,
         READS,
         READ_AHEAD,
+        PUBLISHERS,
         CONSOLE);
   }
 

@@ -29,7 +29,7 @@ public final class OrderingKeys {
   public static final long NO_KEY = 0;
 
   /** Names a message's publisher, in place of the client that sent it. */
-  static final String PUBLISHER_HEADER = "herald-publisher";
+  static final String PUBLISHER_HEADER = Headers.PUBLISHER;
 
   /** Longer keys are truncated, which can only merge two keys. */
   static final int KEY_CHARS_MAX = 1024;
@@ -53,12 +53,7 @@ public final class OrderingKeys {
 
   private OrderingKeys(OrderBy orderBy) {
     this.orderBy = orderBy;
-    this.field =
-        switch (orderBy.kind()) {
-          case JSON -> orderBy.pointer();
-          case PUBLISHER -> JsonPointer.empty().appendProperty(PUBLISHER_HEADER);
-          default -> JsonPointer.empty().appendProperty(orderBy.name());
-        };
+    this.field = orderBy.kind() == OrderBy.Kind.JSON ? orderBy.pointer() : JsonPointer.empty();
   }
 
   public static OrderingKeys of(OrderBy orderBy) {
@@ -121,14 +116,8 @@ public final class OrderingKeys {
   }
 
   private String inHeaders(String json) {
-    if (json.isEmpty()) {
-      return "";
-    }
-    try (JsonParser parser = JSON.createParser(json)) {
-      return find(parser);
-    } catch (IOException notJson) {
-      return "";
-    }
+    boolean isPublisher = orderBy.kind() == OrderBy.Kind.PUBLISHER;
+    return truncated(Headers.valueIn(json, isPublisher ? PUBLISHER_HEADER : orderBy.name()));
   }
 
   @SuppressWarnings("ReferenceEquality") // a position is valid only for the same array
@@ -165,7 +154,10 @@ public final class OrderingKeys {
     if (token == null || !token.isScalarValue() || token == JsonToken.VALUE_NULL) {
       return "";
     }
-    String key = parser.getText();
+    return truncated(parser.getText());
+  }
+
+  private static String truncated(String key) {
     return key.length() > KEY_CHARS_MAX ? key.substring(0, KEY_CHARS_MAX) : key;
   }
 

@@ -383,6 +383,9 @@ final class ConnectionSession {
       publishing.send();
       if (takesCommands()) { // otherwise the decoder may still hold a large publish
         expect(decoder.unfinished());
+      } else if (publishing.isThrottled()) {
+        endReservation(); // it is twice what the publish now holds, and others may be waiting
+        publishing.throttle().holdInput(decoder.bufferedBytes());
       }
     } catch (ProtocolException violation) {
       publishing.send(); // executes the commands before the invalid one
@@ -708,6 +711,22 @@ final class ConnectionSession {
     resumeIfPaused();
   }
 
+  /** Whether a publish waits for its topic's limit, so that {@link #retryThrottled} is due. */
+  boolean isThrottled() {
+    return publishing.isThrottled();
+  }
+
+  /** When to call {@link #retryThrottled}, in milliseconds. */
+  long throttledMillis() {
+    return publishing.throttle().retryMillis();
+  }
+
+  void retryThrottled() {
+    if (closing != Closing.NOW && publishing.isThrottled() && publishing.resume()) {
+      execute();
+    }
+  }
+
   void terminated(akka.actor.ActorRef actor) {
     subscription.terminated(actor);
     subscription.send();
@@ -808,6 +827,8 @@ final class ConnectionSession {
 
   private void drain() {
     isDrained = true;
+    publishing.throttle().stop();
+    retryThrottled();
     if (phase == SessionPhase.SUBSCRIBED) {
       stopConsuming();
       sendSettlements();

@@ -45,6 +45,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private static final String BACKLOG = "backlog";
   private static final String CLOSE = "close";
   private static final String FIRST_COMMAND = "first command";
+  private static final String THROTTLED = "throttled";
   private static final String TURN = "turn";
   private static final String UNREAD = "unread";
 
@@ -212,6 +213,16 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         proceed();
         return;
       }
+      if (key.equals(THROTTLED)) {
+        lastReadNanos = System.nanoTime(); // the client's heartbeat replies are not being read
+        session.retryThrottled();
+        proceed();
+        return;
+      }
+      onBeat();
+    }
+
+    private void onBeat() {
       long now = System.nanoTime();
       long intervalNanos = Duration.ofMillis(beatMillis).toNanos();
       boolean isSilent = now - lastReadNanos > 2 * intervalNanos && hasBeenPulled(in);
@@ -329,6 +340,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
       if (session.needsTick() && !isTimerActive(TURN)) {
         scheduleOnce(TURN, TICK_INTERVAL);
+      }
+      if (session.isThrottled() && !isTimerActive(THROTTLED)) {
+        scheduleOnce(THROTTLED, Duration.ofMillis(session.throttledMillis()));
       }
       count();
     }

@@ -3,6 +3,7 @@ package io.herald.broker.connection;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.OutboundQueue.Ticket;
+import io.herald.broker.limit.Verdict;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.request.BrokerException;
@@ -68,6 +69,7 @@ final class Publishing {
   private final ActorRef<ConnectionMessage> self;
   private final OutboundQueue outbound;
   private final ClientStats stats;
+  private final Throttle throttle;
   private PublishMetadata metadata;
 
   private String clientId = ""; // on an ordered topic, clients with the same ID share a partition
@@ -107,6 +109,8 @@ final class Publishing {
   private enum WaitsFor {
     /** Waiting for the replies to earlier appends. */
     ANSWERS,
+    /** Waiting until the topic's publish limit allows it; see {@link Throttle#retryMillis}. */
+    LIMIT,
     /** Waiting for the topic to open. */
     TOPIC,
     /** Waiting for the only eligible partition to become available. Checked on every tick. */
@@ -178,11 +182,13 @@ final class Publishing {
     this.outbound = outbound;
     this.stats = stats;
     this.metadata = PublishMetadata.of(stats.remoteAddress());
+    this.throttle = new Throttle(context.stats().traffic(), memory, metadata);
   }
 
   void identified(NegotiatedSettings client) {
     clientId = client.identity().clientId();
     metadata = PublishMetadata.of(stats.remoteAddress(), clientId);
+    throttle.identified(metadata);
     warnsUser =
         client.headers() == Headers.Layout.IF_ANY || client.headers() == Headers.Layout.WITH_KEY;
     wantsIds = client.messageIds();
@@ -190,12 +196,28 @@ final class Publishing {
 
   /** Handles PUB, MPUB or DPUB. The body stays in the input until {@link #send}. */
   void accept(Publish command) {
+    accept(command, false);
+  }
+
+  private void accept(Publish command, boolean wasHeld) {
     if (command.options().partition() != ClientCommand.NO_PARTITION && isOutOfRange(command)) {
+      throttle.release();
       return;
     }
-    Collector collector = collector(command);
+    Verdict verdict = hasFailed() ? Verdict.ADMIT : throttle.check(command, wasHeld);
+    if (verdict.kind() == Verdict.Kind.REFUSE) {
+      send(); // the earlier publishes must get lower tokens than the failure
+      refuse(command, verdict.reason());
+      return;
+    }
+    Collector collector = null;
+    if (verdict.kind() == Verdict.Kind.WAIT) {
+      heldFor = WaitsFor.LIMIT;
+    } else {
+      collector = collector(command);
+    }
     if (collector == null) {
-      held = command.copied();
+      held = wasHeld ? command : command.copied();
       return;
     }
     int first = collector.count;
@@ -206,6 +228,10 @@ final class Publishing {
     command.forEachBody(collector);
     collectedBytes += sizeBytes(command) + (first == 0 ? APPEND_BYTES : 0);
     answer(command, collector, first);
+  }
+
+  private boolean hasFailed() {
+    return failedToken != Long.MAX_VALUE;
   }
 
   /** Rejects the publish if its topic is open and lacks the partition that it names. */
@@ -255,7 +281,7 @@ final class Publishing {
    * null.
    */
   private Collector collector(Publish command) {
-    if (failedToken != Long.MAX_VALUE) {
+    if (hasFailed()) {
       heldFor = WaitsFor.ANSWERS;
       return null;
     }
@@ -352,7 +378,9 @@ final class Publishing {
       unansweredBytes += append.sizeBytes() + APPEND_BYTES;
       route.partition.tell(append);
       stats.published(collector.destination.topic(), collector.count);
+      throttle.sent(collector.destination.topic(), collector.count, collector.bodyBytes);
     }
+    throttle.endChunk();
     collectors.clear();
     collectedBytes = 0;
   }
@@ -372,6 +400,15 @@ final class Publishing {
     return held != null;
   }
 
+  /** Whether the held command waits for its topic's publish limit. */
+  boolean isThrottled() {
+    return held != null && heldFor == WaitsFor.LIMIT;
+  }
+
+  Throttle throttle() {
+    return throttle;
+  }
+
   /** Retries the held command and returns whether it succeeded. */
   boolean resume() {
     if (held == null || heldFor == WaitsFor.TOPIC) {
@@ -379,7 +416,7 @@ final class Publishing {
     }
     Publish command = held;
     held = null;
-    accept(command);
+    accept(command, true);
     send();
     ticksHeld = held == null ? 0 : ticksHeld;
     return held == null;
@@ -396,6 +433,7 @@ final class Publishing {
   /** Drops the held command when the connection closes. */
   void ended() {
     held = null;
+    throttle.release();
     for (Unanswered waiting : List.copyOf(unanswered.values())) {
       if (waiting.needsResend) {
         settle(waiting, new AppendReply.TopicGone(waiting.append.token()));
@@ -519,12 +557,17 @@ final class Publishing {
   }
 
   private void refuseHeld(String reason) {
+    refuse(held, reason);
+    held = null;
+    ticksHeld = 0;
+    throttle.release();
+  }
+
+  private void refuse(Publish command, String reason) {
     Ticket refused = new Ticket();
     refused.failed(reason);
     failedToken = Math.min(failedToken, ++lastToken);
-    outbound.publish(refused, held.failure());
-    held = null;
-    ticksHeld = 0;
+    outbound.publish(refused, command.failure());
   }
 
   private void unblock(TopicName topic) {

@@ -1,28 +1,38 @@
 package io.herald.broker.delivery;
 
 /**
- * Limits deliveries per second. Unused allowance accumulates for up to a tenth of a second. Has no
- * clock.
+ * A token bucket, which limits deliveries or publishes per second. By default, unused allowance
+ * accumulates for up to a tenth of a second. Has no clock.
  */
 public final class RateLimit {
   /** Minimum wait for the next delivery. */
   private static final long PAUSE_MIN_MILLIS = 10;
 
   private static final double MILLIS_PER_SECOND = 1000;
-  private static final int SAVED_PART = 10; // fraction of a second (1/n)
 
-  private long perSecond; // 0 = no limit
+  private long burstMillis = 100;
+  private double perSecond; // 0 = no limit
   private double left; // negative if one delivery exceeded the allowance
   private long lastMillis;
 
+  /** A full bucket, in which unused allowance accumulates for up to {@code burstMillis}. */
+  public static RateLimit full(double perSecond, long burstMillis, long nowMillis) {
+    RateLimit limit = new RateLimit();
+    limit.perSecond = perSecond;
+    limit.burstMillis = burstMillis;
+    limit.left = limit.saved();
+    limit.lastMillis = nowMillis;
+    return limit;
+  }
+
   /** Sets the limit; 0 = none. */
-  public void set(long newPerSecond) {
+  public void set(double newPerSecond) {
     perSecond = newPerSecond;
     left = Math.min(left, saved());
   }
 
   private double saved() {
-    return Math.max(1, (double) perSecond / SAVED_PART);
+    return Math.max(1, perSecond * burstMillis / MILLIS_PER_SECOND);
   }
 
   /** The remaining allowance. If it is at least 1, a single delivery may exceed it. */
@@ -30,10 +40,24 @@ public final class RateLimit {
     if (perSecond == 0) {
       return Integer.MAX_VALUE;
     }
+    refill(nowMillis);
+    return (int) Math.min(Integer.MAX_VALUE, Math.max(0, left));
+  }
+
+  private void refill(long nowMillis) {
     long passed = Math.max(0, nowMillis - lastMillis);
     lastMillis = nowMillis;
     left = Math.min(saved(), left + passed * (perSecond / MILLIS_PER_SECOND));
-    return (int) Math.min(Integer.MAX_VALUE, Math.max(0, left));
+  }
+
+  /** The time until the bucket is filled to this level (0 to 1) and allows something; 0 = now. */
+  public long millisUntil(double level, long nowMillis) {
+    if (perSecond == 0) {
+      return 0;
+    }
+    refill(nowMillis);
+    double missing = Math.max(1, level * saved()) - left;
+    return (long) Math.ceil(Math.max(0, missing) * MILLIS_PER_SECOND / perSecond);
   }
 
   public void used(long amount) {

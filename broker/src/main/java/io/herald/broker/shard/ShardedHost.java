@@ -86,6 +86,7 @@ final class ShardedHost implements Host {
         state.revision(),
         state.spec(),
         OrderingRules.ordersByKey(state),
+        state.config().topic(),
         context.getSelf());
   }
 

@@ -22,6 +22,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.LogLimit;
+import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -412,7 +413,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       phase = Phase.OPEN;
       topics.tell(
           new Topics.Opened(
-              new OpenTopic(name, latest.spec(), latest.ordersByKey(), known),
+              new OpenTopic(
+                  name,
+                  latest.spec(),
+                  latest.ordersByKey(),
+                  TopicSettings.of(latest.settings().byName()),
+                  known),
               getContext().getSelf().narrow()));
     } else if (phase == Phase.OPEN) {
       phase = Phase.SHUT;

@@ -1,5 +1,6 @@
 package io.herald.broker.stats;
 
+import io.herald.broker.limit.PublishTraffic;
 import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
@@ -29,6 +30,7 @@ public final class BrokerStats {
 
   private final DiskStats disk = new DiskStats();
   private final MetricsSampler sampler = new MetricsSampler(topics);
+  private final PublishTraffic traffic;
   private final MessageTimes times = new MessageTimes();
 
   private final int memQueueSize;
@@ -43,6 +45,12 @@ public final class BrokerStats {
    *     rely on it
    */
   public BrokerStats(Instant startedAt, int memQueueSize) {
+    this(startedAt, memQueueSize, new PublishTraffic());
+  }
+
+  /** Like the other constructor, for tests that control the clock of publish limits. */
+  public BrokerStats(Instant startedAt, int memQueueSize, PublishTraffic traffic) {
+    this.traffic = traffic;
     this.startedAt = startedAt;
     this.memQueueSize = memQueueSize;
   }
@@ -118,6 +126,11 @@ public final class BrokerStats {
   /** Counts of open and refused connections across all ports. */
   public ConnectionCounters connectionCounters() {
     return connectionCounters;
+  }
+
+  /** The publishes that this node receives, including those for partitions on other nodes. */
+  public PublishTraffic traffic() {
+    return traffic;
   }
 
   public DiskStats disk() {

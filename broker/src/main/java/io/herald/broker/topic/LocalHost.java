@@ -9,6 +9,7 @@ import io.herald.broker.request.OrderingRules;
 import io.herald.broker.topic.Topic.Host;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.cluster.leadership.SoleLeader;
+import io.herald.config.TopicSettings;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
@@ -87,7 +88,11 @@ public final class LocalHost implements Host {
     shared.listener().topicOpened(name);
     var topic =
         new TopicDirectory.OpenTopic(
-            name, state.spec(), OrderingRules.ordersByKey(state), partitions);
+            name,
+            state.spec(),
+            OrderingRules.ordersByKey(state),
+            TopicSettings.of(state.config().topic().byName()),
+            partitions);
     topics.tell(new Topics.Opened(topic, context.getSelf()));
   }
 

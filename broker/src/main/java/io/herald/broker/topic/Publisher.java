@@ -8,6 +8,7 @@ import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.StatusReply;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.limit.Demand;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.partition.TopicPartition.Append;
@@ -30,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -79,6 +81,18 @@ public final class Publisher {
   /** Messages in the form of frames, ready to be appended. */
   public record Layout(
       byte[] frames, int count, int bodyBytes, Deferrals deferrals, PublishMetadata metadata) {
+    /** What these messages ask of their topic's publish limit. */
+    public Demand demand() {
+      return new Demand(
+          metadata.publisherName(), count, bodyBytes, metadata.headers(), this::sizes);
+    }
+
+    private void sizes(IntConsumer ofBodies) {
+      for (int at = 0; at < frames.length; at = MessageFrame.next(frames, at)) {
+        ofBodies.accept(MessageFrame.next(frames, at) - at - MessageFrame.HEADER_BYTES);
+      }
+    }
+
     /** Creates an append for these messages; its reply carries the token. */
     Append append(long token, ActorRef<AppendReply> replyTo) {
       return new Append(token, frames, count, bodyBytes, deferrals, metadata, replyTo);

@@ -150,10 +150,16 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
    * @param incarnation distinguishes the topic from earlier ones of the same name
    * @param revision orders the notices of one incarnation; see {@link TopicState#revision}
    * @param ordersByKey see {@link OrderingRules#ordersByKey}
+   * @param settings the settings of the topic itself
    * @param topic the actor, to be watched
    */
   public record Attached(
-      long incarnation, long revision, TopicSpec spec, boolean ordersByKey, ActorRef<Command> topic)
+      long incarnation,
+      long revision,
+      TopicSpec spec,
+      boolean ordersByKey,
+      SettingValues settings,
+      ActorRef<Command> topic)
       implements Notice {}
 
   /** The topic is temporarily unavailable. */
@@ -281,6 +287,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private Phase phase = Phase.RECOVERING;
   private boolean isLeaving;
   private boolean ordersByKey; // as last announced
+  private SettingValues settings = SettingValues.NONE; // as last announced
   private Optional<Listing> firstListing = Optional.empty(); // from creation until the topic opens
   private Optional<ActorRef<ChannelDiscovery.Command>> discovery = Optional.empty();
 
@@ -374,7 +381,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         onRecovered();
       } else if (reply.reply() instanceof EventKeeper.Unreadable<TopicState> unreadable) {
         host.unreadable(unreadable.reason());
-      } else if (phase == Phase.OPEN && ordersByKey != OrderingRules.ordersByKey(kept.state())) {
+      } else if (phase == Phase.OPEN && isAnnouncementStale()) {
         announce();
         announceAgainLater();
       }
@@ -556,7 +563,17 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     }
   }
 
+  private boolean isAnnouncementStale() {
+    return ordersByKey != OrderingRules.ordersByKey(kept.state())
+        || !settings.equals(visibleSettings());
+  }
+
+  private SettingValues visibleSettings() {
+    return kept.state().config().topic().with(TopicSettings.discovering(false));
+  }
+
   private void announce() {
+    settings = visibleSettings();
     ordersByKey = OrderingRules.ordersByKey(kept.state());
     host.opened(kept.state());
   }

@@ -2,6 +2,7 @@ package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
 import io.herald.broker.partition.TopicPartition;
+import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
@@ -27,6 +28,7 @@ public final class TopicDirectory {
    *
    * @param spec how publishes are routed to its partitions
    * @param ordersByKey whether the topic or one of its channels is ordered by partition keys
+   * @param settings the topic's current settings
    * @param partitions the available partitions by index; at least one
    * @param nearest the available partitions on this node or, if there are none, all available
    *     partitions
@@ -35,16 +37,21 @@ public final class TopicDirectory {
       TopicName name,
       TopicSpec spec,
       boolean ordersByKey,
+      TopicSettings settings,
       List<PartitionRef> partitions,
       List<PartitionRef> nearest) {
     public OpenTopic(
-        TopicName name, TopicSpec spec, boolean ordersByKey, List<PartitionRef> partitions) {
-      this(name, spec, ordersByKey, List.copyOf(partitions), nearest(partitions));
+        TopicName name,
+        TopicSpec spec,
+        boolean ordersByKey,
+        TopicSettings settings,
+        List<PartitionRef> partitions) {
+      this(name, spec, ordersByKey, settings, List.copyOf(partitions), nearest(partitions));
     }
 
-    /** A topic in which no channel sets {@code order-by}. */
+    /** A topic with the default settings, in which no channel sets {@code order-by}. */
     public OpenTopic(TopicName name, TopicSpec spec, List<PartitionRef> partitions) {
-      this(name, spec, spec.isOrdered(), partitions);
+      this(name, spec, spec.isOrdered(), TopicSettings.DEFAULTS, partitions);
     }
 
     private static List<PartitionRef> nearest(List<PartitionRef> partitions) {

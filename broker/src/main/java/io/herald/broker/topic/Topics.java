@@ -654,6 +654,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     if (entry == null || entry.isClosing()) {
       return;
     }
+    shared.stats().traffic().opened(topic.name(), topic.settings()); // before anyone can publish
     shared.directory().add(topic);
     int partitions = topic.spec().partitions();
     if (entry.hasGrownTo(topic.spec())) {
@@ -679,6 +680,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   private void onClosed(TopicName name) {
     shared.directory().remove(name);
+    shared.stats().traffic().closed(name);
     TopicEntry entry = entries.remove(name);
     if (entry != null) {
       entry.closed();

@@ -47,6 +47,7 @@ public final class ClusterView {
   private final ActorRef<Peers.Command> peers;
   private final CompletableFuture<Done> learned = new CompletableFuture<>();
   private volatile Supplier<NodeProfile> profile = () -> NodeProfile.UNKNOWN;
+  private volatile Optional<PublishUsage.Exchange> usage = Optional.empty();
   private volatile List<Member> others = List.of();
   private volatile Set<Endpoint> reachable = Set.of();
 
@@ -62,7 +63,14 @@ public final class ClusterView {
             system,
             Peers.create(
                 new Peers.Setup(
-                    self, settings, lookup, gossip, () -> profile.get(), learned, this::update)),
+                    self,
+                    settings,
+                    lookup,
+                    gossip,
+                    () -> profile.get(),
+                    () -> usage,
+                    learned,
+                    this::update)),
             Peers.NAME,
             Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
   }
@@ -132,6 +140,14 @@ public final class ClusterView {
   /** Starts announcing this node's profile, which is read for each heartbeat. */
   public void announce(Supplier<NodeProfile> own) {
     profile = own;
+  }
+
+  /**
+   * Starts exchanging the usage of publish limits in heartbeats, if the store is shared.
+   * Independent nodes each have their own topics, and so their own limits.
+   */
+  public void exchange(PublishUsage.Exchange limits) {
+    usage = isStoreShared ? Optional.of(limits) : Optional.empty();
   }
 
   /** The cluster addresses of the other nodes with which this node has two-way contact. */

@@ -95,6 +95,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param hasJoined whether the sender belongs to an Akka cluster
    * @param getsGossip whether the sender needs no pages, because it shares an Akka cluster with the
    *     receiver and has merged its earlier changes
+   * @param usage what the sender uses of publish limits; empty unless the store is shared
    */
   record Greeting(
       NodeId from,
@@ -106,7 +107,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       long seenRun,
       long seenRevision,
       boolean hasJoined,
-      boolean getsGossip)
+      boolean getsGossip,
+      List<PublishUsage> usage)
       implements Command, NodeMessage {}
 
   /** Changes to a node's registry after revision {@code since}, up to revision {@code upTo}. */
@@ -150,6 +152,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * The state that the actor shares with {@link ClusterView}.
    *
    * @param gossip empty unless the store is shared
+   * @param usage empty unless publish limits apply to the whole cluster
    * @param learned completes when startup can proceed
    * @param publish receives the listed nodes whenever they change, and periodically
    */
@@ -159,6 +162,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       ReplicatedRegistry lookup,
       Optional<LookupGossip> gossip,
       Supplier<ClusterView.NodeProfile> profile,
+      Supplier<Optional<PublishUsage.Exchange>> usage,
       CompletableFuture<Done> learned,
       Consumer<List<Member>> publish) {}
 
@@ -282,6 +286,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     } else {
       boolean isNew = peer.greeted(greeting, setup.self(), now);
       greeting.hears().forEach(address -> add(address, false, null));
+      setup.usage().get().ifPresent(it -> it.received(greeting.from().address(), greeting.usage()));
       if (isNew) {
         LOG.info("{} {}", describe(greeting), wasKnown ? "has restarted" : "has joined");
         unreachable.remove(greeting.from().address());
@@ -481,7 +486,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 peer.seenRun(),
                 peer.merged(),
                 setup.gossip().map(LookupGossip::hasJoined).orElse(false),
-                peer.isMerged() && isGossiping(peer)));
+                peer.isMerged() && isGossiping(peer),
+                setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of())));
   }
 
   private void send(Peer peer) {

@@ -60,7 +60,8 @@ class PeerTest {
   private void greet(List<String> hears, long seenRun, int second) {
     var profile = ClusterView.NodeProfile.UNKNOWN;
     peer.greeted(
-        new Peers.Greeting(OTHER, "1.0.0", Map.of(), profile, hears, 0, seenRun, 0, false, false),
+        new Peers.Greeting(
+            OTHER, "1.0.0", Map.of(), profile, hears, 0, seenRun, 0, false, false, List.of()),
         SELF,
         seconds(second));
   }

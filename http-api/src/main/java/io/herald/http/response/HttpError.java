@@ -3,6 +3,7 @@ package io.herald.http.response;
 import akka.http.scaladsl.model.EntityStreamException;
 import akka.http.scaladsl.model.EntityStreamSizeException;
 import akka.stream.AbruptStageTerminationException;
+import io.herald.broker.limit.PublishLimitException;
 import io.herald.broker.request.BrokerException;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
@@ -62,6 +63,7 @@ public final class HttpError extends RuntimeException {
   private final int status;
   private final String code;
   private final transient Object details;
+  private long retryAfterSeconds; // 0 = no Retry-After header
 
   /** Creates an error with one of nsqd's codes. */
   public HttpError(int status, String word) {
@@ -147,6 +149,11 @@ public final class HttpError extends RuntimeException {
     return coded.group(2) != null ? coded.group(2) : SENTENCES.getOrDefault(code, getMessage());
   }
 
+  /** The value of the Retry-After header; 0 = none. */
+  long retryAfterSeconds() {
+    return retryAfterSeconds;
+  }
+
   /** A record with additional fields, or null. */
   Object details() {
     return details;
@@ -160,6 +167,11 @@ public final class HttpError extends RuntimeException {
     }
     if (cause instanceof BrokerException refusal) {
       return ofBroker(refusal);
+    }
+    if (cause instanceof PublishLimitException limit) {
+      HttpError error = new HttpError(429, "RATE_LIMITED", limit.getMessage());
+      error.retryAfterSeconds = limit.retryAfterSeconds();
+      return error;
     }
     if (cause instanceof EntityStreamSizeException) {
       return new HttpError(413, "BODY_TOO_BIG");

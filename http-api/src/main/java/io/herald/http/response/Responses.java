@@ -93,7 +93,11 @@ public final class Responses {
   private record Problem(String code, String message, @JsonUnwrapped Object details) {}
 
   private static HttpResponse refusal(HttpError error, Object record) {
-    return json(record).withStatus(status(error.status()));
+    HttpResponse response = json(record).withStatus(status(error.status()));
+    long seconds = error.retryAfterSeconds();
+    return seconds == 0
+        ? response
+        : response.addHeader(RawHeader.create("Retry-After", Long.toString(seconds)));
   }
 
   /** 403 for plain HTTP, byte for byte as in nsqd, so that nsqadmin retries on the given port. */

@@ -137,6 +137,16 @@ public sealed interface ClientCommand {
           kind, topic, options, headers, traceId, prefix, delayMillis, count, copy, 0, bodyBytes);
     }
 
+    /** The size of the message bodies, without their prefixes. */
+    public int messageBytes() {
+      if (prefix == BodyPrefix.NOTHING) {
+        return bodyBytes;
+      }
+      int[] sum = {0};
+      forEachBody((bytes, at, length) -> sum[0] += length);
+      return sum[0];
+    }
+
     /** Passes each message body to the visitor, in order. */
     public void forEachBody(BodyVisitor visitor) {
       int at = from;

@@ -80,6 +80,9 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
   /** The header in which Youzan's clients send a trace ID, as an unsigned decimal number. */
   public static final String YOUZAN_TRACE_ID = "##trace_id";
 
+  /** The header that names a message's publisher, in place of the client that sent it. */
+  public static final String PUBLISHER = "herald-publisher";
+
   /** Maximum size of a message's headers, because Youzan's clients read a two-byte length. */
   public static final int BYTES_MAX = 0xffff;
 
@@ -246,6 +249,30 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
       return byName;
     } catch (JsonProcessingException broken) {
       throw new IllegalArgumentException("headers must be a JSON object", broken);
+    }
+  }
+
+  /**
+   * The value of one header as text; empty unless it is a string, a number or a boolean. Faster
+   * than {@link #parse}.
+   */
+  public static String valueIn(String json, String name) {
+    if (json.isEmpty()) {
+      return "";
+    }
+    try (JsonParser parser = JSON.createParser(json)) {
+      boolean isObject = parser.nextToken() == JsonToken.START_OBJECT;
+      while (isObject && parser.nextToken() == JsonToken.FIELD_NAME) {
+        boolean isWanted = parser.currentName().equals(name);
+        JsonToken value = parser.nextToken();
+        if (isWanted) {
+          return value.isScalarValue() && value != JsonToken.VALUE_NULL ? parser.getText() : "";
+        }
+        parser.skipChildren();
+      }
+      return "";
+    } catch (IOException notJson) {
+      return "";
     }
   }
 

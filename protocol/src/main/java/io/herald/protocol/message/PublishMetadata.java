@@ -52,6 +52,16 @@ public record PublishMetadata(
     return port <= bracket ? publisher : publisher.substring(bracket, port - bracket);
   }
 
+  /** The publisher's client ID or, if it has none, its IP address; empty = unknown. */
+  public String publisherName() {
+    return nameOf(publisher);
+  }
+
+  /** The publisher's IP address and port; empty = unknown. */
+  public String publisherAddress() {
+    return addressOf(publisher);
+  }
+
   /** Metadata with only the client's address. */
   public static PublishMetadata of(String publisher) {
     return new PublishMetadata(publisher, Optional.empty(), Optional.empty(), Headers.NONE);

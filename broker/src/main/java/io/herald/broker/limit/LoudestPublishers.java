@@ -1,0 +1,159 @@
+package io.herald.broker.limit;
+
+import io.herald.config.HeapBudget;
+import io.herald.protocol.message.MessageFrame;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The publishers that have sent the most to a topic in the last 10 to 20 seconds. The table is
+ * bounded: a new publisher replaces the quietest one and inherits its rank (the Space-Saving
+ * algorithm). A publisher with a substantial share of the traffic therefore stays in it, however
+ * many others there are. Rates are never overstated.
+ */
+public final class LoudestPublishers {
+  /** The number of publishers per topic and node. */
+  static final int SIZE_MAX = 32;
+
+  private static final long WINDOW_MILLIS = 10_000;
+
+  /** The heap that an entry uses at most, with a name of 128 characters. */
+  private static final int ENTRY_BYTES = 512;
+
+  /**
+   * One publisher. The rates include rejected messages.
+   *
+   * @param publisher its client ID or, if it has none, its IP address
+   * @param address the address of its latest connection
+   * @param limited whether it has exceeded the topic's limit
+   */
+  public record Loud(
+      String publisher,
+      String address,
+      double messagesPerSecond,
+      double bytesPerSecond,
+      boolean limited) {}
+
+  /** The counts of one publisher: of the current window, and of both windows together. */
+  private static final class Entry {
+    String address;
+    long messages;
+    long bytes;
+    long rank;
+    boolean isLimited;
+    long allMessages;
+    long allBytes;
+    long allRank;
+    boolean wasLimited;
+
+    void nextWindow() {
+      allMessages = messages;
+      allBytes = bytes;
+      allRank = rank;
+      wasLimited = isLimited;
+      messages = 0;
+      bytes = 0;
+      rank = 0;
+      isLimited = false;
+    }
+  }
+
+  private final HeapBudget budget;
+  private final Map<String, Entry> entries = new HashMap<>();
+  private long windowMillis; // when the current window began
+  private long sinceMillis; // when the previous one began
+
+  LoudestPublishers(HeapBudget budget) {
+    this.budget = budget;
+  }
+
+  void add(String publisher, String address, long messages, long bytes, long now) {
+    Entry entry = entry(publisher, address, now);
+    long size = bytes + messages * MessageFrame.HEADER_BYTES;
+    entry.messages += messages;
+    entry.allMessages += messages;
+    entry.bytes += bytes;
+    entry.allBytes += bytes;
+    entry.rank += size;
+    entry.allRank += size;
+  }
+
+  void limited(String publisher, String address, long now) {
+    entry(publisher, address, now).isLimited = true;
+  }
+
+  private Entry entry(String publisher, String address, long now) {
+    sweep(now);
+    if (entries.isEmpty()) {
+      windowMillis = now;
+      sinceMillis = now;
+    }
+    Entry entry = entries.get(publisher);
+    if (entry == null) {
+      entry = new Entry();
+      if (entries.size() < 2) { // always granted, so that a flood is found on a full node too
+        budget.add(ENTRY_BYTES);
+      } else if (entries.size() == SIZE_MAX || !budget.tryTake(ENTRY_BYTES)) {
+        Entry replaced = entries.remove(quietest());
+        entry.rank = replaced.rank;
+        entry.allRank = replaced.allRank;
+      }
+      entries.put(publisher, entry);
+    }
+    entry.address = address;
+    return entry;
+  }
+
+  private String quietest() {
+    Map.Entry<String, Entry> quietest = null;
+    for (Map.Entry<String, Entry> each : entries.entrySet()) {
+      if (quietest == null || each.getValue().allRank < quietest.getValue().allRank) {
+        quietest = each;
+      }
+    }
+    return quietest.getKey();
+  }
+
+  /** Starts a new window if it is time to, and removes the publishers that have stopped. */
+  void sweep(long now) {
+    if (now - windowMillis >= 2 * WINDOW_MILLIS) {
+      clear();
+    } else if (now - windowMillis >= WINDOW_MILLIS) {
+      int before = entries.size();
+      entries.values().removeIf(entry -> entry.messages == 0 && !entry.isLimited);
+      budget.add((long) (entries.size() - before) * ENTRY_BYTES);
+      entries.values().forEach(Entry::nextWindow);
+      sinceMillis = windowMillis;
+      windowMillis += WINDOW_MILLIS;
+    }
+  }
+
+  void clear() {
+    budget.add((long) -entries.size() * ENTRY_BYTES);
+    entries.clear();
+  }
+
+  /** The publishers, with the highest message rate first. */
+  List<Loud> list(long now) {
+    sweep(now);
+    double seconds = Math.max(1, (now - sinceMillis) / 1000.0);
+    return entries.entrySet().stream()
+        .map(each -> loud(each.getKey(), each.getValue(), seconds))
+        .sorted(
+            Comparator.comparingDouble(Loud::messagesPerSecond)
+                .reversed()
+                .thenComparing(Loud::publisher))
+        .toList();
+  }
+
+  private static Loud loud(String publisher, Entry entry, double seconds) {
+    return new Loud(
+        publisher,
+        entry.address,
+        Math.round(100.0 * entry.allMessages / seconds) / 100.0,
+        (double) Math.round(entry.allBytes / seconds),
+        entry.isLimited || entry.wasLimited);
+  }
+}

@@ -1,0 +1,18 @@
+package io.herald.broker.limit;
+
+/** A publish was above its topic's limit, and nothing was stored. Has no stack trace. */
+public final class PublishLimitException extends RuntimeException {
+  private static final long serialVersionUID = 1L;
+
+  private final long retryAfterSeconds;
+
+  public PublishLimitException(Verdict refusal) {
+    super(refusal.reason(), null, false, false);
+    this.retryAfterSeconds = refusal.retryAfterSeconds();
+  }
+
+  /** When a retry may succeed; at least 1. */
+  public long retryAfterSeconds() {
+    return retryAfterSeconds;
+  }
+}

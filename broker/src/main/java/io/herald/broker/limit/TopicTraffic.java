@@ -1,0 +1,194 @@
+package io.herald.broker.limit;
+
+import io.herald.broker.limit.LoudestPublishers.Loud;
+import io.herald.broker.limit.PublishLimiter.Rule;
+import io.herald.broker.limit.Verdict.Kind;
+import io.herald.cluster.membership.PublishUsage;
+import io.herald.config.HeapBudget;
+import io.herald.config.LogLimit;
+import io.herald.config.TopicSettings;
+import io.herald.protocol.name.TopicName;
+import io.herald.protocol.text.Printable;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The publishes that this node receives for one topic. Thread-safe, and never blocks for long. */
+public final class TopicTraffic {
+  private static final Logger LOG = LoggerFactory.getLogger(TopicTraffic.class);
+
+  /** Each topic logs once in this time, and all topics together a few times. */
+  private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
+
+  private static final LogLimit LOG_LIMIT = new LogLimit(10, LOG_INTERVAL);
+
+  /** What the caller can do with a publish that has to wait. */
+  public enum Waiting {
+    /** It can hold the publish. */
+    POSSIBLE,
+    /** It has held the publish, which is already counted as delayed. */
+    BEGUN,
+    /** It must reject the publish. */
+    IMPOSSIBLE
+  }
+
+  /** The messages above the limit since this node started, by what happened to them. */
+  public record Counts(long delayed, long rejected, long overflowed) {}
+
+  private final TopicName name;
+  private final HeapBudget budget;
+  private final LongSupplier millis;
+  private final LoudestPublishers loudest;
+  private volatile PublishLimiter limiter; // null without a limit
+  private boolean isClosed;
+  private long delayed;
+  private long rejected;
+  private long overflowed;
+  private long nextLogMillis = Long.MIN_VALUE;
+
+  TopicTraffic(TopicName name, HeapBudget budget, LongSupplier millis) {
+    this.name = name;
+    this.budget = budget;
+    this.millis = millis;
+    this.loudest = new LoudestPublishers(budget);
+  }
+
+  public TopicName name() {
+    return name;
+  }
+
+  /** Whether the topic has a limit. If not, {@link #admit} need not be called. */
+  public boolean hasLimit() {
+    return limiter != null;
+  }
+
+  /** Applies the topic's settings. A changed limit starts with full buckets. */
+  synchronized void configure(TopicSettings settings) {
+    Rule rule = Rule.of(settings);
+    if (limiter != null && !limiter.rule().equals(rule)) {
+      limiter.close();
+      limiter = null;
+    }
+    if (limiter == null && rule.isSet()) {
+      limiter = new PublishLimiter(rule, budget, millis.getAsLong());
+    }
+  }
+
+  /**
+   * Applies the limit to a publish.
+   *
+   * @param address the client's address
+   */
+  public synchronized Verdict admit(Demand demand, String address, Waiting waiting) {
+    long now = millis.getAsLong();
+    long wait = limiter == null ? 0 : limiter.tryUse(demand, now);
+    if (wait == 0) {
+      return Verdict.ADMIT;
+    }
+    loudest.limited(demand.publisher(), address, now);
+    log(demand.publisher(), now);
+    Kind kind =
+        switch (limiter.rule().whenLimited()) {
+          case WAIT -> waiting == Waiting.IMPOSSIBLE ? Kind.REFUSE : Kind.WAIT;
+          case REFUSE -> Kind.REFUSE;
+          case OVERFLOW -> Kind.OVERFLOW;
+        };
+    if (kind == Kind.REFUSE) {
+      rejected += demand.messages();
+      loudest.add(demand.publisher(), address, demand.messages(), demand.bytes(), now);
+      return new Verdict(kind, wait, reason(wait));
+    }
+    overflowed += kind == Kind.OVERFLOW ? demand.messages() : 0;
+    delayed += kind == Kind.WAIT && waiting == Waiting.POSSIBLE ? demand.messages() : 0;
+    return new Verdict(kind, wait, "");
+  }
+
+  private String reason(long waitMillis) {
+    return "topic "
+        + name
+        + " is over its publish limit ("
+        + limiter.rule().describe()
+        + "); nothing is stored, try again in "
+        + Verdict.seconds(waitMillis)
+        + " s";
+  }
+
+  private void log(String publisher, long now) {
+    if (now < nextLogMillis) {
+      return;
+    }
+    nextLogMillis = now + LOG_INTERVAL.toMillis();
+    String ending = LOG_LIMIT.suffix(System.nanoTime());
+    if (ending != null) {
+      LOG.warn(
+          "topic {}: a publish from {} exceeds the limit ({}), so when-limited={} applies; see"
+              + " herald topic publishers {}{}",
+          name,
+          Printable.of(publisher),
+          limiter.rule().describe(),
+          limiter.rule().whenLimited().name().toLowerCase(Locale.ROOT),
+          name,
+          ending);
+    }
+  }
+
+  /**
+   * Counts messages that are sent to a partition. Call it once per append.
+   *
+   * @param publisher the client's ID or, if it has none, its IP address
+   * @param bytes the size of the bodies
+   */
+  public synchronized void published(String publisher, String address, int messages, long bytes) {
+    if (!isClosed) {
+      loudest.add(publisher, address, messages, bytes, millis.getAsLong());
+    }
+  }
+
+  public synchronized Counts counts() {
+    return new Counts(delayed, rejected, overflowed);
+  }
+
+  /** Whether the topic has a limit, or has had one that was exceeded. */
+  synchronized boolean hasCounts() {
+    return limiter != null || delayed + rejected + overflowed > 0;
+  }
+
+  /** The loudest publishers, with the highest message rate first. */
+  public synchronized List<Loud> loudest() {
+    return loudest.list(millis.getAsLong());
+  }
+
+  /** Passes on each group's usage since the previous call, with the part of the limit it is. */
+  synchronized void takeUsage(BiConsumer<PublishUsage, Double> to) {
+    if (limiter != null) {
+      for (PublishUsage usage : limiter.takeUsage(name.value(), millis.getAsLong())) {
+        to.accept(usage, limiter.weight(usage));
+      }
+    }
+  }
+
+  synchronized void usedElsewhere(List<PublishUsage> usages) {
+    if (limiter != null) {
+      limiter.usedElsewhere(usages, millis.getAsLong());
+    }
+  }
+
+  synchronized void sweep() {
+    long now = millis.getAsLong();
+    loudest.sweep(now);
+    if (limiter != null) {
+      limiter.sweep(now);
+    }
+  }
+
+  /** Releases the memory, because the topic has been deleted. */
+  synchronized void close() {
+    isClosed = true;
+    configure(TopicSettings.DEFAULTS);
+    loudest.clear();
+  }
+}

@@ -1,0 +1,27 @@
+package io.herald.cluster.membership;
+
+import java.util.List;
+
+/**
+ * How much of a publish limit one node uses. With a shared store, heartbeats carry this, so that
+ * the limit holds for the whole cluster. It is a rate, so a heartbeat may be lost or repeated.
+ *
+ * @param group the publisher or header value; empty if the limit is for the whole topic
+ * @param isLimited whether the node has received more than it allowed
+ */
+public record PublishUsage(
+    String topic,
+    String group,
+    double messagesPerSecond,
+    double bytesPerSecond,
+    boolean isLimited) {
+
+  /** Supplies and consumes usage. Its methods are called for each heartbeat and must not block. */
+  public interface Exchange {
+    /** This node's recent usage. */
+    List<PublishUsage> own();
+
+    /** Replaces the usage of another node. */
+    void received(String node, List<PublishUsage> usages);
+  }
+}
