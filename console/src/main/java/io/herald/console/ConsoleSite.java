@@ -382,7 +382,7 @@ public final class ConsoleSite implements HttpSite {
     Exchange exchange = exchange(user.request(), bytesMax);
     return exchange.spend(
         runtime.memory().publishes(),
-        ClientMemory.ofPublish(exchange.contentLength().orElse(bytesMax), 1),
+        ClientMemory.ofPublish(exchange.expectedBytes(bytesMax), 1),
         memory -> {
           HttpRequest reserved = user.request().addAttribute(Exchange.BODY_MEMORY, memory);
           ConsoleUser sender = new ConsoleUser(reserved, user.caller());

@@ -46,7 +46,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
   CompletionStage<HttpResponse> pub(Exchange exchange) {
     HttpError tooBig = new HttpError(413, "MSG_TOO_BIG");
-    long bytes = exchange.contentLength().orElse(upTo(limits.maxMsgSize()));
+    long bytes = exchange.expectedBytes(upTo(limits.maxMsgSize()));
     if (bytes > limits.maxMsgSize()) {
       throw tooBig;
     }
@@ -70,7 +70,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       long bodyBytes,
       Function<HeapBudget.Reservation, CompletionStage<HttpResponse>> work) {
     if (bodyBytes > runtime.memory().bytesMax()) {
-      throw new HttpError(413, "BODY_TOO_BIG - larger than this node has memory for");
+      throw HttpError.tooBigForMemory();
     }
     return exchange.spend(runtime.memory().publishes(), ClientMemory.ofPublish(bodyBytes, 1), work);
   }
@@ -174,15 +174,16 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   }
 
   CompletionStage<HttpResponse> mpub(Exchange exchange) {
-    long bytes = exchange.contentLength().orElse(upTo(limits.maxBodySize()));
+    HttpError tooBig = new HttpError(413, "BODY_TOO_BIG");
+    long bytes = exchange.expectedBytes(upTo(limits.maxBodySize()));
     if (bytes > limits.maxBodySize()) {
-      throw new HttpError(413, "BODY_TOO_BIG");
+      throw tooBig;
     }
     TopicName topic = exchange.topic("INVALID_TOPIC");
     Options options = options(exchange, false);
     boolean binary = exchange.query().flag("binary", false);
     long heldMax = MessageIntake.ATOMIC_BYTES + MessageIntake.PIECE_BYTES;
-    long held = binary ? bytes : Math.min(bytes, heldMax);
+    long held = binary || exchange.isCompressed() ? bytes : Math.min(bytes, heldMax);
     return spend(
         exchange,
         held,
@@ -190,7 +191,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           MessageIntake intake =
               new MessageIntake(topic, options, splitter(binary, held), reservation);
           return exchange
-              .read(intake::accept)
+              .read(limits.maxBodySize(), tooBig, intake::accept)
               .thenCompose(done -> intake.finish())
               .handleAsync((done, failure) -> answer(intake, failure), runtime.executor());
         });

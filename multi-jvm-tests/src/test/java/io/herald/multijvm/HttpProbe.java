@@ -108,6 +108,12 @@ public final class HttpProbe {
     return send(request.header("Idempotency-Key", key), "POST", body);
   }
 
+  /** Posts a body that is already compressed with gzip. */
+  public Response postGzip(String path, byte[] body) throws IOException, InterruptedException {
+    HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));
+    return send(request.header("Content-Encoding", "gzip"), "POST", body);
+  }
+
   private Response send(HttpRequest.Builder request, String method, byte[] body)
       throws IOException, InterruptedException {
     if (!token.isEmpty()) {

@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
+import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -52,6 +54,17 @@ abstract class HttpPublishScenario extends ClientScenario {
     refuses(http.post("/mpub?topic=a%20b", new byte[MAX_BODY + 1]), 413, "BODY_TOO_BIG");
     refuses(
         http.post("/mpub?topic=" + broker.topic(), new byte[MAX_MESSAGE + 1]), 413, "MSG_TOO_BIG");
+  }
+
+  @Test
+  @HeraldOnly("ignores Content-Encoding")
+  void aCompressedBatchIsDeliveredDecompressed() throws Exception {
+    ByteArrayOutputStream body = new ByteArrayOutputStream();
+    try (GZIPOutputStream gzip = new GZIPOutputStream(body)) {
+      gzip.write("one\ntwo\n".getBytes(UTF_8));
+    }
+    accepts(broker.http().postGzip("/mpub?topic=" + topic, body.toByteArray()));
+    assertThat(consume(topic, 2)).containsExactlyInAnyOrder("one", "two");
   }
 
   @Test

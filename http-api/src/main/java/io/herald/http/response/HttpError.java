@@ -91,6 +91,11 @@ public final class HttpError extends RuntimeException {
         503, "NOT_AVAILABLE", "this node is low on memory for clients; try again later");
   }
 
+  /** The 413 error for a body that would not fit even in an unused client memory budget. */
+  public static HttpError tooBigForMemory() {
+    return new HttpError(413, "BODY_TOO_BIG - larger than this node has memory for");
+  }
+
   /**
    * The 400 error for an invalid parameter.
    *

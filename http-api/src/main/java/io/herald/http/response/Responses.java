@@ -26,6 +26,7 @@ import java.util.Map;
  */
 public final class Responses {
   private static final HttpHeader NSQ = RawHeader.create("X-NSQ-Content-Type", "nsq; version=1.0");
+  private static final HttpHeader ENCODINGS = RawHeader.create("Accept-Encoding", "gzip, zstd");
   private static final HttpCharset UTF_8 = HttpCharsets.custom("utf-8");
   private static final ContentType JSON = openCharset("application", "json");
   private static final ContentType TEXT = openCharset("text", "plain");
@@ -94,6 +95,9 @@ public final class Responses {
 
   private static HttpResponse refusal(HttpError error, Object record) {
     HttpResponse response = json(record).withStatus(status(error.status()));
+    if (error.status() == 415) {
+      return response.addHeader(ENCODINGS);
+    }
     long seconds = error.retryAfterSeconds();
     return seconds == 0
         ? response

@@ -26,12 +26,14 @@ import io.herald.protocol.name.TopicName;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -56,12 +58,15 @@ public final class Exchange {
   /** How long a request waits for memory; shorter than the server's request-timeout. */
   private static final FiniteDuration MEMORY_WAIT_MAX = FiniteDuration.create(30, TimeUnit.SECONDS);
 
+  /** The compression ratio that is assumed for a reservation, which is typical for logs. */
+  private static final int EXPECTED_RATIO = 10;
+
   private final HttpRequest request;
   private final HttpRuntime runtime;
   private final String parameter;
   private QueryParameters query;
   private boolean bodyTaken;
-  private boolean hasReserved;
+  private HeapBudget.Reservation reservation; // null = none yet
   private boolean isHolding; // holds memory from the response queue
   private long fanOutBytes;
   private Caller caller;
@@ -200,17 +205,47 @@ public final class Exchange {
   }
 
   /**
-   * Reads a small body, and rejects a larger one with {@code tooLong}. The body is charged only
-   * while it arrives, so a route that retains it or its parsed form must use {@link #holding}.
+   * Whether the body is compressed.
+   *
+   * @throws HttpError 415 if its {@code Content-Encoding} is not supported
+   */
+  public boolean isCompressed() {
+    return ContentCoding.of(request) != ContentCoding.IDENTITY;
+  }
+
+  /**
+   * The body size for which to reserve memory: the declared length, an estimate of at most {@code
+   * bytesMax} for a compressed body, or {@code bytesMax} for a chunked one.
+   *
+   * @throws HttpError as for {@link #isCompressed}
+   */
+  public long expectedBytes(long bytesMax) {
+    long sent = contentLength().orElse(bytesMax);
+    return isCompressed() ? Math.min(bytesMax, EXPECTED_RATIO * Math.min(sent, bytesMax)) : sent;
+  }
+
+  /**
+   * Reads and decompresses a small body, and rejects a larger one with {@code tooLong}. The body is
+   * charged only while it arrives, so a route that retains it or its parsed form must use {@link
+   * #holding}.
    */
   public CompletionStage<byte[]> body(long bytesMax, HttpError tooLong) {
+    if (!isCompressed()) {
+      return bodyAsSent(bytesMax, tooLong);
+    }
+    return decompress(bytesMax, tooLong)
+        .thenApply(chunks -> chunks.stream().reduce(ByteString.emptyByteString(), ByteString::concat))
+        .thenApply(ByteString::toArrayUnsafe);
+  }
+
+  private CompletionStage<byte[]> bodyAsSent(long bytesMax, HttpError tooLong) {
     if (request.entity() instanceof HttpEntity.Strict strict) {
       bodyTaken = true;
       return strict.getData().size() > bytesMax
           ? CompletableFuture.failedStage(tooLong)
           : CompletableFuture.completedFuture(strict.getData().toArrayUnsafe());
     }
-    if (hasReserved) { // waiting for more memory while holding some could deadlock
+    if (reservation != null) { // waiting for more memory while holding some could deadlock
       return collect(bytesMax, tooLong);
     }
     long expected = Math.min(contentLength().orElse(bytesMax), bytesMax);
@@ -219,7 +254,7 @@ public final class Exchange {
 
   private CompletionStage<byte[]> collect(long bytesMax, HttpError tooLong) {
     BodyBuffer buffer = new BodyBuffer((int) Math.min(contentLength().orElse(0), bytesMax));
-    return read(chunk -> {
+    return readAsSent(chunk -> {
           if (buffer.openBytes() <= bytesMax) {
             byte[] bytes = chunk.toArrayUnsafe();
             long room = bytesMax + 1 - buffer.openBytes();
@@ -236,8 +271,56 @@ public final class Exchange {
             });
   }
 
-  /** Passes the body to the sink in chunks, each after the previous chunk's stage has completed. */
-  public CompletionStage<Done> read(Function<ByteString, CompletionStage<Done>> sink) {
+  /**
+   * Receives the whole body and then decompresses it, so that a slow client never occupies a
+   * decoder, and no part of a damaged body is used. The reservation grows with the output.
+   */
+  private CompletionStage<Queue<ByteString>> decompress(long bytesMax, HttpError tooLong) {
+    if (reservation == null) {
+      long expected = ClientMemory.ofPublish(expectedBytes(bytesMax), 1);
+      return spend(runtime.memory().publishes(), expected, place -> decompress(bytesMax, tooLong));
+    }
+    long limit = Math.min(bytesMax, runtime.memory().bytesMax() / 2); // it is held twice
+    HttpError overLimit = limit < bytesMax ? HttpError.tooBigForMemory() : tooLong;
+    long sentMax = ContentCoding.encodedBytesMax(limit);
+    if (contentLength().orElse(0) > sentMax) {
+      return CompletableFuture.failedStage(overLimit);
+    }
+    LongConsumer onGrowth =
+        bytes -> {
+          if (bytes > limit) {
+            throw overLimit;
+          }
+          if (!reservation.covers(ClientMemory.ofPublish(bytes, 1))) {
+            throw HttpError.lowOnMemory();
+          }
+        };
+    return bodyAsSent(sentMax, overLimit)
+        .thenApplyAsync(sent -> ContentCoding.of(request).decode(sent, onGrowth), runtime.decoders())
+        .whenCompleteAsync((chunks, failure) -> {}, runtime.executor()); // frees the decoder
+  }
+
+  /**
+   * Passes the body to the sink in chunks, each after the previous chunk's stage has completed. A
+   * compressed body is first decompressed completely, and rejected with {@code tooLong} if it
+   * exceeds {@code bytesMax}. The sink must enforce that limit for other bodies.
+   */
+  public CompletionStage<Done> read(
+      long bytesMax, HttpError tooLong, Function<ByteString, CompletionStage<Done>> sink) {
+    return isCompressed()
+        ? decompress(bytesMax, tooLong).thenCompose(chunks -> feed(chunks, sink))
+        : readAsSent(sink);
+  }
+
+  private CompletionStage<Done> feed(
+      Queue<ByteString> chunks, Function<ByteString, CompletionStage<Done>> sink) {
+    return chunks.isEmpty()
+        ? CompletableFuture.completedFuture(Done.getInstance())
+        : sink.apply(chunks.remove())
+            .thenComposeAsync(done -> feed(chunks, sink), runtime.executor());
+  }
+
+  private CompletionStage<Done> readAsSent(Function<ByteString, CompletionStage<Done>> sink) {
     bodyTaken = true;
     RequestEntity entity = request.entity();
     if (entity instanceof HttpEntity.Strict strict) {
@@ -293,12 +376,11 @@ public final class Exchange {
       Function<HeapBudget.Reservation, CompletionStage<T>> work) {
     Optional<HeapBudget.Reservation> reserved = request.getAttribute(BODY_MEMORY);
     if (reserved.isPresent() && line.equals(runtime.memory().publishes())) {
-      return work.apply(reserved.get());
+      return runWith(reserved.get(), work);
     }
     if (line.rejects(bytes)) {
       throw HttpError.lowOnMemory();
     }
-    hasReserved = true;
     isHolding |= bytes > ClientMemory.SMALL_BYTES && line.equals(runtime.memory().responses());
     CompletableFuture<T> answer = new CompletableFuture<>();
     AtomicBoolean isWaiting = new AtomicBoolean(true);
@@ -309,7 +391,7 @@ public final class Exchange {
                 stop -> limitWait(stop, isWaiting, answer),
                 place ->
                     isWaiting.getAndSet(false)
-                        ? work.apply(place)
+                        ? runWith(place, work)
                         : CompletableFuture.<T>failedStage(HttpError.lowOnMemory()))
             .whenComplete(
                 (done, failure) -> {
@@ -320,6 +402,12 @@ public final class Exchange {
                   }
                 });
     return answer;
+  }
+
+  private <T> CompletionStage<T> runWith(
+      HeapBudget.Reservation place, Function<HeapBudget.Reservation, CompletionStage<T>> work) {
+    reservation = place;
+    return work.apply(place);
   }
 
   /**

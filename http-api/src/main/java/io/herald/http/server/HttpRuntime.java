@@ -48,6 +48,11 @@ public record HttpRuntime(
         queryTime);
   }
 
+  /** The threads that decompress request bodies, one body at a time each. */
+  public Executor decoders() {
+    return system.classicSystem().dispatchers().lookup("herald.http-decoder");
+  }
+
   /** Whether new connections fail because the node is stopping. */
   boolean isStopping() {
     return CoordinatedShutdown.get(system).getShutdownReason().isPresent()

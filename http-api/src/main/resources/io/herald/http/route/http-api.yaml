@@ -26,6 +26,8 @@ description: |
 
   **Errors.** Herald's own endpoints return `{"code":…,"message":…}`, and their headers start with `Herald-`. Endpoints that come from NSQ or Youzan's NSQ keep the form `{"message":CODE}`. Any endpoint may return 400 for an invalid request, 401 or 403 if authentication is enabled, 503 if nothing was changed and the request can be retried, or 504 if the outcome is unknown.
 
+  **Compressed requests.** Every endpoint that takes a body accepts `Content-Encoding: gzip` or `zstd`. Size limits apply to the decompressed body. A truncated or corrupt body gets 400 `BAD_ENCODING`, and any other encoding gets 415 `UNSUPPORTED_ENCODING` with an `Accept-Encoding` header.
+
   **Unknown parameters.** Herald's own endpoints reject them with 400. The others ignore them, as NSQ does, unless they resemble one of Herald's parameters.
 
   **All nodes.** Some operations accept `cluster=true`. The node then forwards the request to every node that is concerned, or only to `node=HOST:PORT`, and returns `{"answers":{NODE:RESPONSE},"problems":[NodeError]}`. The status is 207 if there are problems, and errors always have Herald's form. Because the response type differs, these variants are described separately, at `/openapi.json?scope=cluster`.
@@ -142,6 +144,7 @@ nsqd:
       ext?: string Message headers as a JSON object, as in Youzan's NSQ. Request headers named `X-Nsqext-NAME` also become message headers.
     headers:
       Idempotency-Key?: Key The same as `once`.
+      Content-Encoding?: &encoding enum(gzip,zstd,identity) The compression of the body. Messages are stored and delivered decompressed.
       traceparent?: string W3C trace context, which becomes a message header.
       tracestate?: string W3C trace state, which becomes a message header.
     body:
@@ -152,8 +155,9 @@ nsqd:
       Herald-Message-Id?: MessageId The ID of the message, or of the first one in a batch.
       Herald-Duplicate?: enum(true) Present if the deduplication key was already known.
     errors:
-      400: MISSING_ARG_TOPIC INVALID_TOPIC MSG_EMPTY INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST
+      400: MISSING_ARG_TOPIC INVALID_TOPIC MSG_EMPTY INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING
       413: MSG_TOO_BIG BODY_TOO_BIG
+      415: UNSUPPORTED_ENCODING
   POST /mpub:
     id: publishBatch
     tag: Publishing
@@ -166,6 +170,7 @@ nsqd:
       binary?: boolean=false Whether the body has the binary format.
     headers:
       Idempotency-Key?: Key The same as `once`.
+      Content-Encoding?: *encoding
     body:
       text/plain: string One message per line.
       application/octet-stream: binary With `binary=true`, a 4-byte count, and then each message after its 4-byte size.
@@ -174,8 +179,9 @@ nsqd:
     errorHeaders:
       Herald-Published?: int64 The number of messages that were stored before the error.
     errors:
-      400: MISSING_ARG_TOPIC INVALID_TOPIC INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST
+      400: MISSING_ARG_TOPIC INVALID_TOPIC INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING
       413: MSG_TOO_BIG BODY_TOO_BIG BAD_BODY BAD_MESSAGE
+      415: UNSUPPORTED_ENCODING
   POST /pub_ext:
     <<: *pub
     id: publishExt
