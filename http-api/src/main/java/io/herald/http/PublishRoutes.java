@@ -42,6 +42,12 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private static final String OK = "OK";
   private static final String IDEMPOTENCY_KEY = "idempotency-key";
 
+  /**
+   * The message size that the reservation for an /mpub assumes, which is a short log line. A
+   * reservation cannot grow while other requests wait, so too small a one would mean 503.
+   */
+  private static final int EXPECTED_MESSAGE_BYTES = 64;
+
   private static final Set<String> TRACE = Set.of(FastPath.TRACEPARENT, "tracestate");
 
   CompletionStage<HttpResponse> pub(Exchange exchange) {
@@ -53,6 +59,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     return spend(
         exchange,
         bytes,
+        1,
         reservation ->
             exchange
                 .body(limits.maxMsgSize(), tooBig)
@@ -68,11 +75,13 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private CompletionStage<HttpResponse> spend(
       Exchange exchange,
       long bodyBytes,
+      long messages,
       Function<HeapBudget.Reservation, CompletionStage<HttpResponse>> work) {
     if (bodyBytes > runtime.memory().bytesMax()) {
       throw HttpError.tooBigForMemory();
     }
-    return exchange.spend(runtime.memory().publishes(), ClientMemory.ofPublish(bodyBytes, 1), work);
+    return exchange.spend(
+        runtime.memory().publishes(), ClientMemory.ofPublish(bodyBytes, messages), work);
   }
 
   private CompletionStage<Published> publish(Exchange exchange, byte[] body) {
@@ -187,6 +196,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     return spend(
         exchange,
         held,
+        held / EXPECTED_MESSAGE_BYTES,
         reservation -> {
           MessageIntake intake =
               new MessageIntake(topic, options, splitter(binary, held), reservation);

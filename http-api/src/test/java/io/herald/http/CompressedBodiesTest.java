@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdOutputStream;
+import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.testkit.Await;
 import java.io.ByteArrayOutputStream;
@@ -15,6 +17,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -184,6 +187,29 @@ class CompressedBodiesTest {
       expect(probe.send("POST", PUB, body, gzip), 200, "OK");
       assertThat(narrow.broker.publishes).hasSize(1);
       Await.until("the memory is released", () -> narrow.runtime.memory().bytes() == 0);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"gzip", "identity"})
+  void batchesOfLogLinesTakeTurnsWhenMemoryIsShort(String coding) throws Exception {
+    StringBuilder lines = new StringBuilder();
+    new Random(1).longs(2000).forEach(n -> lines.append(n).append(" x".repeat(40)).append('\n'));
+    byte[] body = encode(coding, bytes(lines.toString()));
+    try (TestNode narrow = TestNode.narrow("")) {
+      ClientMemory memory = narrow.runtime.memory();
+      memory.budget().add(memory.bytesMax());
+      FutureTask<Reply> first =
+          new FutureTask<>(
+              () -> narrow.probe().send("POST", MPUB, body, "Content-Encoding: " + coding));
+      new Thread(first).start();
+      Await.until("the request waits", () -> memory.publishes().waiting() == 1);
+      HeapBudget.Reservation second = memory.publishes().enter(memory.bytesMax(), () -> {});
+
+      memory.budget().add(-memory.bytesMax());
+
+      expect(first.get(), 200, "OK");
+      second.close();
     }
   }
 

@@ -58,8 +58,11 @@ public final class Exchange {
   /** How long a request waits for memory; shorter than the server's request-timeout. */
   private static final FiniteDuration MEMORY_WAIT_MAX = FiniteDuration.create(30, TimeUnit.SECONDS);
 
-  /** The compression ratio that is assumed for a reservation, which is typical for logs. */
-  private static final int EXPECTED_RATIO = 10;
+  /**
+   * The compression ratio that a reservation assumes. It is about twice that of typical logs,
+   * because a reservation cannot grow while other requests wait.
+   */
+  private static final int EXPECTED_RATIO = 20;
 
   private final HttpRequest request;
   private final HttpRuntime runtime;
@@ -234,7 +237,8 @@ public final class Exchange {
       return bodyAsSent(bytesMax, tooLong);
     }
     return decompress(bytesMax, tooLong)
-        .thenApply(chunks -> chunks.stream().reduce(ByteString.emptyByteString(), ByteString::concat))
+        .thenApply(
+            chunks -> chunks.stream().reduce(ByteString.emptyByteString(), ByteString::concat))
         .thenApply(ByteString::toArrayUnsafe);
   }
 
@@ -254,14 +258,15 @@ public final class Exchange {
 
   private CompletionStage<byte[]> collect(long bytesMax, HttpError tooLong) {
     BodyBuffer buffer = new BodyBuffer((int) Math.min(contentLength().orElse(0), bytesMax));
-    return readAsSent(chunk -> {
-          if (buffer.openBytes() <= bytesMax) {
-            byte[] bytes = chunk.toArrayUnsafe();
-            long room = bytesMax + 1 - buffer.openBytes();
-            buffer.append(bytes, 0, (int) Math.min(bytes.length, room));
-          }
-          return CompletableFuture.completedFuture(Done.getInstance());
-        })
+    return readAsSent(
+            chunk -> {
+              if (buffer.openBytes() <= bytesMax) {
+                byte[] bytes = chunk.toArrayUnsafe();
+                long room = bytesMax + 1 - buffer.openBytes();
+                buffer.append(bytes, 0, (int) Math.min(bytes.length, room));
+              }
+              return CompletableFuture.completedFuture(Done.getInstance());
+            })
         .thenApply(
             done -> {
               if (buffer.openBytes() > bytesMax) {
@@ -296,7 +301,8 @@ public final class Exchange {
           }
         };
     return bodyAsSent(sentMax, overLimit)
-        .thenApplyAsync(sent -> ContentCoding.of(request).decode(sent, onGrowth), runtime.decoders())
+        .thenApplyAsync(
+            sent -> ContentCoding.of(request).decode(sent, onGrowth), runtime.decoders())
         .whenCompleteAsync((chunks, failure) -> {}, runtime.executor()); // frees the decoder
   }
 
