@@ -10,6 +10,7 @@ import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.PersistencePlugins;
+import io.herald.persistence.SealedSegments;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
@@ -50,6 +51,7 @@ final class EmbeddedNodeStore implements NodeStore {
   @Override
   public BrokerStore open(ActorSystem<?> system) {
     store = EmbeddedStore.of(system);
+    SealedSegments.compress(store);
     // This node owns everything in its data directory, which is locked.
     return forBroker(system, store, SoleLeader.INSTANCE, Optional.empty());
   }

@@ -13,6 +13,7 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
+import io.herald.persistence.SealedSegments;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
@@ -162,6 +163,7 @@ final class ReplicatedNodeStore implements NodeStore {
     store = EmbeddedStore.of(system);
     system.classicSystem().registerOnTermination(this::close); // before the store closes
     replicas.start(store);
+    SealedSegments.compress(store);
   }
 
   @Override

@@ -19,6 +19,7 @@ public record TopicSettings(
     WhenFull whenFull,
     Duration ttl,
     int traceOneIn,
+    Codec compression,
     int publishRate,
     long publishByteRate,
     LimitBy publishLimitBy,
@@ -70,6 +71,12 @@ public record TopicSettings(
           .describedAs(
               "Record the timeline of one in this many messages, in every channel; 1 ="
                   + " all, 0 = none.");
+
+  static final Setting<Codec> COMPRESSION =
+      Setting.of("compression", ValueType.words(Codec.class), Codec.ZSTD)
+          .describedAs(
+              "How sealed segments are compressed on disk: zstd or none. Cassandra ignores this"
+                  + " setting and compresses by itself.");
 
   static final Setting<Integer> PUBLISH_RATE =
       Setting.of("publish-rate", ValueType.COUNT, 0)
@@ -135,6 +142,7 @@ public record TopicSettings(
         WHEN_FULL.valueIn(values),
         TTL.valueIn(values),
         TRACE_ONE_IN.valueIn(values),
+        COMPRESSION.valueIn(values),
         PUBLISH_RATE.valueIn(values),
         PUBLISH_BYTE_RATE.valueIn(values),
         PUBLISH_LIMIT_BY.valueIn(values),
@@ -158,6 +166,12 @@ public record TopicSettings(
     REFUSE,
     /** The messages are stored at low priority. */
     OVERFLOW
+  }
+
+  /** How sealed segments are compressed. */
+  public enum Codec {
+    ZSTD,
+    NONE
   }
 
   /** What happens when a partition reaches limit-bytes. */

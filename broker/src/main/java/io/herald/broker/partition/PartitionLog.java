@@ -119,6 +119,7 @@ final class PartitionLog {
   private long sealedBytes;
   private long oldestOffset; // first offset of the oldest segment
   private long droppedTo;
+  private boolean isUncompressed; // the topic's setting, which the manifest repeats
 
   private String segmentId; // the persistence ID of the open segment; null after a purge
   private ActorRef<LogSegment.Write> segmentActor; // with a writer, null once it has recovered
@@ -189,6 +190,7 @@ final class PartitionLog {
   void configure(TopicSettings topic) {
     Retention retention = Retention.of(shared.store(), topic);
     cleaner.configure(retention);
+    isUncompressed = topic.compression() == TopicSettings.Codec.NONE;
     nodeSegmentBytes = Math.min(shared.store().segmentBytes(), reserve.segmentBytesMax());
     segmentBytesMax = retention.segmentBytesMax(nodeSegmentBytes);
     limitBytes = retention.limit().bytes() > 0 ? retention.limit().bytes() : Long.MAX_VALUE;
@@ -649,7 +651,7 @@ final class PartitionLog {
   /** Closes the current segment and opens the next one; appends wait in the meantime. */
   void roll() {
     isDown = true;
-    List<ManifestEvent> events = new ArrayList<>();
+    List<ManifestEvent> events = new ArrayList<>(compressionChange());
     events.add(
         new ManifestEvent.SegmentSealed(
             tail, segmentState.bytes(), NodeClock.millis() - idleMillis(), segmentState.index()));
@@ -666,6 +668,13 @@ final class PartitionLog {
       events.add(new ManifestEvent.PublishKeysKept(keys));
     }
     manifest.persist(events, this::nextSegment, () -> rollFailed = true);
+  }
+
+  /** The event that brings the manifest's compression setting up to date, if it is needed. */
+  private List<ManifestEvent> compressionChange() {
+    return manifest.state().isUncompressed() == isUncompressed
+        ? List.of()
+        : List.of(new ManifestEvent.CompressionChanged(isUncompressed));
   }
 
   private void nextSegment() {
@@ -742,6 +751,9 @@ final class PartitionLog {
     countKeys();
     if (isEphemeral || isDown) {
       return;
+    }
+    if (!manifest.isWriting() && !compressionChange().isEmpty()) {
+      manifest.persist(compressionChange(), () -> {}, () -> {}); // retried next time
     }
     cleaner.clean(finishedTo, dropped);
     manifest.state().replaced().stream()

@@ -33,7 +33,8 @@ class RetentionTest {
           List.of(),
           0,
           Restores.NONE,
-          0);
+          0,
+          false);
 
   private static Retention retention(long ageMillis, long bytesMax, long limitBytes) {
     Retention.Limit limit = new Retention.Limit("limit-bytes", limitBytes, false);

@@ -88,7 +88,8 @@ public final class Checkpoint implements AutoCloseable {
               EventLog.View view = log.view(); // after the snapshots, which must not be ahead of it
               log.writeBack();
               for (LogFile file : view.files()) {
-                long bytes = view.isLast(file) ? view.end() : Files.size(file.path());
+                boolean isGrowing = view.isLast(file) && !file.isCompressed();
+                long bytes = isGrowing ? view.end() : Files.size(file.path());
                 parts.add(link(file.path(), bytes));
               }
               addOther(directory.resolve(DeletionMark.FILE), parts);

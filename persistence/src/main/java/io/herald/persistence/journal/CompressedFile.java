@@ -199,7 +199,9 @@ final class CompressedFile implements Storage.File {
 
   @Override
   public void truncate(long bytes) throws IOException {
-    throw new IOException("a compressed log file cannot be truncated");
+    if (bytes < bytes()) { // rolling back a write to the next file truncates this one at its end
+      throw new IOException("a compressed log file cannot be truncated");
+    }
   }
 
   @Override

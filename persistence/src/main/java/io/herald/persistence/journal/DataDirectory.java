@@ -26,11 +26,12 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  *   DIR/lock                            held by FileChannel.tryLock; contains the owner's PID as text
- *   DIR/format                          the data format version, {@value #FORMAT}, as text
+ *   DIR/format                          the data format version, at most {@value #FORMAT}, as text
  *   DIR/restoring                       exists during a {@link Restore} and blocks startup
  *   DIR/restored                        its mtime is the time of the last restore; see {@link RestoreMark}
  *   DIR/clean                           exists after a clean shutdown; see {@link CleanMark}
  *   DIR/journal/NAME/FIRST.log .idx     events, see {@link LogFile}; NAME: see {@link EscapedName}
+ *   DIR/journal/NAME/FIRST.skip         marks FIRST.log as incompressible; see {@link LogCompression}
  *   DIR/journal/NAME/deleted            the highest deleted sequence number
  *   DIR/commit/NR.commit                the write-ahead log shared by all IDs, see {@link CommitLog}
  *   DIR/snapshots/NAME/SEQNR-TIME.snap  snapshots
@@ -42,7 +43,13 @@ public final class DataDirectory implements AutoCloseable {
    * The data format. It changes when a release can no longer read the data of the previous one. New
    * events and new components do not change it; see {@link io.herald.persistence.RecordSerializer}.
    */
-  static final int FORMAT = 1;
+  static final int FORMAT = 2;
+
+  /**
+   * The format of a directory until its first log file is compressed. A release that knows only
+   * this format would truncate a compressed file as a torn write.
+   */
+  static final int UNCOMPRESSED_FORMAT = 1;
 
   private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
 
@@ -187,7 +194,13 @@ public final class DataDirectory implements AutoCloseable {
       throw DataDirectoryException.partlyRestored(path);
     }
     Optional<String> format = format();
-    if (hasData() && !format.equals(Optional.of(Integer.toString(FORMAT)))) {
+    boolean mayBeCompressed = format.equals(Optional.of(Integer.toString(FORMAT)));
+    if (mayBeCompressed && FrameCodec.failure().isPresent()) {
+      unlock(); // otherwise every compressed file would look damaged
+      throw DataDirectoryException.compressed(path, FrameCodec.failure().get());
+    }
+    boolean isUncompressed = format.equals(Optional.of(Integer.toString(UNCOMPRESSED_FORMAT)));
+    if (hasData() && !mayBeCompressed && !isUncompressed) {
       unlock();
       throw DataDirectoryException.ofAnotherFormat(
           path,
@@ -221,7 +234,7 @@ public final class DataDirectory implements AutoCloseable {
   /** Makes the directory and its format file durable before any data is written. */
   void writeFormat(Storage storage) throws IOException {
     if (!hasData()) { // otherwise it was checked when the directory was opened
-      declareFormat(storage);
+      declareFormat(storage, UNCOMPRESSED_FORMAT);
     }
   }
 
@@ -229,9 +242,17 @@ public final class DataDirectory implements AutoCloseable {
    * Writes the format file for data restored from a backup. No node can start on the directory
    * until this file exists.
    */
-  void declareFormat(Storage storage) throws IOException {
+  void declareFormat(Storage storage, int format) throws IOException {
     makeNameDurable(storage);
     try (Storage.File file = storage.create(formatFile())) {
+      file.writeFully(StandardCharsets.US_ASCII.encode(format + "\n"), 0);
+      file.force();
+    }
+  }
+
+  /** Durably raises the format. Overwrites one digit, which is atomic and needs no space. */
+  void allowCompressedFiles(Storage storage) throws IOException {
+    try (Storage.File file = storage.open(formatFile())) {
       file.writeFully(StandardCharsets.US_ASCII.encode(FORMAT + "\n"), 0);
       file.force();
     }

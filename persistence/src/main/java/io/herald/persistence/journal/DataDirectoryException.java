@@ -25,6 +25,11 @@ public final class DataDirectoryException extends IllegalStateException {
             + " is incomplete: herald restore was interrupted. Run it again");
   }
 
+  static DataDirectoryException compressed(Path directory, String reason) {
+    return new DataDirectoryException(
+        "data directory " + directory + " has compressed segments, but this process " + reason);
+  }
+
   /**
    * The directory was written by another release.
    *
@@ -32,8 +37,8 @@ public final class DataDirectoryException extends IllegalStateException {
    */
   static DataDirectoryException ofAnotherFormat(Path directory, String found) {
     return new DataDirectoryException(
-        ("data directory %s has %s, but this release reads format %d: start with an empty --data-path,"
-                + " or with the release that wrote it")
-            .formatted(directory, found, DataDirectory.FORMAT));
+        ("data directory %s has %s, but this release reads formats %d and %d: start with an empty"
+                + " --data-path, or with the release that wrote it")
+            .formatted(directory, found, DataDirectory.UNCOMPRESSED_FORMAT, DataDirectory.FORMAT));
   }
 }

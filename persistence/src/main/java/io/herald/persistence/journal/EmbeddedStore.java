@@ -81,6 +81,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             damaged,
             monitor,
             new BackgroundSync(monitor, settings, commitLog::writeBack),
+            new Compressor(this, storage),
             isReplicated);
     boolean isPower = durability == Durability.POWER;
     this.stages =
@@ -143,6 +144,11 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   /** Damage found since the store was opened, oldest first, at most 1000. */
   public List<RepairReport> repairReports() {
     return context.repairs().all();
+  }
+
+  /** The compressor of this store, which is idle until it is started. */
+  public Compressor compression() {
+    return context.compressor();
   }
 
   /** Makes everything that has been written durable. */
@@ -416,6 +422,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                         if (error == null) {
                           damaged.remove(id);
                           context.repairs().deleted(id);
+                          context.compressor().changed(id);
                           purged.complete(done);
                         } else {
                           purged.completeExceptionally(unwrap(error));
@@ -525,6 +532,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
     closed = true;
     commitLog.stopRetrying();
+    context.compressor().close();
     stages.values().forEach(CommitStage::close);
     boolean isClean = commitLog.close();
     Set<String> synced = new HashSet<>(context.before().clean());

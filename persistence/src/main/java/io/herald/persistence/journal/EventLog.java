@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -51,7 +52,7 @@ final class EventLog {
 
   /**
    * @param recovered the files and sequence numbers found by {@link LogRecovery}; appends go to the
-   *     last file
+   *     last file unless it is sealed
    */
   EventLog(Context context, String persistenceId, Path directory, View recovered) {
     this.context = context;
@@ -62,7 +63,8 @@ final class EventLog {
     this.files = recovered.files();
     this.view = recovered;
     this.writtenSequenceNr = recovered.highestSequenceNr();
-    this.active = files.isEmpty() ? null : files.get(files.size() - 1);
+    LogFile newest = files.isEmpty() ? null : files.get(files.size() - 1);
+    this.active = newest == null || newest.isSealed() ? null : newest;
     this.directoryDurable = active != null && active.isNameDurable();
   }
 
@@ -353,6 +355,65 @@ final class EventLog {
     active = null;
   }
 
+  /**
+   * Makes the current files immutable and durable, and returns them. The next append starts a new
+   * file.
+   *
+   * @throws IOException if a write is in progress, or the disk fails
+   */
+  List<LogFile> sealAll() throws IOException {
+    synchronized (deletion) {
+      List<LogFile> sealed;
+      synchronized (this) {
+        if (closed || writtenSequenceNr != view.highestSequenceNr()) {
+          throw new IOException("the log is being written or deleted");
+        }
+        undoPending();
+        // The successor of a file without records would have the same name.
+        if (active != null && active.end() > LogFile.HEADER_BYTES) {
+          notingDamage(this::seal);
+        }
+        sealed = files;
+      }
+      for (LogFile file : sealed) {
+        notingDamage(() -> force(file));
+      }
+      return sealed;
+    }
+  }
+
+  /** Runs an fsync whose failure the {@link BackgroundSync} would not see. */
+  private void notingDamage(FileTask fsync) throws IOException {
+    try {
+      fsync.run();
+    } catch (IOException e) {
+      noteDamage(e);
+      throw e;
+    }
+  }
+
+  /**
+   * Renames a durable {@link CompressedFile} over its sealed and durable original. Readers that
+   * have the original open finish with it, and backups keep their hard links to it.
+   *
+   * @return false if the original has been deleted
+   */
+  boolean replace(LogFile file, Path compressed) throws IOException {
+    synchronized (deletion) {
+      if (purged || file.isDiscarded()) {
+        return false;
+      }
+      Files.move(compressed, file.path(), StandardCopyOption.ATOMIC_MOVE);
+      file.markCompressed();
+      file.index().releaseMemory();
+      context.handles().forget(file.path());
+      Files.deleteIfExists(file.indexPath());
+      context.storage().syncDirectory(directory);
+    }
+    context.storage().syncDirectory(compressed.getParent());
+    return true;
+  }
+
   private void indexRecords(LogFile file, LogRecord.Batch batch) {
     long position = file.end();
     for (List<LogRecord> write : batch.writes()) {
@@ -468,7 +529,8 @@ final class EventLog {
     long position = file.durableTo();
     var chunk = ByteBuffer.allocate((int) Math.min(WriteBuffer.BYTES, end - position));
     try (FileHandles.Lease lease = context.handles().open(file.path())) {
-      while (position < end) {
+      // A compressed file was durable before it got its name.
+      while (position < end && !(lease.file() instanceof CompressedFile)) {
         chunk.clear().limit((int) Math.min(chunk.capacity(), end - position));
         if (lease.file().readFully(chunk, position) == 0) {
           throw new EOFException(file.path() + " ends at " + position + ", not at " + end);
@@ -522,6 +584,7 @@ final class EventLog {
     }
     view = new View(visible, mark.end(), mark.sequenceNr(), old.deletedTo());
     context.monitor().succeeded();
+    context.compressor().written(persistenceId, !old.isLast(mark.file()));
   }
 
   boolean isClosed() {
@@ -703,5 +766,6 @@ final class EventLog {
       DamagedLogs damaged,
       StoreMonitor monitor,
       BackgroundSync sync,
+      Compressor compressor,
       boolean isReplicated) {}
 }

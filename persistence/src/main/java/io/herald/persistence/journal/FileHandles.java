@@ -11,7 +11,7 @@ import java.util.Map;
 /**
  * An LRU cache of at most {@code openFilesMax} open files, which bounds the number of file
  * descriptors even with thousands of persistence IDs. Only idle handles are evicted, and an evicted
- * file is reopened on next use.
+ * file is reopened on next use. A compressed file is opened as a {@link CompressedFile}.
  */
 final class FileHandles implements AutoCloseable {
   private final Storage storage;
@@ -150,7 +150,7 @@ final class FileHandles implements AutoCloseable {
 
     synchronized Storage.File file(Storage storage, boolean create) throws IOException {
       if (file == null) {
-        file = create ? storage.create(path) : storage.open(path);
+        file = create ? storage.create(path) : CompressedFile.original(storage.open(path));
       }
       return file;
     }

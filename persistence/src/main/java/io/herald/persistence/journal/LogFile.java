@@ -23,6 +23,8 @@ import java.util.stream.Stream;
  * 12  incarnation 4  a random number
  * 16  records, see {@link LogRecord}
  * </pre>
+ *
+ * <p>A sealed file may be replaced by a {@link CompressedFile} of the same name.
  */
 final class LogFile {
   static final int HEADER_BYTES = 16;
@@ -49,6 +51,7 @@ final class LogFile {
   private volatile boolean nameDurable;
   private volatile boolean mustBeRewritten;
   private volatile boolean discarded;
+  private volatile boolean compressed;
 
   LogFile(String persistenceId, Path directory, long firstSequenceNr, int indexIntervalBytes) {
     this.path = directory.resolve(name(firstSequenceNr));
@@ -132,9 +135,13 @@ final class LogFile {
   }
 
   Path indexPath() {
+    return sibling(path, SparseIndex.SUFFIX);
+  }
+
+  /** The path of a log file with another suffix. */
+  static Path sibling(Path path, String suffix) {
     String name = path.getFileName().toString();
-    return path.resolveSibling(
-        name.substring(0, name.length() - SUFFIX.length()) + SparseIndex.SUFFIX);
+    return path.resolveSibling(name.substring(0, name.length() - SUFFIX.length()) + suffix);
   }
 
   SparseIndex index() {
@@ -234,6 +241,15 @@ final class LogFile {
 
   void markDiscarded() {
     discarded = true;
+  }
+
+  /** Whether this is a {@link CompressedFile}. After recovery, known only for the newest file. */
+  boolean isCompressed() {
+    return compressed;
+  }
+
+  void markCompressed() {
+    compressed = true;
   }
 
   /** True once the directory entry has been forced to disk. */

@@ -105,6 +105,9 @@ final class LogReader {
     }
     try (FileHandles.Lease lease = context.handles().open(file.path())) {
       Storage.File target = lease.file();
+      if (target instanceof CompressedFile compressed) {
+        return compressed.floor(sequenceNr);
+      }
       var index = newIndex();
       if (index.load(context.storage(), file.indexPath())) {
         LogFile.SparseIndex.Entry entry = index.floor(sequenceNr);
@@ -156,6 +159,9 @@ final class LogReader {
       long limit = isNewest ? view.end() : lease.file().bytes();
       if (position < limit) {
         scan(lease.file(), limit, sink);
+      }
+      if (lease.file() instanceof CompressedFile compressed && compressed.hasDamagedCopy()) {
+        report(RepairReport.corruptIndex(log.persistenceId(), file.path()));
       }
       if (position < limit) {
         return !isDone();

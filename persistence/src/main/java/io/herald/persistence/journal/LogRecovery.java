@@ -145,6 +145,9 @@ record LogRecovery(
     long recover() throws IOException {
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
         Storage.File target = lease.file();
+        if (target instanceof CompressedFile compressed) {
+          return adopt(compressed);
+        }
         long bytes = target.bytes();
         keptEnd = LogFile.HEADER_BYTES;
         keptSequenceNr = file.firstSequenceNr() - 1;
@@ -174,6 +177,16 @@ record LogRecovery(
         file.markDurable(wasClosedCleanly ? keptEnd : durableTo, file.truncations());
         return keptSequenceNr;
       }
+    }
+
+    /** A compressed file has no torn tail, so any damage in it is left for readers to report. */
+    private long adopt(CompressedFile compressed) {
+      file.markCompressed();
+      file.seal();
+      file.index().releaseMemory();
+      file.end(compressed.bytes());
+      file.markDurable(compressed.bytes(), file.truncations());
+      return compressed.summary().lastSequenceNr();
     }
 
     private void fillIsolated(Storage.File target) throws IOException {

@@ -39,7 +39,9 @@ public record RepairReport(
     MISSING_FILE,
     /** A file is shorter than the data that was written to it. */
     MISSING_BYTES,
-    /** The header of a file is damaged; its records are still read. */
+    /**
+     * The header of a file or the index of a compressed file is damaged; records are still read.
+     */
     CORRUPT_FILE_HEADER,
     /** The deletion marker is unreadable, so deleted events whose file still exists reappear. */
     CORRUPT_DELETION_MARK,
@@ -66,6 +68,11 @@ public record RepairReport(
     long bytes = scanner.nextPosition() - at;
     return new RepairReport(
         Kind.CORRUPT_RECORD, persistenceId, file, at, bytes, from, Math.max(from, to));
+  }
+
+  /** Reports damage to a part of a {@link CompressedFile} that is stored twice. */
+  static RepairReport corruptIndex(String persistenceId, Path file) {
+    return new RepairReport(Kind.CORRUPT_FILE_HEADER, persistenceId, file, 0, 0, 0, 0);
   }
 
   static RepairReport corruptDeletionMark(String persistenceId, Path directory) {

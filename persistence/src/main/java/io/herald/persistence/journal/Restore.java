@@ -89,7 +89,7 @@ public final class Restore {
         deleteData(data);
         new Restore(data.path()).run(backup, progress);
         DISK.syncDirectory(Files.write(data.path().resolve(RestoreMark.FILE), new byte[0]));
-        data.declareFormat(DISK);
+        data.declareFormat(DISK, DataDirectory.FORMAT);
         DISK.syncDirectory(data.path());
         Files.delete(mark);
         DISK.syncDirectory(data.path());
@@ -159,7 +159,7 @@ public final class Restore {
         throw new IOException("this is not a Herald backup");
       }
       int format = in.readInt();
-      if (format != DataDirectory.FORMAT) {
+      if (format != DataDirectory.FORMAT && format != DataDirectory.UNCOMPRESSED_FORMAT) {
         throw new IOException(
             ("the backup has data format %d, but this release reads %d: use the release"
                     + " that created it")

@@ -2,7 +2,6 @@ package io.herald.persistence.journal;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -154,14 +153,9 @@ public final class StoreCheck {
   }
 
   private static void show(Contents contents, String persistenceId, RecordScanner scanner) {
-    LogRecord.Header header = scanner.header();
-    ByteBuffer body = scanner.body();
-    byte[] manifest = new byte[header.manifestBytes()];
-    body.get(manifest);
-    byte[] payload = new byte[header.payloadBytes()];
-    body.position(body.limit() - payload.length).get(payload);
+    var stored = RecordFollower.Stored.of(scanner.header(), scanner.body());
     contents.read(
-        persistenceId, header.sequenceNr(), new String(manifest, StandardCharsets.UTF_8), payload);
+        persistenceId, scanner.header().sequenceNr(), stored.manifest(), stored.payload().array());
   }
 
   private void countWaiting() throws IOException {
@@ -239,10 +233,14 @@ public final class StoreCheck {
      * @param nextFirst the first sequence number of the next file; 0 = there is none
      */
     private void check(LogFile file, long nextFirst) throws IOException {
-      try (Storage.File source = storage.open(file.path())) {
+      try (Storage.File source = CompressedFile.original(storage.open(file.path()))) {
         long size = source.bytes();
         files++;
-        bytes += size;
+        bytes += Files.size(file.path());
+        if (source instanceof CompressedFile compressed) {
+          check(file, compressed, nextFirst);
+          return;
+        }
         if (LogFile.incarnationOf(source).isEmpty() && size > LogFile.HEADER_BYTES) {
           int header = LogFile.HEADER_BYTES;
           reportIn(RepairReport.Kind.CORRUPT_FILE_HEADER, file, 0, header, 0, 0);
@@ -252,6 +250,15 @@ public final class StoreCheck {
         }
         scan(file, source, size, nextFirst);
       }
+    }
+
+    private void check(LogFile file, CompressedFile source, long nextFirst) throws IOException {
+      source.checkCopies();
+      if (source.hasDamagedCopy()) {
+        report(RepairReport.corruptIndex(persistenceId, file.path()));
+      }
+      long next = nextFirst == 0 ? source.summary().lastSequenceNr() + 1 : nextFirst;
+      scan(file, source, source.bytes(), next); // never a torn tail
     }
 
     private void scan(LogFile file, Storage.File source, long size, long nextFirst)

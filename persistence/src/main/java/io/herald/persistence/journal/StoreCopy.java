@@ -75,10 +75,15 @@ public final class StoreCopy {
     this.pageBytes = pageBytes;
   }
 
-  /** The total file size of the given logs, in bytes. */
+  /** The approximate size of the given logs before compression, as they are copied, in bytes. */
   public static long bytes(EmbeddedStore store, Collection<String> ids) throws IOException {
     long sum = 0;
     for (String id : ids) {
+      Optional<LogCompression.Size> sealed = store.compression().size(id);
+      if (sealed.isPresent()) {
+        sum += sealed.get().originalBytes();
+        continue;
+      }
       Path log = store.dataDirectory().journal().resolve(EscapedName.of(id));
       try (Stream<Path> files = Files.list(log)) {
         sum += files.mapToLong(file -> file.toFile().length()).sum();

@@ -31,6 +31,9 @@
  * <p>After a failed fsync, Linux marks the pages as clean. Each LogFile therefore tracks its
  * durable length, and EventLog rewrites everything after it before the next fsync counts.
  *
+ * <p>The {@link io.herald.persistence.journal.Compressor} replaces sealed log files with
+ * CompressedFiles, which FileHandles presents with their original bytes and positions.
+ *
  * <p>A backup consists of hard links and file lengths. For consistency, it captures cursors first,
  * then each manifest with its segments, then topics.
  */

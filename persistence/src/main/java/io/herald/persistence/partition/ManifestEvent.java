@@ -93,6 +93,12 @@ public sealed interface ManifestEvent {
    */
   record MessagesHeld(long offset) implements ManifestEvent {}
 
+  /**
+   * The topic's {@code compression} setting changed. It is repeated here for the partition's
+   * replicas, which may not have a replica of the topic.
+   */
+  record CompressionChanged(boolean isUncompressed) implements ManifestEvent {}
+
   /** Messages are passed to the channels as they arrive. */
   enum MessagesReleased implements ManifestEvent {
     INSTANCE

@@ -35,6 +35,7 @@ import java.util.function.UnaryOperator;
  *     the target of a compaction that may still complete, and must be retained
  * @param everSealedBytes total size of all segments ever sealed, including deleted ones
  * @param revision the topic revision at which a channel was last opened or closed; 0 if unknown
+ * @param isUncompressed whether the topic has {@code compression=none}
  */
 public record ManifestState(
     long firstOffset,
@@ -46,11 +47,12 @@ public record ManifestState(
     List<Segment> replaced,
     long everSealedBytes,
     Restores restores,
-    long revision) {
+    long revision,
+    boolean isUncompressed) {
 
   public static final ManifestState EMPTY =
       new ManifestState(
-          -1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE, 0);
+          -1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE, 0, false);
 
   /**
    * The number of newest segments that keep their full index, which takes 4 KiB of heap for 64 MiB.
@@ -125,7 +127,8 @@ public record ManifestState(
           replaced,
           everSealedBytes,
           restores,
-          revision);
+          revision,
+          isUncompressed);
     }
     if (event instanceof ManifestEvent.PartitionRestored restored) {
       Restores all = restores.with(restored);
@@ -139,7 +142,8 @@ public record ManifestState(
           replaced,
           everSealedBytes,
           all,
-          0); // the topic may have been restored to an earlier revision
+          0, // the topic may have been restored to an earlier revision
+          isUncompressed);
     }
     if (event instanceof SegmentOpened opened) {
       List<Segment> more = new ArrayList<>(segments);
@@ -157,7 +161,8 @@ public record ManifestState(
           replaced,
           everSealedBytes + sealed.bytes(),
           restores,
-          revision);
+          revision,
+          isUncompressed);
     }
     if (event instanceof PublishKeysKept kept) {
       return new ManifestState(
@@ -170,7 +175,8 @@ public record ManifestState(
           replaced,
           everSealedBytes,
           restores,
-          revision);
+          revision,
+          isUncompressed);
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
@@ -209,7 +215,8 @@ public record ManifestState(
           replaced,
           everSealedBytes,
           restores,
-          revision);
+          revision,
+          isUncompressed);
     }
     if (event == MessagesReleased.INSTANCE) {
       return new ManifestState(
@@ -222,7 +229,8 @@ public record ManifestState(
           replaced,
           everSealedBytes,
           restores,
-          revision);
+          revision,
+          isUncompressed);
     }
     if (event instanceof MessagesDropped dropped) {
       long upTo = Math.max(droppedTo, dropped.upTo());
@@ -236,9 +244,28 @@ public record ManifestState(
           replaced,
           everSealedBytes,
           restores,
-          revision);
+          revision,
+          isUncompressed);
+    }
+    if (event instanceof ManifestEvent.CompressionChanged changed) {
+      return withCompression(changed);
     }
     throw new AssertionError("unhandled " + event);
+  }
+
+  private ManifestState withCompression(ManifestEvent.CompressionChanged changed) {
+    return new ManifestState(
+        firstOffset,
+        segments,
+        channels,
+        heldFrom,
+        keys,
+        droppedTo,
+        replaced,
+        everSealedBytes,
+        restores,
+        revision,
+        changed.isUncompressed());
   }
 
   private List<Segment> sealed(SegmentSealed event) {
@@ -334,7 +361,8 @@ public record ManifestState(
         List.copyOf(gone),
         everSealedBytes,
         restores,
-        revision);
+        revision,
+        isUncompressed);
   }
 
   private ManifestState withChannels(Map<ChannelName, Long> changed, long newest) {
@@ -349,6 +377,7 @@ public record ManifestState(
         replaced,
         everSealedBytes,
         restores,
-        newest);
+        newest,
+        isUncompressed);
   }
 }

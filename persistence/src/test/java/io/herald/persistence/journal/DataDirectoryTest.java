@@ -95,7 +95,7 @@ final class DataDirectoryTest {
             + path
             + " has "
             + found
-            + ", but this release reads format 1: start with an empty --data-path, or with the"
+            + ", but this release reads formats 1 and 2: start with an empty --data-path, or with the"
             + " release that wrote it";
     assertThatThrownBy(() -> DataDirectory.open(path))
         .isInstanceOf(DataDirectoryException.class)
@@ -119,8 +119,8 @@ final class DataDirectoryTest {
   @Test
   void aDirectoryInAnotherFormatIsRejected() throws Exception {
     Path path = written();
-    Files.writeString(path.resolve("format"), "2\n");
-    assertRefused(path, "format 2");
+    Files.writeString(path.resolve("format"), "3\n");
+    assertRefused(path, "format 3");
   }
 
   /** A damaged file may contain part of another file, so the log must not quote it. */

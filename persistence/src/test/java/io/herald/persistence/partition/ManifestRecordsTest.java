@@ -52,6 +52,7 @@ class ManifestRecordsTest extends GoldenFilesTest {
         Map.entry("ChannelOpened", new ChannelOpened(new ChannelName("a"), BASE + 7, 0)),
         Map.entry("ChannelClosed", new ChannelClosed(new ChannelName("a"), 0)),
         Map.entry("MessagesHeld", new MessagesHeld(BASE + 9)),
+        Map.entry("CompressionChanged", new ManifestEvent.CompressionChanged(true)),
         Map.entry("MessagesReleased", MessagesReleased.INSTANCE),
         Map.entry("PublishKeysKept", new PublishKeysKept(KEYS)),
         Map.entry("MessagesDropped", new MessagesDropped(BASE + 2500)),
@@ -69,7 +70,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 List.of(),
                 0,
                 Restores.NONE,
-                0)),
+                0,
+                false)),
         Map.entry(
             "SegmentState", new SegmentState(BASE + 2500, 300_000, 25, INDEX, 1234, 6, KEYS)));
   }

@@ -1,0 +1,60 @@
+package io.herald.persistence.journal;
+
+import java.util.OptionalLong;
+
+/** The background compression of this node's sealed segments. Thread-safe; nothing blocks. */
+public interface Compression {
+  /** For a store that Herald does not compress. */
+  Compression NONE =
+      new Compression() {
+        @Override
+        public OptionalLong diskBytes(String persistenceId) {
+          return OptionalLong.empty();
+        }
+
+        @Override
+        public boolean isPending() {
+          return false;
+        }
+
+        @Override
+        public void hurry() {}
+
+        @Override
+        public Counters counters() {
+          return new Counters(0, 0, 0, 0, 0, 0);
+        }
+      };
+
+  /**
+   * Totals since the node started.
+   *
+   * @param files the number of log files that were compressed
+   * @param originalBytes their size before
+   * @param compressedBytes their size after
+   * @param incompressibleFiles the number of files that were found not to be worth compressing
+   * @param failures the number of failed attempts, which are retried
+   * @param pendingBytes the current size of the files that are waiting; not a total
+   */
+  record Counters(
+      long files,
+      long originalBytes,
+      long compressedBytes,
+      long incompressibleFiles,
+      long failures,
+      long pendingBytes) {}
+
+  /**
+   * The size of a sealed segment's log files on this node, compressed or not. Empty for other logs,
+   * and until the segment has been measured after it was sealed or the node started.
+   */
+  OptionalLong diskBytes(String persistenceId);
+
+  /** Whether compression may soon free space: there is work, and the last attempt did not fail. */
+  boolean isPending();
+
+  /** Skips the short delay of the segments that have been sealed so far. */
+  void hurry();
+
+  Counters counters();
+}

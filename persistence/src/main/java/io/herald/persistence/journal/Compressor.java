@@ -1,0 +1,300 @@
+package io.herald.persistence.journal;
+
+import io.herald.config.DaemonThread;
+import io.herald.config.LogLimit;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compresses sealed logs on one background thread, oldest first. It looks at every sealed log once
+ * at startup, and afterward only at logs that change. Its state is derived from the local files, so
+ * it works the same on a leader, on a follower and after a crash.
+ *
+ * <pre>
+ * changed log ─► Policy ─► sealed logs ─► measured ─► queue ─► delay ─► {@link LogCompression}
+ * </pre>
+ */
+public final class Compressor implements Compression {
+  private static final Logger LOG = LoggerFactory.getLogger(Compressor.class);
+
+  /** After a failure, the thread rests this many times as long as the attempt took. */
+  private static final int REST_FACTOR = 10;
+
+  private static final long REST_NANOS_MIN = TimeUnit.SECONDS.toNanos(1);
+  private static final long REST_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
+
+  /** Decides which logs to compress. Unless noted, it is called on one thread and may block. */
+  public interface Policy {
+    /** Whether this policy reads the log's events. Called for each write, on any thread. */
+    boolean reads(String persistenceId);
+
+    /**
+     * Called at startup and after each write for the logs that this policy {@link #reads}, and for
+     * any log that gets a new file, is purged, or is written although it is sealed.
+     *
+     * @return the logs that are sealed as a result, including this one if it is sealed
+     */
+    List<String> changed(String persistenceId) throws IOException;
+
+    /** Whether a sealed log may be compressed. */
+    boolean isEnabled(String persistenceId);
+  }
+
+  private record Job(String persistenceId, long bytes, long queuedNanos) {}
+
+  private final EmbeddedStore store;
+  private final LogCompression files;
+  private final Map<String, Optional<LogCompression.Size>> sealedSizes = new ConcurrentHashMap<>();
+  private final LogLimit failureLog = new LogLimit(Duration.ofMinutes(1));
+  private volatile Policy policy; // null until started
+  private volatile boolean isClosed;
+
+  // Guarded by this.
+  private final Set<String> changed = new LinkedHashSet<>();
+  private final Map<String, Job> queue = new LinkedHashMap<>();
+  private Thread thread;
+  private long delayNanos;
+  private long hurriedNanos = System.nanoTime();
+  private long restEndNanos = hurriedNanos;
+  private boolean isWorking;
+  private boolean isFailing;
+  private long pendingBytes;
+  private long failures;
+
+  Compressor(EmbeddedStore store, Storage storage) {
+    this.store = store;
+    this.files = new LogCompression(store, storage, () -> isClosed);
+  }
+
+  /**
+   * Starts the thread. In a replicated store, call this after {@link EmbeddedStore#expect}.
+   *
+   * @param delay how long a sealed log stays as it is, because it may be about to be deleted
+   */
+  public synchronized void start(Policy chosen, Duration delay) {
+    if (thread == null && !isClosed) {
+      policy = chosen;
+      delayNanos = delay.toNanos();
+      isWorking = true;
+      thread = new DaemonThread("herald-store-compress").newThread(this::run);
+      thread.start();
+    }
+  }
+
+  /** Called after each write has become visible. */
+  void written(String persistenceId, boolean isNewFile) {
+    Policy current = policy;
+    if (current != null
+        && (isNewFile || current.reads(persistenceId) || sealedSizes.containsKey(persistenceId))) {
+      changed(persistenceId);
+    }
+  }
+
+  /** Makes the thread look at a log again. */
+  synchronized void changed(String persistenceId) {
+    if (thread != null && changed.add(persistenceId)) {
+      notifyAll();
+    }
+  }
+
+  @Override
+  public OptionalLong diskBytes(String persistenceId) {
+    return size(persistenceId).stream().mapToLong(LogCompression.Size::bytes).findAny();
+  }
+
+  /** Empty unless the log is sealed and has been measured. */
+  Optional<LogCompression.Size> size(String persistenceId) {
+    return sealedSizes.getOrDefault(persistenceId, Optional.empty());
+  }
+
+  @Override
+  public synchronized boolean isPending() {
+    return !isFailing && !isClosed && (isWorking || !changed.isEmpty() || !queue.isEmpty());
+  }
+
+  @Override
+  public synchronized void hurry() {
+    // Includes the logs that are sealed but have not reached the queue yet.
+    hurriedNanos = System.nanoTime() + delayNanos;
+    notifyAll();
+  }
+
+  @Override
+  public synchronized Counters counters() {
+    return files.counters(failures, pendingBytes);
+  }
+
+  private void run() {
+    attempt(null, this::findAll);
+    for (Runnable next = next(); next != null; next = next()) {
+      next.run();
+    }
+  }
+
+  private void findAll() throws IOException {
+    Map<String, Long> modified = new HashMap<>();
+    for (String id : store.ids()) {
+      if (policy.reads(id) && !isClosed) {
+        attempt(
+            null,
+            () -> policy.changed(id).forEach(log -> modified.put(log, files.modifiedMillis(log))));
+      }
+    }
+    enqueueAll(modified.keySet().stream().sorted(Comparator.comparing(modified::get)).toList());
+  }
+
+  /** Waits for the next task; null once the store is closing. */
+  private synchronized Runnable next() {
+    isWorking = false;
+    while (!isClosed) {
+      if (!changed.isEmpty()) {
+        String id = changed.iterator().next();
+        changed.remove(id);
+        isWorking = true;
+        return () -> attempt(null, () -> examine(id));
+      }
+      Job oldest = queue.isEmpty() ? null : queue.values().iterator().next();
+      long nanos = oldest == null ? Long.MAX_VALUE : nanosUntil(oldest);
+      if (nanos <= 0) {
+        return () -> attempt(oldest, () -> compress(oldest));
+      }
+      isFailing &= oldest != null;
+      try {
+        TimeUnit.NANOSECONDS.timedWait(this, nanos);
+      } catch (InterruptedException e) {
+        return null;
+      }
+    }
+    return null;
+  }
+
+  private long nanosUntil(Job job) {
+    long now = System.nanoTime();
+    long delay = job.queuedNanos() - hurriedNanos <= 0 ? 0 : job.queuedNanos() + delayNanos - now;
+    return Math.max(delay, restEndNanos - now);
+  }
+
+  private void examine(String changedId) throws IOException {
+    List<String> sealed = policy.changed(changedId);
+    if (!sealed.contains(changedId)) {
+      sealedSizes.remove(changedId);
+      enqueue(changedId, 0);
+    }
+    enqueueAll(sealed);
+  }
+
+  private void enqueueAll(List<String> sealed) {
+    for (String id : sealed) {
+      if (!isClosed) {
+        attempt(null, () -> enqueue(id, measure(id)));
+      }
+    }
+  }
+
+  /** Returns the number of bytes to compress. */
+  private long measure(String id) throws IOException {
+    sealedSizes.putIfAbsent(id, Optional.empty()); // first, so that no write goes unnoticed
+    try {
+      LogCompression.Size size = files.measure(id);
+      sealedSizes.put(id, Optional.of(size));
+      boolean isWanted = size.candidateBytes() > 0 && policy.isEnabled(id) && files.isPossible();
+      return isWanted ? size.candidateBytes() : 0;
+    } catch (NoSuchFileException purged) {
+      sealedSizes.remove(id);
+      return 0;
+    }
+  }
+
+  /** Moves a log to the end of the queue, or removes it if there is nothing to compress. */
+  private synchronized void enqueue(String id, long bytes) {
+    Job old = queue.remove(id);
+    pendingBytes += bytes - (old == null ? 0 : old.bytes());
+    if (bytes > 0) {
+      queue.put(id, new Job(id, bytes, System.nanoTime()));
+    }
+  }
+
+  private void compress(Job job) throws IOException {
+    String id = job.persistenceId();
+    if (policy.isEnabled(id)) {
+      files.compress(id);
+    }
+    var unused = measure(id); // what is left is damaged, or has been written since and comes again
+    synchronized (this) {
+      enqueue(id, 0);
+      isFailing = false;
+    }
+  }
+
+  /** Runs a task. If it fails, its job, unless that is null, is retried after the others. */
+  private void attempt(Job job, EventLog.FileTask task) {
+    long begun = System.nanoTime();
+    try {
+      task.run();
+    } catch (IOException | RuntimeException | OutOfMemoryError e) {
+      if (job == null || isClosed) {
+        LOG.debug("Cannot check a log for compression; retrying when it changes", e);
+      } else {
+        failed(job, e, System.nanoTime() - begun);
+      }
+    }
+  }
+
+  private void failed(Job job, Throwable cause, long nanos) {
+    long rest = Math.max(REST_NANOS_MIN, Math.min(REST_NANOS_MAX, REST_FACTOR * nanos));
+    synchronized (this) {
+      failures++;
+      isFailing = true;
+      restEndNanos = System.nanoTime() + rest;
+      enqueue(job.persistenceId(), job.bytes());
+    }
+    String suffix = failureLog.suffix(System.nanoTime());
+    if (suffix != null) {
+      LOG.warn(
+          "Cannot compress {}: {}; its messages are intact, and compression will be retried{}",
+          job.persistenceId(),
+          FileErrors.describe(cause),
+          suffix);
+    }
+  }
+
+  /** Abandons the current file and waits for the thread. An interrupt would close shared files. */
+  void close() {
+    Thread running;
+    synchronized (this) {
+      isClosed = true;
+      running = thread;
+      notifyAll();
+    }
+    try {
+      if (running != null) {
+        running.join();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /**
+   * Opens a log for the compressor's thread.
+   *
+   * @throws IOException if the log is damaged or the store is closing
+   */
+  EventLog open(String persistenceId) throws IOException {
+    return files.open(persistenceId);
+  }
+}

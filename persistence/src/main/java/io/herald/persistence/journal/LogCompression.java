@@ -1,0 +1,247 @@
+package io.herald.persistence.journal;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Replaces the files of a log with {@link CompressedFile}s. Blocking; one thread at a time.
+ *
+ * <ol>
+ *   <li>The original is sealed and fsynced, so that neither the commit log nor a failed fsync has
+ *       anything left to write to it. A later append starts a new file.
+ *   <li>The compressed file is written to the trash, which is emptied at startup. It is fsynced,
+ *       read back and compared with the original.
+ *   <li>It is renamed over the original. A crash leaves one of the two, with the same content.
+ * </ol>
+ */
+final class LogCompression {
+  private static final Logger LOG = LoggerFactory.getLogger(LogCompression.class);
+
+  /** The suffix of an empty file that marks the log file of the same name as incompressible. */
+  static final String SKIP_SUFFIX = ".skip";
+
+  private static final int BLOCK_BYTES = 4096;
+
+  /** A file that would keep more than this fraction of its size is left alone. */
+  private static final double RATIO_MAX = 0.9;
+
+  private static final long CLOSE_CHECK_MILLIS = 100;
+
+  private final EmbeddedStore store;
+  private final Storage storage;
+  private final BooleanSupplier isClosing;
+  private final AtomicLong files = new AtomicLong();
+  private final AtomicLong originalBytes = new AtomicLong();
+  private final AtomicLong compressedBytes = new AtomicLong();
+  private final AtomicLong incompressibleFiles = new AtomicLong();
+  private boolean isFormatRaised;
+  private boolean hasWarnedOfLibrary;
+
+  /**
+   * The size of a log's files.
+   *
+   * @param bytes on the disk
+   * @param originalBytes before compression
+   * @param candidateBytes the size of those that {@link #compress} would try
+   */
+  record Size(long bytes, long originalBytes, long candidateBytes) {
+    Size plus(Size other) {
+      return new Size(
+          bytes + other.bytes,
+          originalBytes + other.originalBytes,
+          candidateBytes + other.candidateBytes);
+    }
+  }
+
+  LogCompression(EmbeddedStore store, Storage storage, BooleanSupplier isClosing) {
+    this.store = store;
+    this.storage = storage;
+    this.isClosing = isClosing;
+  }
+
+  Compression.Counters counters(long failures, long pendingBytes) {
+    return new Compression.Counters(
+        files.get(),
+        originalBytes.get(),
+        compressedBytes.get(),
+        incompressibleFiles.get(),
+        failures,
+        pendingBytes);
+  }
+
+  /** Whether zstd is available. Logs the reason once if it is not. */
+  boolean isPossible() {
+    if (FrameCodec.failure().isPresent() && !hasWarnedOfLibrary) {
+      hasWarnedOfLibrary = true;
+      LOG.warn("Segments are not compressed: {}", FrameCodec.failure().get());
+    }
+    return FrameCodec.failure().isEmpty();
+  }
+
+  private Path directory(String persistenceId) {
+    return store.dataDirectory().journal().resolve(EscapedName.of(persistenceId));
+  }
+
+  /** When a file was last added to a log, in epoch milliseconds; 0 if the log does not exist. */
+  long modifiedMillis(String persistenceId) {
+    return directory(persistenceId).toFile().lastModified();
+  }
+
+  /** Does not open the log, because after a crash that costs an fsync. */
+  Size measure(String persistenceId) throws IOException {
+    Path directory = directory(persistenceId);
+    var sum = new Size(0, 0, 0);
+    for (long first : LogFile.firstSequenceNrs(directory)) {
+      sum = sum.plus(measure(directory.resolve(LogFile.name(first))));
+    }
+    return sum;
+  }
+
+  private Size measure(Path path) throws IOException {
+    try (Storage.File file = storage.open(path)) {
+      long bytes = file.bytes();
+      Optional<CompressedFile> compressed = CompressedFile.open(file);
+      if (compressed.isPresent()) {
+        return new Size(bytes, compressed.get().bytes(), 0);
+      }
+      boolean isCandidate =
+          bytes > BLOCK_BYTES
+              && LogFile.incarnationOf(file).isPresent()
+              && Files.notExists(LogFile.sibling(path, SKIP_SUFFIX));
+      return new Size(bytes, bytes, isCandidate ? bytes : 0);
+    }
+  }
+
+  /** See {@link Compressor#open}. */
+  EventLog open(String persistenceId) throws IOException {
+    CompletableFuture<EventLog> opening = store.afterWrites(persistenceId);
+    while (!isClosing.getAsBoolean()) { // the store's executor may have stopped
+      try {
+        return opening.get(CLOSE_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+      } catch (TimeoutException e) {
+        LOG.trace("Waiting for {}", persistenceId);
+      } catch (ExecutionException e) {
+        throw new IOException(FileErrors.describe(e.getCause()), e);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        break;
+      }
+    }
+    throw new IOException("the store is closed");
+  }
+
+  /**
+   * Compresses the files of a log that are worth it. Does nothing if the log has been purged or is
+   * a damaged replica, which will be replaced.
+   *
+   * @throws IOException if it should be retried later; no events are lost
+   */
+  void compress(String persistenceId) throws IOException {
+    EventLog log = null;
+    try {
+      if (Files.exists(directory(persistenceId))) {
+        log = open(persistenceId);
+        compress(log);
+      }
+    } catch (IOException e) {
+      boolean isPurged = log != null && log.isClosed();
+      if (!isPurged && !store.damaged().containsKey(persistenceId)) {
+        throw e;
+      }
+    }
+  }
+
+  private void compress(EventLog log) throws IOException {
+    for (LogFile file : log.sealAll()) {
+      try {
+        if (measure(file.path()).candidateBytes() > 0) {
+          compress(log, file);
+        }
+      } catch (CompressedFileWriter.DamagedException e) {
+        LOG.warn("{} is not compressed: {}", file.path(), e.getMessage());
+      } catch (NoSuchFileException e) {
+        if (!file.isDiscarded()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private void compress(EventLog log, LogFile file) throws IOException {
+    Path temporary = store.dataDirectory().trash().resolve("compress-" + UUID.randomUUID());
+    try (Storage.File original = storage.open(file.path())) {
+      long bytes = original.bytes();
+      long estimate = (long) (bytes * CompressedFileWriter.estimateRatio(original, bytes));
+      long stored =
+          isWorthIt(bytes, estimate) ? write(log, file, original, estimate, temporary) : bytes;
+      if (!isWorthIt(bytes, stored)) {
+        log.withDeletionLock(() -> markIncompressible(file));
+        return;
+      }
+      raiseFormat();
+      if (log.replace(file, temporary)) {
+        files.incrementAndGet();
+        originalBytes.addAndGet(bytes);
+        compressedBytes.addAndGet(stored);
+      }
+    } finally {
+      Files.deleteIfExists(temporary);
+    }
+  }
+
+  private static boolean isWorthIt(long bytes, long compressed) {
+    return compressed <= RATIO_MAX * bytes
+        && (compressed - 1) / BLOCK_BYTES < (bytes - 1) / BLOCK_BYTES;
+  }
+
+  /** Returns the size of the durable and verified result. */
+  private long write(
+      EventLog log, LogFile file, Storage.File original, long estimate, Path temporary)
+      throws IOException {
+    // Publishes stop earlier, so this uses their reserve, but leaves half of it for the cursors.
+    if (DiskSpace.of(temporary.getParent()).freeBytes() < 2 * estimate) {
+      throw new IOException("the disk has no space for a temporary file");
+    }
+    long bytes = original.bytes();
+    try (Storage.File target = storage.create(temporary)) {
+      CompressedFile.Summary summary =
+          CompressedFileWriter.write(
+              original, bytes, log.persistenceId(), file.firstSequenceNr(), target);
+      checkIsOpen();
+      target.force();
+      CompressedFileWriter.verify(original, bytes, target);
+      return summary.storedBytes();
+    }
+  }
+
+  private void checkIsOpen() throws IOException {
+    if (isClosing.getAsBoolean()) {
+      throw new IOException("the store is closed");
+    }
+  }
+
+  /** Not fsynced: if the marker is lost, the file is only sampled again. */
+  private long markIncompressible(LogFile file) throws IOException {
+    storage.create(LogFile.sibling(file.path(), SKIP_SUFFIX)).close();
+    return incompressibleFiles.incrementAndGet();
+  }
+
+  private void raiseFormat() throws IOException {
+    if (!isFormatRaised) {
+      store.dataDirectory().allowCompressedFiles(storage);
+      isFormatRaised = true;
+    }
+  }
+}
