@@ -9,7 +9,11 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
+import akka.stream.Materializer;
 import akka.stream.javadsl.Source;
+import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.archive.ObjectKeys;
+import io.herald.broker.archive.Tombstones;
 import io.herald.broker.auth.AuthServers;
 import io.herald.broker.connection.ConnectionContext;
 import io.herald.broker.connection.ConnectionMessage.Disconnect;
@@ -56,6 +60,8 @@ import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
+import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.archive.StoreId;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
@@ -75,6 +81,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -91,6 +99,9 @@ public final class LocalBroker implements Broker {
 
   /** How long statistics wait for a store that is slow to load a cursor. */
   private static final long LOADING_LIMIT_MILLIS = 1_000;
+
+  /** A sweep for deleted partitions lists all persistence IDs, so it runs less often. */
+  private static final int CHECKS_PER_SWEEP = 10;
 
   private static final Props ON_LOOP = DispatcherSelector.fromConfig(EventLoops.dispatcher(0));
 
@@ -176,6 +187,9 @@ public final class LocalBroker implements Broker {
     this.publisher = Publisher.start(system, directory);
     this.loopPublisher = Publisher.onLoop(system, directory);
     startSampling();
+    if (shared.archive().isConfigured()) {
+      sweepLater(new Tombstones(shared.archive(), store.purge()));
+    }
   }
 
   private TopicContext topicContext(TopicListener listener, KnownChannels knownChannels) {
@@ -191,10 +205,37 @@ public final class LocalBroker implements Broker {
         HeapBudget.CACHE,
         reserve,
         store.query(CurrentEventsByPersistenceIdQuery.class),
+        store.archive().map(this::nodeArchive).orElseGet(() -> NodeArchive.none(stats.archive())),
         listener,
         knownChannels,
         loops.count(),
         store.restoredMillis());
+  }
+
+  private NodeArchive nodeArchive(SegmentArchive objects) {
+    Supplier<String> storeId;
+    if (store.parts().isPresent()) { // a node knows its cluster before it runs any partition
+      storeId = () -> store.parts().orElseThrow().clusterId().orElseThrow();
+    } else {
+      String own = StoreId.ofNode(settings.node().dataPath());
+      storeId = () -> own;
+    }
+    LongSupplier owner = () -> ObjectKeys.owner(storeId.get(), store.restoredMillis().getAsLong());
+    return new NodeArchive(objects, owner, Materializer.matFromSystem(system), stats.archive());
+  }
+
+  /** Sweeps periodically. After a failure, the tombstones remain for the next sweep. */
+  private void sweepLater(Tombstones tombstones) {
+    Runnable sweep =
+        () -> {
+          var unused =
+              CompletableFuture.completedStage(tombstones)
+                  .thenCompose(any -> persistenceIds())
+                  .thenCompose(tombstones::sweep)
+                  .whenComplete((done, failure) -> sweepLater(tombstones));
+        };
+    Duration pause = settings.store().retentionCheckInterval().multipliedBy(CHECKS_PER_SWEEP);
+    system.scheduler().scheduleOnce(pause, sweep, system.executionContext());
   }
 
   /** Must run before any partition starts, because partitions depend on the disk keeper. */

@@ -15,7 +15,9 @@ public record StoreSettings(
     Duration retentionAge,
     long retentionBytes,
     Duration retentionCheckInterval,
-    long minFreeSpace) {
+    long minFreeSpace,
+    Duration localRetentionAge,
+    long localRetentionBytes) {
   /** The maximum batch size on any node, regardless of its settings. */
   public static final int BATCH_BYTES_MAX = 1 << 20;
 
@@ -87,6 +89,21 @@ public record StoreSettings(
                   + " whichever is less, publishes are rejected. With the replicated store, the"
                   + " other nodes also delete messages to free this disk, or take over from"
                   + " this node if they have plenty of space.");
+
+  static final Setting<Duration> LOCAL_RETENTION_AGE =
+      Setting.of("local-retention-age", DURATION, Duration.ofHours(6))
+          .within(Duration.ZERO, Duration.ofDays(36_500))
+          .describedAs(
+              "How long segments that are in the --archive also stay on the disk, even if they"
+                  + " are unfinished. They are deleted from the disk earlier if it is low on"
+                  + " space.");
+
+  static final Setting<Long> LOCAL_RETENTION_BYTES =
+      Setting.of("local-retention-bytes", SIZE, 0L)
+          .within(0L, 1L << 50)
+          .describedAs(
+              "Uncompressed size of a partition's local segments above which those that are in"
+                  + " the --archive are deleted from the disk; 0 = no limit.");
 
   /**
    * The maximum batch size in bytes, unless a single message is larger. The replicated store uses

@@ -27,6 +27,9 @@ public record TopicSettings(
     long overflowLimitBytes,
     WhenFull overflowWhenFull,
     int overflowShare,
+    boolean archive,
+    Optional<Duration> localRetentionAge,
+    Optional<Long> localRetentionBytes,
     boolean discovering) {
   private static final int ONE_IN_MAX = 1_000_000_000;
   static final Duration AGE_MAX = Duration.ofDays(36_500);
@@ -124,6 +127,27 @@ public record TopicSettings(
               "Percentage of deliveries that low-priority messages get while other messages are"
                   + " waiting; 0 = only spare capacity.");
 
+  static final Setting<Boolean> ARCHIVE =
+      Setting.of("archive", ValueType.SWITCH, true)
+          .describedAs(
+              "Whether sealed segments move to the node's --archive, if it has one. With false,"
+                  + " segments that are already archived remain readable.");
+
+  static final Setting<Duration> LOCAL_RETENTION_AGE =
+      Setting.of("local-retention-age", ValueType.DURATION, Duration.ZERO)
+          .within(Duration.ZERO, AGE_MAX)
+          .describedAs(
+              "How long archived segments also stay on the disk; unset = the node's"
+                  + " --local-retention-age.");
+
+  static final Setting<Long> LOCAL_RETENTION_BYTES =
+      Setting.of("local-retention-bytes", ValueType.SIZE, 0L)
+          .within(0L, BYTES_MAX)
+          .describedAs(
+              "Uncompressed size of a partition's local segments above which archived ones are"
+                  + " deleted from the disk; 0 = no limit; unset = the node's"
+                  + " --local-retention-bytes.");
+
   static final Setting<Boolean> DISCOVERING = Setting.of("discovering", ValueType.SWITCH, false);
 
   static final List<Setting<?>> ALL =
@@ -150,6 +174,9 @@ public record TopicSettings(
         OVERFLOW_LIMIT_BYTES.valueIn(values),
         OVERFLOW_WHEN_FULL.valueIn(values),
         OVERFLOW_SHARE.valueIn(values),
+        ARCHIVE.valueIn(values),
+        LOCAL_RETENTION_AGE.findIn(values),
+        LOCAL_RETENTION_BYTES.findIn(values),
         DISCOVERING.valueIn(values));
   }
 

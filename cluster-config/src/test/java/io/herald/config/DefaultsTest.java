@@ -193,6 +193,8 @@ class DefaultsTest {
                 Duration.ofDays(3),
                 0,
                 Duration.ofSeconds(60),
+                0,
+                Duration.ofHours(6),
                 0));
   }
 

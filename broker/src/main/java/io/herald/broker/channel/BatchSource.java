@@ -321,7 +321,7 @@ final class BatchSource {
     }
     isAsking = false;
     if (failure != null) {
-      context.log().error("{}: cannot read stored messages; retrying", context.spec(), failure);
+      context.logUnreadable("stored messages", failure);
       stopReading();
       pause();
     } else if (pulled.isPresent()) {

@@ -255,6 +255,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
                           HistoryReader history =
                               new HistoryReader(
                                   shared.history(),
+                                  shared.archive(),
                                   Materializer.matFromSystem(context.getSystem()));
                           return new Opening(
                               new ChannelContext(

@@ -3,6 +3,7 @@ package io.herald.broker.channel;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.partition.TopicPartition;
@@ -32,6 +33,13 @@ record ChannelContext(
 
   Logger log() {
     return actor.getLog();
+  }
+
+  /** Logs a failed read, unless the archive caused it, which is logged once for the whole node. */
+  void logUnreadable(String what, Throwable failure) {
+    if (NodeArchive.causeOf(failure).isEmpty()) {
+      log().error("{}: cannot read {}; retrying", spec, what, failure);
+    }
   }
 
   void after(Duration pause, Runnable next) {

@@ -180,7 +180,7 @@ final class MessageFetch {
   }
 
   private void onFailed(Throwable failure) {
-    context.log().error("{}: cannot read stored messages; retrying", context.spec(), failure);
+    context.logUnreadable("stored messages", failure);
     while (next < offsets.length) {
       receiver.unreadable(offsets[next++]);
     }

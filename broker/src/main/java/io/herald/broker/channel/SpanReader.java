@@ -70,7 +70,7 @@ final class SpanReader {
     if (failure == null) {
       context.read(from, 0, reply -> onChecked(scan, stored, from, reply));
     } else {
-      context.log().error("{}: cannot read deferred messages; retrying", context.spec(), failure);
+      context.logUnreadable("deferred messages", failure);
       context.after(RETRY_AFTER, () -> parked.abandon(scan));
     }
   }

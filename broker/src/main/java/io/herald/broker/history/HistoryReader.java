@@ -9,7 +9,9 @@ import akka.stream.javadsl.Keep;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.SinkQueueWithCancel;
 import akka.stream.javadsl.Source;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.config.HeapBudget.Reservation;
+import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
@@ -18,6 +20,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import scala.Option;
 import scala.concurrent.ExecutionContext;
 import scala.concurrent.Future;
@@ -25,7 +28,8 @@ import scala.jdk.javaapi.OptionConverters;
 
 /**
  * Reads a segment from the store as a stream with backpressure. Only a few batches of a stream are
- * in memory at a time, and {@link ReadMemory} limits the number of streams.
+ * in memory at a time, and {@link ReadMemory} limits the number of streams. If the segment is in
+ * the archive and that is unavailable, a read fails with an {@link ArchiveException}.
  */
 public final class HistoryReader {
   private static final int GROUP_BYTES = 256 * 1024;
@@ -40,15 +44,21 @@ public final class HistoryReader {
   private static final Attributes ENDS_RELIABLY = ActorAttributes.fuzzingMode(true);
 
   private final CurrentEventsByPersistenceIdQuery journal;
+  private final NodeArchive archive;
   private final Materializer materializer;
   private final ReadMemory memory;
 
-  public HistoryReader(CurrentEventsByPersistenceIdQuery journal, Materializer materializer) {
-    this(journal, materializer, ReadMemory.OF_THIS_PROCESS);
+  public HistoryReader(
+      CurrentEventsByPersistenceIdQuery journal, NodeArchive archive, Materializer materializer) {
+    this(journal, archive, materializer, ReadMemory.OF_THIS_PROCESS);
   }
 
   HistoryReader(
-      CurrentEventsByPersistenceIdQuery journal, Materializer materializer, ReadMemory memory) {
+      CurrentEventsByPersistenceIdQuery journal,
+      NodeArchive archive,
+      Materializer materializer,
+      ReadMemory memory) {
+    this.archive = archive;
     this.journal = journal;
     this.materializer = materializer;
     this.memory = memory;
@@ -84,7 +94,9 @@ public final class HistoryReader {
       }
       memory.notIdle(closer);
       CompletionStage<Optional<List<EventEnvelope>>> pulled =
-          open == null ? memory.reserve(location).thenCompose(this::open) : open.pull();
+          open == null
+              ? unlessRefused(location, () -> memory.reserve(location)).thenCompose(this::open)
+              : open.pull();
       return pulled
           .whenComplete((group, failure) -> pulled(failure == null ? group : Optional.empty()))
           .thenApply(group -> group.map(all -> all.stream().map(HistoryReader::batch).toList()));
@@ -112,9 +124,7 @@ public final class HistoryReader {
         isOver = isCancelled || group.isEmpty();
         if (!isOver) {
           long next = group.get().get(group.get().size() - 1).sequenceNr() + 1;
-          rest =
-              new ReadReply.Stored(
-                  rest.persistenceId(), next, rest.endOffset(), rest.eventMessagesMax());
+          rest = rest.from(next);
         }
       }
       if (isOver) {
@@ -217,10 +227,16 @@ public final class HistoryReader {
   private <T> CompletionStage<Optional<T>> first(
       ReadReply.Stored stored, Source<T, akka.NotUsed> source) {
     var head = akka.stream.scaladsl.Sink.<T>headOption();
-    return memory.run(
-        stored,
-        () ->
-            plain(source.toMat(head, Keep.right()).addAttributes(ENDS_RELIABLY).run(materializer)));
+    var graph = source.toMat(head, Keep.right()).addAttributes(ENDS_RELIABLY);
+    return unlessRefused(stored, () -> memory.run(stored, () -> plain(graph.run(materializer))));
+  }
+
+  private <T> CompletionStage<T> unlessRefused(
+      ReadReply.Stored stored, Supplier<CompletionStage<T>> read) {
+    ArchiveException refusal = archive.readRefusal();
+    return refusal != null && stored.isEvicted()
+        ? CompletableFuture.failedStage(refusal)
+        : read.get();
   }
 
   private Source<MessageBatch, akka.NotUsed> batches(ReadReply.Stored stored) {
@@ -247,9 +263,12 @@ public final class HistoryReader {
    * may have written further messages, which were never acknowledged.
    */
   private Source<EventEnvelope, akka.NotUsed> events(ReadReply.Stored stored) {
-    return journal
-        .currentEventsByPersistenceId(
-            stored.persistenceId(), stored.fromSequenceNr(), Long.MAX_VALUE)
+    return SegmentEvents.of(
+            stored,
+            () ->
+                journal.currentEventsByPersistenceId(
+                    stored.persistenceId(), stored.fromSequenceNr(), Long.MAX_VALUE),
+            archive)
         .takeWhile(event -> batch(event).baseOffset() < stored.endOffset());
   }
 

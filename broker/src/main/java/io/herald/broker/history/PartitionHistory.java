@@ -1,9 +1,10 @@
 package io.herald.broker.history;
 
 import akka.Done;
+import io.herald.broker.archive.NodeArchive;
+import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
-import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
@@ -24,7 +25,7 @@ import java.util.function.Predicate;
  * from that period may be found too early or too late.
  */
 public final class PartitionHistory {
-  private final PartitionId id;
+  private final ReadReply.Locator locator;
   private final HistoryReader reader;
   private final LogExtent extent;
   private final ManifestState manifest;
@@ -32,12 +33,12 @@ public final class PartitionHistory {
   private final List<Segment> segments; // excludes empty and open segments
 
   public PartitionHistory(
-      PartitionId id,
+      ReadReply.Locator locator,
       HistoryReader reader,
       LogExtent extent,
       ManifestState manifest,
       long firstOffset) {
-    this.id = id;
+    this.locator = locator;
     this.reader = reader;
     this.extent = extent;
     this.manifest = manifest;
@@ -55,7 +56,7 @@ public final class PartitionHistory {
             .filter(Segment::isCompacted)
             .mapToLong(each -> Math.max(each.baseOffset(), manifest.droppedTo()))
             .reduce(firstOffset, Math::min);
-    return new PartitionHistory(id, reader, extent, manifest, first);
+    return new PartitionHistory(locator, reader, extent, manifest, first);
   }
 
   /**
@@ -79,10 +80,20 @@ public final class PartitionHistory {
                 segment,
                 segment.index().floorSequenceNr(offset),
                 batch -> batch.endOffset() > offset)
-            .thenApply(found -> nanosAt(found, offset));
+            .thenApply(found -> nanosAt(found, offset))
+            .exceptionallyCompose(PartitionHistory::emptyIfObjectIsLost);
       }
     }
     return CompletableFuture.completedFuture(OptionalLong.empty());
+  }
+
+  /** Seeking must work without the object, because that is how a channel gets past it. */
+  private static CompletionStage<OptionalLong> emptyIfObjectIsLost(Throwable failure) {
+    return NodeArchive.causeOf(failure)
+            .filter(cause -> cause.kind() != Kind.UNAVAILABLE)
+            .isPresent()
+        ? CompletableFuture.completedStage(OptionalLong.empty())
+        : CompletableFuture.failedStage(failure);
   }
 
   private static OptionalLong nanosAt(Optional<MessageBatch> found, long offset) {
@@ -120,16 +131,12 @@ public final class PartitionHistory {
     Segment segment = segments.get(at);
     int next = at + 1;
     return reader
-        .scanForClient(stored(segment, segment.index().floorSequenceNr(offset)), visitor)
+        .scanForClient(locator.locate(segment, segment.index().floorSequenceNr(offset)), visitor)
         .thenCompose(
             wantsMore ->
                 wantsMore
                     ? scan(next, offset, visitor)
                     : CompletableFuture.completedFuture(Done.getInstance()));
-  }
-
-  private ReadReply.Stored stored(Segment segment, long sequenceNr) {
-    return ReadReply.Stored.of(id.segmentPersistenceId(segment.number()), segment, sequenceNr);
   }
 
   /**
@@ -172,7 +179,7 @@ public final class PartitionHistory {
 
   private CompletionStage<Optional<MessageBatch>> first(
       Segment segment, long sequenceNr, Predicate<MessageBatch> wanted) {
-    return reader.readFirst(stored(segment, sequenceNr), wanted);
+    return reader.readFirst(locator.locate(segment, sequenceNr), wanted);
   }
 
   private static long firstNanos(MessageBatch batch) {

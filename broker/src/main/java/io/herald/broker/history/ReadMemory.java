@@ -35,6 +35,9 @@ final class ReadMemory {
   private final HeapBudget budget;
   private final WaitQueue line;
 
+  /** Leaves half of the budget to local reads, because reads from the archive may hang. */
+  private final WaitQueue archiveLine;
+
   /**
    * Limits concurrency rather than memory. A client's scan must be admitted here before it joins
    * {@link #line}.
@@ -48,6 +51,7 @@ final class ReadMemory {
     this.budget = budget;
     this.line = budget.line(budget.bytesMax());
     long half = budget.bytesMax() / 2; // the queue always admits at least one scan
+    this.archiveLine = budget.line(half);
     this.clientScans = new HeapBudget("client scans", half).line(half);
   }
 
@@ -55,7 +59,9 @@ final class ReadMemory {
   CompletionStage<Reservation> reserve(ReadReply.Stored stored) {
     // Frame headers make an event of small messages many times larger than the original publish.
     long headerBytes = stored.eventMessagesMax() * MessageFrame.HEADER_BYTES;
-    return enter(line, Math.max(STREAM_BYTES, STREAM_EVENTS * headerBytes));
+    return enter(
+        stored.isEvicted() ? archiveLine : line,
+        Math.max(STREAM_BYTES, STREAM_EVENTS * headerBytes));
   }
 
   private CompletionStage<Reservation> enter(WaitQueue queue, long bytes) {

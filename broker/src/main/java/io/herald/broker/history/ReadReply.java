@@ -3,6 +3,7 @@ package io.herald.broker.history;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import java.util.List;
+import java.util.function.Supplier;
 
 /** Where the batch with a given offset can be read. */
 public sealed interface ReadReply {
@@ -23,21 +24,42 @@ public sealed interface ReadReply {
    *
    * @param endOffset the end of the segment
    * @param eventMessagesMax the maximum number of messages in any event of the segment
+   * @param current the segment's latest entry in the manifest, which changes when it is archived;
+   *     null once it has been deleted. Thread-safe
    */
-  record Stored(String persistenceId, long fromSequenceNr, long endOffset, long eventMessagesMax)
+  record Stored(
+      String persistenceId,
+      long fromSequenceNr,
+      long endOffset,
+      long eventMessagesMax,
+      Supplier<Segment> current)
       implements ReadReply {
-
-    /** The events of a segment starting at a sequence number. */
-    public static Stored of(String persistenceId, Segment segment, long fromSequenceNr) {
-      return new Stored(
-          persistenceId, fromSequenceNr, segment.endOffset(), segment.eventMessagesMax());
-    }
 
     /** A copy that excludes the events starting at or after this offset. */
     public Stored below(long offset) {
       return new Stored(
-          persistenceId, fromSequenceNr, Math.min(endOffset, offset), eventMessagesMax);
+          persistenceId, fromSequenceNr, Math.min(endOffset, offset), eventMessagesMax, current);
     }
+
+    Stored from(long sequenceNr) {
+      return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, current);
+    }
+
+    boolean isArchived() {
+      Segment segment = current.get();
+      return segment != null && segment.isArchived();
+    }
+
+    boolean isEvicted() {
+      Segment segment = current.get();
+      return segment != null && segment.isEvicted();
+    }
+  }
+
+  /** Locates the events of a partition's segments. Thread-safe. */
+  interface Locator {
+    /** The events of a segment starting at a sequence number. */
+    Stored locate(Segment segment, long fromSequenceNr);
   }
 
   /** The batch does not exist yet, or all messages below {@code nextOffset} have been deleted. */

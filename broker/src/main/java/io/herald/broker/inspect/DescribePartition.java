@@ -200,6 +200,7 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
             .distinct()
             .toArray();
     new MessageReader(partition, offsets, 0, Long.MAX_VALUE)
+        .toleratingOutage()
         .read(
             replyTo,
             read -> {

@@ -1,10 +1,14 @@
 package io.herald.broker.inspect;
 
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 
@@ -21,6 +25,7 @@ public final class MessageReader {
   private final List<Long> lost = new ArrayList<>();
   private ObjLongConsumer<MessageBatch> visitor = (found, offset) -> {};
   private MessageBatch batch;
+  private boolean isArchiveOptional;
   private long bytes;
   private int next;
 
@@ -44,6 +49,18 @@ public final class MessageReader {
     return this;
   }
 
+  /** Treats messages that cannot be read from the archive as missing, instead of failing. */
+  MessageReader toleratingOutage() {
+    isArchiveOptional = true;
+    return this;
+  }
+
+  private CompletionStage<Optional<MessageBatch>> emptyIfOptional(Throwable failure) {
+    return isArchiveOptional && NodeArchive.causeOf(failure).isPresent()
+        ? CompletableFuture.completedStage(Optional.empty())
+        : CompletableFuture.failedStage(failure);
+  }
+
   /**
    * Reads the remaining messages.
    *
@@ -54,7 +71,7 @@ public final class MessageReader {
     while (next < offsets.length && bytes < totalBytesMax) {
       if (batch == null || !batch.contains(offsets[next])) {
         partition.when(
-            partition.read(offsets[next]),
+            partition.read(offsets[next]).exceptionallyCompose(this::emptyIfOptional),
             replyTo,
             found -> {
               batch = found.orElse(null);

@@ -489,6 +489,14 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       }
     }
 
+    /**
+     * Writes a no-op. If that succeeds, no earlier owner or write can change the state anymore, and
+     * no later owner had started when this was called.
+     */
+    public void fence(Runnable onPersisted, Runnable onFailed) {
+      persist(barrier.events(), onPersisted, onFailed);
+    }
+
     /** Checks the lease and starts the next write; the lease is checked again after the write. */
     private void writeNext() {
       checkLease();

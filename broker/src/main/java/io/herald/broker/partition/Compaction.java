@@ -122,7 +122,7 @@ final class Compaction {
             bytes ->
                 new Candidates(
                     bytes < wantedBytes
-                        ? log.cleaner().unfinished(channels.finishedTo())
+                        ? log.cleaner().unfinishedOnDisk(channels.finishedTo())
                         : List.of(),
                     Policy.DISK_FULL),
             freed));
@@ -175,7 +175,7 @@ final class Compaction {
   }
 
   private NeededReader reader(Segment segment, NeededMessages needed) {
-    return new NeededReader(history, id.segmentPersistenceId(segment.number()), segment, needed);
+    return new NeededReader(history, log::locate, segment, needed);
   }
 
   private <T> void when(CompletionStage<T> stage, Consumer<T> next) {

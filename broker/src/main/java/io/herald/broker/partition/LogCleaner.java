@@ -17,6 +17,7 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -187,13 +188,13 @@ final class LogCleaner {
     return isFinished;
   }
 
-  /** The closed segments that all channels have finished. */
+  /** The closed segments that all channels have finished, except those that can be evicted. */
   List<Segment> finished(long finishedTo) {
     return isEphemeral
         ? List.of()
         : manifest.state().segments().stream()
             .takeWhile(each -> !each.isOpen() && each.endOffset() <= finishedTo)
-            .filter(each -> !isBeingDeleted(each))
+            .filter(each -> !isBeingDeleted(each) && !each.isArchived())
             .toList();
   }
 
@@ -235,6 +236,11 @@ final class LogCleaner {
     return unfinished(manifest.state().segments(), finishedTo);
   }
 
+  /** Like {@link #unfinished}, up to the first archived segment, which eviction handles better. */
+  List<Segment> unfinishedOnDisk(long finishedTo) {
+    return unfinished(finishedTo).stream().takeWhile(each -> !each.isArchived()).toList();
+  }
+
   private List<Segment> unfinished(List<Segment> segments, long finishedTo) {
     boolean isPossible = !isEphemeral && !log.isDown();
     return segments.stream()
@@ -264,7 +270,9 @@ final class LogCleaner {
     manifest.persist(
         List.of(event),
         () -> {
-          deleteReplaced(old);
+          manifest.state().replaced().stream()
+              .filter(each -> each.number() == old.number()) // it may have been archived since
+              .forEach(this::deleteReplaced);
           onPersisted.run();
         },
         onFailed);
@@ -303,12 +311,13 @@ final class LogCleaner {
           } else {
             purged.completeExceptionally(failure);
           }
-          return new TopicPartition.Resumed(() -> segmentPurged(segment.number(), failure == null));
+          return new TopicPartition.Resumed(() -> segmentPurged(segment, failure == null));
         });
   }
 
   /** Called when the deletion of a segment's data has succeeded or failed. */
-  private void segmentPurged(long number, boolean isPurged) {
+  private void segmentPurged(Segment segment, boolean isPurged) {
+    long number = segment.number();
     Runnable done =
         () -> {
           purging.remove(number);
@@ -316,7 +325,13 @@ final class LogCleaner {
         };
     if (isPurged) {
       nextFullCheckMillis = Long.MIN_VALUE;
-      manifest.persist(List.of(new ManifestEvent.SegmentDeleted(number)), done, done);
+      Segment latest = Objects.requireNonNullElse(log.current(segment), segment);
+      Runnable deleted =
+          () -> {
+            log.tiering().deleted(latest);
+            done.run();
+          };
+      manifest.persist(List.of(new ManifestEvent.SegmentDeleted(number)), deleted, done);
     } else {
       done.run();
     }
@@ -345,15 +360,20 @@ final class LogCleaner {
   }
 
   /** Cassandra does not fence a purge, and the next leader may still need the data. */
-  private CompletableFuture<Done> purge(String persistenceId) {
+  CompletableFuture<Done> purge(String persistenceId) {
     LeadershipLostException.check(log.ownership);
     return shared.purge().purge(persistenceId).toCompletableFuture();
   }
 
   private void purgeAgain(List<String> persistenceIds, Runnable purged, Throwable failure) {
+    retry(persistenceIds.get(0), failure, () -> purge(persistenceIds, purged));
+  }
+
+  /** Logs that a step in deleting the partition has failed, and repeats it later. */
+  void retry(String persistenceId, Throwable failure, Runnable again) {
+    LeadershipLostException.check(log.ownership);
     Throwable reason = failure.getCause() == null ? failure : failure.getCause();
-    StoreErrorLog.report(persistenceIds.get(0), "could not be deleted: " + reason.getMessage());
-    Runnable again = () -> purge(persistenceIds, purged);
+    StoreErrorLog.report(persistenceId, "could not be deleted: " + reason.getMessage());
     context.scheduleOnce(PURGE_AGAIN_AFTER, context.getSelf(), new TopicPartition.Resumed(again));
   }
 }

@@ -30,7 +30,7 @@ final class NeededReader {
   private static final int BATCH_OVERHEAD_BYTES = 256;
 
   private final HistoryReader history;
-  private final String persistenceId;
+  private final ReadReply.Locator locator;
   private final Segment segment;
   private final NeededMessages needed;
   private final long end;
@@ -42,9 +42,10 @@ final class NeededReader {
   private long bytes;
   private long largestBytes;
 
-  NeededReader(HistoryReader history, String persistenceId, Segment segment, NeededMessages all) {
+  NeededReader(
+      HistoryReader history, ReadReply.Locator locator, Segment segment, NeededMessages all) {
     this.history = history;
-    this.persistenceId = persistenceId;
+    this.locator = locator;
     this.segment = segment;
     this.needed = all.within(segment.baseOffset(), segment.endOffset());
     OffsetRanges range = needed.unfinished();
@@ -79,8 +80,7 @@ final class NeededReader {
         next >= end
             ? CompletableFuture.completedStage(true)
             : history.scan(
-                ReadReply.Stored.of(persistenceId, segment, segment.index().floorSequenceNr(next))
-                    .below(end),
+                locator.locate(segment, segment.index().floorSequenceNr(next)).below(end),
                 batch -> chunkBytes < CHUNK_BYTES && add(batch, keeps));
     return scan.thenAccept(
         isAtEnd -> {

@@ -4,6 +4,8 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
+import io.herald.broker.archive.LocalRetention;
+import io.herald.broker.archive.Tombstones;
 import io.herald.broker.channel.DeferredAhead;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.HistoryReader;
@@ -43,8 +45,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -109,6 +113,8 @@ final class PartitionLog {
   private final DedupWindow keyWindow;
   private final DedupMemory keyMemory;
   private final LogCleaner cleaner;
+  private final Tiering tiering;
+  private volatile ManifestState latest; // for readers on other threads
   private final DiskReserve reserve;
   private final EventWriter writer; // null if the store has none
 
@@ -183,6 +189,7 @@ final class PartitionLog {
             DispatcherSelector.sameAsParent());
     this.manifest = new KeptState<>(keeper, ownership);
     this.cleaner = new LogCleaner(this);
+    this.tiering = new Tiering(this);
     configure(TopicSettings.DEFAULTS);
   }
 
@@ -191,6 +198,7 @@ final class PartitionLog {
     Retention retention = Retention.of(shared.store(), topic);
     cleaner.configure(retention);
     isUncompressed = topic.compression() == TopicSettings.Codec.NONE;
+    tiering.configure(LocalRetention.of(shared.store(), topic));
     nodeSegmentBytes = Math.min(shared.store().segmentBytes(), reserve.segmentBytesMax());
     segmentBytesMax = retention.segmentBytesMax(nodeSegmentBytes);
     limitBytes = retention.limit().bytes() > 0 ? retention.limit().bytes() : Long.MAX_VALUE;
@@ -226,9 +234,11 @@ final class PartitionLog {
       rollFailed = false;
       afterFailedRoll();
     }
+    tiering.proceed();
   }
 
   private void summarize(ManifestState state) {
+    latest = state;
     sealedBytes = state.sealedBytes();
     oldestOffset = state.segments().isEmpty() ? 0 : state.segments().get(0).baseOffset();
     droppedTo = state.droppedTo();
@@ -381,6 +391,7 @@ final class PartitionLog {
   void release() {
     cache.clear();
     keyMemory.release();
+    tiering.stop();
   }
 
   /** The offset of the next message. */
@@ -414,7 +425,7 @@ final class PartitionLog {
   }
 
   PartitionHistory history(HistoryReader reader) {
-    return new PartitionHistory(id, reader, extent(), manifest.state(), firstKept());
+    return new PartitionHistory(this::locate, reader, extent(), manifest.state(), firstKept());
   }
 
   LogExtent extent() {
@@ -482,6 +493,16 @@ final class PartitionLog {
 
   LogCleaner cleaner() {
     return cleaner;
+  }
+
+  Tiering tiering() {
+    return tiering;
+  }
+
+  /** Continues in the partition's actor when a stage is complete. */
+  <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
+    context.pipeToSelf(
+        stage, (value, failure) -> new TopicPartition.Resumed(() -> next.accept(value, failure)));
   }
 
   /** Whether no write is in progress. */
@@ -717,8 +738,22 @@ final class PartitionLog {
       return new ReadReply.Missing(holder.baseOffset());
     }
     Segment known = holder.isOpen() ? closedNow(holder) : holder;
-    return ReadReply.Stored.of(
-        id.segmentPersistenceId(known.number()), known, known.index().floorSequenceNr(offset));
+    return locate(known, known.index().floorSequenceNr(offset));
+  }
+
+  /** The events of a segment starting at a sequence number. Thread-safe. */
+  ReadReply.Stored locate(Segment segment, long fromSequenceNr) {
+    return new ReadReply.Stored(
+        id.segmentPersistenceId(segment.number()),
+        fromSequenceNr,
+        segment.endOffset(),
+        segment.eventMessagesMax(),
+        () -> current(segment));
+  }
+
+  /** A segment's latest entry in the manifest; null if it is deleted or replaced. Thread-safe. */
+  Segment current(Segment segment) {
+    return latest.find(segment.number(), segment.baseOffset());
   }
 
   /**
@@ -759,6 +794,7 @@ final class PartitionLog {
     manifest.state().replaced().stream()
         .filter(each -> !each.isOpen())
         .forEach(cleaner::deleteReplaced);
+    tiering.housekeep();
     if (!wroteSinceHousekeeping) {
       cache.clear();
     }
@@ -784,10 +820,32 @@ final class PartitionLog {
     List<String> listed = new ArrayList<>(cursors);
     Stream.concat(manifest.state().segments().stream(), manifest.state().replaced().stream())
         .forEach(each -> listed.add(id.segmentPersistenceId(each.number())));
-    cleaner.purge(
-        listed,
-        () ->
-            cleaner.purge(
-                List.of(id.manifestPersistenceId()), () -> replyTo.tell(Done.getInstance())));
+    cleaner.purge(listed, () -> purgeManifest(replyTo));
+  }
+
+  /** The objects in the archive are deleted afterwards, so that an outage delays nothing. */
+  private void purgeManifest(ActorRef<Done> replyTo) {
+    List<String> own = List.of(id.manifestPersistenceId());
+    Runnable reply = () -> replyTo.tell(Done.getInstance());
+    boolean mayHaveObjects =
+        shared.archive().isConfigured()
+            ? manifest.state().everSealedBytes() > 0
+            : manifest.state().segments().stream().anyMatch(Segment::isArchived);
+    if (writer == null || !mayHaveObjects) {
+      cleaner.purge(own, reply);
+      return;
+    }
+    when(
+        Tombstones.write(id, writer, shared.purge()),
+        (done, failure) -> {
+          if (failure != null) {
+            cleaner.retry(id.tombstonePersistenceId(), failure, () -> purgeManifest(replyTo));
+            return;
+          }
+          if (shared.archive().isConfigured()) { // after a failure, a sweep repeats this
+            var unused = Tombstones.deleteObjects(shared.archive(), id);
+          }
+          cleaner.purge(own, reply);
+        });
   }
 }

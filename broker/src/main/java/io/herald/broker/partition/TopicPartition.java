@@ -298,7 +298,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     this.log = new PartitionLog(context, shared, id, ownership, keys, manifestReplies);
     this.channels = new PartitionChannels(log, ownership, topic, outline);
     HistoryReader history =
-        new HistoryReader(shared.history(), Materializer.matFromSystem(context.getSystem()));
+        new HistoryReader(
+            shared.history(), shared.archive(), Materializer.matFromSystem(context.getSystem()));
     this.requests = new Requests(history);
     this.compaction = new Compaction(log, channels, history);
     Duration check = shared.store().retentionCheckInterval();
@@ -556,6 +557,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         stats.set(INHERITED, stats.total(MESSAGES) - stats.value(MESSAGES));
       }
       directory.runs(getContext().getSelf(), phase != Phase.DELETING);
+      if (phase == Phase.ACTIVE) {
+        log.tiering().start();
+      }
       channels.start(() -> topic.tell(new Topic.PartitionReady(id.index())));
     }
     writeNext();
@@ -596,7 +600,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     boolean isClosing = log.cleaner().closeFinished(channels.finishedTo());
     List<Segment> finished = log.cleaner().finished(channels.finishedTo());
     List<Segment> unfinished =
-        log.cleaner().unfinished(channels.finishedTo()).stream().limit(1).toList();
+        log.cleaner().unfinishedOnDisk(channels.finishedTo()).stream().limit(1).toList();
     ActorRef<Command> self = getContext().getSelf();
     offer
         .replyTo()
@@ -659,6 +663,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private void onHandOff(HandOff handOver) {
     if (phase != Phase.DELETING) {
       replyWhenEnded = handOver.replyTo();
+      log.tiering().stop();
       phase = phase == Phase.ACTIVE ? Phase.LEAVING : phase;
       handOffIfIdle();
     }
@@ -686,6 +691,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private void onDelete(Delete delete) {
     phase = Phase.DELETING;
+    log.tiering().stop();
     directory.runs(getContext().getSelf(), false);
     replyWhenEnded = delete.replyTo();
     appends.redirect();
@@ -872,8 +878,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
     @Override
     public <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
-      getContext()
-          .pipeToSelf(stage, (value, failure) -> new Resumed(() -> next.accept(value, failure)));
+      log.when(stage, next);
     }
   }
 }

@@ -3,6 +3,7 @@ package io.herald.broker.request;
 import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.request.BrokerException.Reason;
 
 /** The recipient of one partition's reply, which must be sent exactly once. */
@@ -44,7 +45,14 @@ public final class ReplyTarget {
             partition,
             BrokerException.unwrap(failure) instanceof BrokerException refusal
                 ? refusal
-                : new BrokerException(Reason.NOT_AVAILABLE, "partition " + partition + " failed")));
+                : new BrokerException(
+                    Reason.NOT_AVAILABLE, "partition " + partition + describe(failure))));
+  }
+
+  private static String describe(Throwable failure) {
+    return NodeArchive.causeOf(failure)
+        .map(cause -> " cannot read from the archive: " + cause.getMessage())
+        .orElse(" failed");
   }
 
   /**

@@ -29,6 +29,7 @@ public final class BrokerStats {
   private final Set<CompletableFuture<Void>> loading = ConcurrentHashMap.newKeySet();
 
   private final DiskStats disk = new DiskStats();
+  private final ArchiveStats archive = new ArchiveStats();
   private final MetricsSampler sampler = new MetricsSampler(topics);
   private final PublishTraffic traffic;
   private final MessageTimes times = new MessageTimes();
@@ -131,6 +132,10 @@ public final class BrokerStats {
   /** The publishes that this node receives, including those for partitions on other nodes. */
   public PublishTraffic traffic() {
     return traffic;
+  }
+
+  public ArchiveStats archive() {
+    return archive;
   }
 
   public DiskStats disk() {

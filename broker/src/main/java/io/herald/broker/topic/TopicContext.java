@@ -3,6 +3,7 @@ package io.herald.broker.topic;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.stats.BrokerStats;
@@ -26,6 +27,7 @@ import java.util.function.LongSupplier;
  * @param cacheBudget memory for the newest messages of all topics
  * @param reserve the space that is kept free on the store's disk
  * @param history reads stored messages
+ * @param archive holds the segments that are no longer on the disk
  * @param listener is notified of new and deleted topics and channels
  * @param knownChannels the channels with which a new topic starts
  * @param restoredMillis when the store was last restored from a backup, in epoch milliseconds; 0 =
@@ -43,6 +45,7 @@ public record TopicContext(
     HeapBudget cacheBudget,
     DiskReserve reserve,
     CurrentEventsByPersistenceIdQuery history,
+    NodeArchive archive,
     TopicListener listener,
     KnownChannels knownChannels,
     int loops,

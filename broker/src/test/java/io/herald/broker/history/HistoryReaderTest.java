@@ -13,6 +13,8 @@ import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import akka.stream.snapshot.MaterializerState;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.stats.ArchiveStats;
 import io.herald.config.HeapBudget;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
@@ -37,14 +39,19 @@ import scala.jdk.javaapi.FutureConverters;
 class HistoryReaderTest {
   private static final int EVENTS = 40;
   private static final byte[] FRAMES = new byte[100 << 10];
-  private static final ReadReply.Stored SEGMENT = new ReadReply.Stored("segment", 1, EVENTS, 1);
+  private static final NodeArchive NO_ARCHIVE = NodeArchive.none(new ArchiveStats());
+  private static final ReadReply.Stored SEGMENT =
+      new ReadReply.Stored("segment", 1, EVENTS, 1, () -> null);
   private static final ActorSystem SYSTEM =
       ActorSystem.create("history", ConfigFactory.defaultReference());
 
   private final HeapBudget budget = new HeapBudget("reads", 2 * ReadMemory.STREAM_BYTES);
   private final HistoryReader reader =
       new HistoryReader(
-          HistoryReaderTest::events, Materializer.matFromSystem(SYSTEM), new ReadMemory(budget));
+          HistoryReaderTest::events,
+          NO_ARCHIVE,
+          Materializer.matFromSystem(SYSTEM),
+          new ReadMemory(budget));
 
   private static Source<EventEnvelope, NotUsed> events(String id, long from, long to) {
     if (!id.equals(SEGMENT.persistenceId())) {
@@ -123,9 +130,10 @@ class HistoryReaderTest {
                 id.equals("slow")
                     ? Source.completionStage(disk).flatMapConcat(go -> events("segment", from, to))
                     : events(id, from, to),
+            NO_ARCHIVE,
             Materializer.matFromSystem(SYSTEM),
             new ReadMemory(budget));
-    ReadReply.Stored searched = new ReadReply.Stored("slow", 1, EVENTS, 1);
+    ReadReply.Stored searched = new ReadReply.Stored("slow", 1, EVENTS, 1, () -> null);
     List<CompletionStage<Boolean>> scans =
         IntStream.range(0, 10).mapToObj(n -> slow.scanForClient(searched, batch -> true)).toList();
     assertThat(result(rest(slow.read(SEGMENT, 0), new ArrayList<>()))).hasSize(EVENTS);
@@ -141,7 +149,10 @@ class HistoryReaderTest {
     Segment segment = new Segment(0, 0, 1_000_020, 35_000_000, 1, index, 0);
     ReadMemory memory = new ReadMemory(budget);
     HeapBudget.Reservation first =
-        result(memory.reserve(ReadReply.Stored.of("segment", segment, 1)));
+        result(
+            memory.reserve(
+                new ReadReply.Stored(
+                    "segment", 1, segment.endOffset(), segment.eventMessagesMax(), () -> segment)));
     CompletionStage<HeapBudget.Reservation> second = memory.reserve(SEGMENT);
     assertThat(second).isNotDone();
     first.close();
@@ -166,6 +177,7 @@ class HistoryReaderTest {
                                     Optional.<Pair<Boolean, List<EventEnvelope>>>empty())
                                 : chunk)
                     .mapConcat(events -> events),
+            NO_ARCHIVE,
             own,
             new ReadMemory(budget));
     var read = ofOneChunk.readOne(SEGMENT, 0);
@@ -182,7 +194,7 @@ class HistoryReaderTest {
 
   @Test
   void readsThatFailOrAreCancelledReleaseTheirMemory() {
-    ReadReply.Stored damaged = new ReadReply.Stored("damaged", 1, EVENTS, 1);
+    ReadReply.Stored damaged = new ReadReply.Stored("damaged", 1, EVENTS, 1, () -> null);
     for (int n = 0; n < 10; n++) {
       assertThatThrownBy(() -> result(reader.readOne(damaged, 0))).hasMessageContaining("unread");
       assertThatThrownBy(() -> result(reader.read(damaged, 0).pull()))

@@ -12,6 +12,7 @@ import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.stream.javadsl.Sink;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.request.Applied;
@@ -19,6 +20,7 @@ import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.topic.Topic;
@@ -62,6 +64,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
 
 /** One partition and its channels on a real store; closing it simulates a clean node shutdown. */
 public final class PartitionWorld implements AutoCloseable {
@@ -104,7 +107,9 @@ public final class PartitionWorld implements AutoCloseable {
           retentionAge,
           retentionBytes,
           Duration.ofMillis(50),
-          given.minFreeSpace());
+          given.minFreeSpace(),
+          given.localRetentionAge(),
+          given.localRetentionBytes());
     }
   }
 
@@ -176,6 +181,7 @@ public final class PartitionWorld implements AutoCloseable {
                       event ->
                           isLost.test(((MessagesAppended) event.event()).batch().baseOffset()));
             },
+            NodeArchive.none(new ArchiveStats()),
             new TopicListener() {},
             anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
             1,
@@ -193,6 +199,15 @@ public final class PartitionWorld implements AutoCloseable {
 
   /** Marks the store as restored from a backup at this time, effective from the next start. */
   void restoredAt(long millis) {
+    replace(shared.archive(), () -> millis);
+  }
+
+  /** Gives the node an archive, effective from the next start. */
+  void archiveIn(NodeArchive archive) {
+    replace(archive, shared.restoredMillis());
+  }
+
+  private void replace(NodeArchive archive, LongSupplier restoredMillis) {
     shared =
         new TopicContext(
             shared.broker(),
@@ -206,10 +221,11 @@ public final class PartitionWorld implements AutoCloseable {
             shared.cacheBudget(),
             shared.reserve(),
             shared.history(),
+            archive,
             shared.listener(),
             shared.knownChannels(),
             shared.loops(),
-            () -> millis);
+            restoredMillis);
   }
 
   public PartitionWorld ownedBy(Ownership owner) {

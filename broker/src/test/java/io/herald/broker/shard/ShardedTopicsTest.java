@@ -15,6 +15,7 @@ import akka.persistence.query.PersistenceQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.partition.RevocableOwnership;
@@ -40,6 +41,7 @@ import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.topic.AnnouncedTopics;
 import io.herald.broker.topic.Publisher;
@@ -141,6 +143,7 @@ class ShardedTopicsTest {
             new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
             PersistenceQuery.get(kit.system())
                 .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
+            NodeArchive.none(new ArchiveStats()),
             announced,
             anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
             1,

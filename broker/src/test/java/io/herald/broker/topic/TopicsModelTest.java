@@ -16,6 +16,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.channel.HeaderFilter;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage;
@@ -26,6 +27,7 @@ import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
@@ -416,6 +418,7 @@ class TopicsModelTest {
         new HeapBudget("cache", 1 << 20),
         new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
         null,
+        NodeArchive.none(new ArchiveStats()),
         new TopicListener() {},
         anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
         1,

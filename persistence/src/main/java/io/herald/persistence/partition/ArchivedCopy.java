@@ -1,17 +1,19 @@
 package io.herald.persistence.partition;
 
 /**
- * The object in the archive that contains a sealed segment.
+ * The object in the archive that contains a sealed segment. Its key is derived from these numbers,
+ * because tens of thousands of keys would not fit in a manifest's snapshot.
  *
- * @param key the object's key below the archive's prefix; empty if the segment is not archived
- * @param bytes the object's size, which is compressed
+ * @param owner identifies the node or cluster that uploaded the object, and may delete it
+ * @param attempt a random number for each upload
+ * @param bytes the object's size, which is compressed; 0 if the segment is not archived
  * @param isEvicted whether the local copy has been deleted. It is recorded afterwards, so the local
  *     copy of any archived segment may be missing
  */
-public record ArchivedCopy(String key, long bytes, boolean isEvicted) {
-  public static final ArchivedCopy NONE = new ArchivedCopy("", 0, false);
+public record ArchivedCopy(long owner, long attempt, long bytes, boolean isEvicted) {
+  public static final ArchivedCopy NONE = new ArchivedCopy(0, 0, 0, false);
 
   public ArchivedCopy evicted() {
-    return new ArchivedCopy(key, bytes, true);
+    return new ArchivedCopy(owner, attempt, bytes, true);
   }
 }

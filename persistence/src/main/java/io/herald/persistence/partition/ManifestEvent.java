@@ -59,9 +59,8 @@ public sealed interface ManifestEvent {
    * been deleted or replaced.
    *
    * @param baseOffset the segment's first offset, by which it is found
-   * @param bytes the size of the object
    */
-  record SegmentArchived(long segment, long baseOffset, String key, long bytes)
+  record SegmentArchived(long segment, long baseOffset, ArchivedCopy copy)
       implements ManifestEvent {}
 
   /** The local copy of an archived segment was deleted; see {@link SegmentArchived}. */

@@ -182,8 +182,7 @@ public record ManifestState(
       return withSegments(without(segments, deleted), without(replaced, deleted));
     }
     if (event instanceof ManifestEvent.SegmentArchived archived) {
-      ArchivedCopy copy = new ArchivedCopy(archived.key(), archived.bytes(), false);
-      return withCopy(archived.segment(), archived.baseOffset(), old -> copy);
+      return withCopy(archived.segment(), archived.baseOffset(), old -> archived.copy());
     }
     if (event instanceof ManifestEvent.SegmentEvicted evicted) {
       return withCopy(evicted.segment(), evicted.baseOffset(), ArchivedCopy::evicted);

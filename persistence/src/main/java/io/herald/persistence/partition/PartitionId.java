@@ -14,6 +14,7 @@ import io.herald.protocol.name.TopicName;
 public record PartitionId(TopicName topic, long incarnation, int index) {
   private static final String MANIFEST = "manifest|";
   private static final String CURSOR = "cursor|";
+  private static final String TOMBSTONE = "tombstone|";
 
   /** The persistence ID of the list of segments. */
   public String manifestPersistenceId() {
@@ -35,6 +36,22 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
   /** The persistence ID of a channel's message trace events. */
   public String timelinePersistenceId(ChannelName channel, long startOffset) {
     return "timeline|" + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
+  }
+
+  /** The persistence ID that marks a deleted partition until its archived objects are deleted. */
+  public String tombstonePersistenceId() {
+    return TOMBSTONE + suffix();
+  }
+
+  public static boolean isTombstone(String persistenceId) {
+    return persistenceId.startsWith(TOMBSTONE);
+  }
+
+  /** The partition that one of the above persistence IDs belongs to. */
+  public static PartitionId of(String persistenceId) {
+    String[] names = persistenceId.split("\\|", -1);
+    return new PartitionId(
+        new TopicName(names[1]), Long.parseUnsignedLong(names[2], 16), Integer.parseInt(names[3]));
   }
 
   public static boolean isManifest(String persistenceId) {

@@ -72,7 +72,7 @@ public record Segment(
 
   /** Whether the archive has a copy; there may also be a local one. */
   public boolean isArchived() {
-    return !archived.key().isEmpty();
+    return archived.bytes() > 0;
   }
 
   /** Whether the segment is only in the archive, and uses no disk space. */

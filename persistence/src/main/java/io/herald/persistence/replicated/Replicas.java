@@ -688,6 +688,11 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
     return identity.cluster().map(Cluster::restoredMillis).orElse(0L);
   }
 
+  @Override
+  public Optional<String> clusterId() {
+    return identity.cluster().map(Cluster::id);
+  }
+
   /** Advice for the operator if this node's seed list includes nodes that hold no replicas. */
   public Optional<String> staleSeeds() {
     List<Endpoint> members = nodes();

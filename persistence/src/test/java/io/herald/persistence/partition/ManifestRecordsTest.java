@@ -42,7 +42,9 @@ class ManifestRecordsTest extends GoldenFilesTest {
         Map.entry("SegmentOpened", new SegmentOpened(3, BASE)),
         Map.entry(
             "SegmentSealed", new SegmentSealed(BASE + 2500, 300_000, 1_800_000_000_000L, INDEX)),
-        Map.entry("SegmentArchived", new ManifestEvent.SegmentArchived(3, BASE, "a/b", 40_000)),
+        Map.entry(
+            "SegmentArchived",
+            new ManifestEvent.SegmentArchived(3, BASE, new ArchivedCopy(5, 9, 40_000, false))),
         Map.entry("SegmentEvicted", new ManifestEvent.SegmentEvicted(3, BASE)),
         Map.entry("SegmentDeleted", new SegmentDeleted(3)),
         Map.entry(

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.status;
 
 import io.herald.cluster.membership.ReplicaReport;
+import java.util.Optional;
 
 /** What the broker needs to know about the disks and replicas of a replicated store. */
 public interface RaftGroups {
@@ -8,6 +9,9 @@ public interface RaftGroups {
   boolean isDiskSlow();
 
   PeerDisks peerDisks();
+
+  /** The cluster's unique ID; empty until this node has bootstrapped or discovered its cluster. */
+  Optional<String> clusterId();
 
   /**
    * Compares the replicas on all nodes, which may take hours.

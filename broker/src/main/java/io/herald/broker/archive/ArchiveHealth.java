@@ -1,0 +1,84 @@
+package io.herald.broker.archive;
+
+import io.herald.broker.stats.ArchiveStats;
+import io.herald.broker.stats.ArchiveStats.Operation;
+import io.herald.config.LogLimit;
+import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.ArchiveException.Kind;
+import java.time.Duration;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Counts and logs the outcomes of one kind of operation for the whole node, so that thousands of
+ * retrying partitions and channels cause one log line a minute. Thread-safe.
+ */
+final class ArchiveHealth {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeArchive.class);
+  private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
+
+  private final Operation operation;
+  private final ArchiveStats stats;
+  private final LogLimit outageLines = new LogLimit(LOG_INTERVAL);
+  private final LogLimit segmentLines = new LogLimit(LOG_INTERVAL);
+  private volatile ArchiveException outage;
+  private boolean isOutageLogged;
+
+  ArchiveHealth(Operation operation, ArchiveStats stats) {
+    this.operation = operation;
+    this.stats = stats;
+  }
+
+  /** The last failure of the object store; null if an operation has succeeded since. */
+  ArchiveException outage() {
+    return outage;
+  }
+
+  synchronized void succeeded() {
+    stats.count(operation, true);
+    outage = null;
+    if (isOutageLogged) {
+      isOutageLogged = false;
+      LOG.info("the archive accepts {} requests again", operation.label());
+    }
+  }
+
+  /**
+   * Records a failure.
+   *
+   * @param subject the partition
+   * @param advice what to do if only this segment is affected
+   */
+  synchronized void failed(Object subject, ArchiveException failure, String advice) {
+    stats.count(operation, false);
+    boolean isOutage = failure.kind() == Kind.UNAVAILABLE;
+    outage = isOutage ? failure : outage;
+    String suffix = (isOutage ? outageLines : segmentLines).suffix(System.nanoTime());
+    if (suffix != null) {
+      isOutageLogged |= isOutage;
+      LOG.error(
+          "partition {}: cannot {} the archive: {}. {}{}",
+          subject,
+          action(),
+          failure.getMessage(),
+          isOutage ? consequence() : advice,
+          suffix);
+    }
+  }
+
+  private String action() {
+    return switch (operation) {
+      case UPLOAD -> "upload to";
+      case READ -> "read from";
+      case DELETE -> "delete from";
+    };
+  }
+
+  private String consequence() {
+    return switch (operation) {
+      case UPLOAD -> "Retrying; segments stay on the disk, and publishing continues while it lasts";
+      case READ -> "Retrying; channels that need archived messages wait, and nothing is skipped";
+      case DELETE -> "Obsolete objects will be deleted later";
+    };
+  }
+}

@@ -1,0 +1,76 @@
+package io.herald.broker.archive;
+
+import akka.Done;
+import io.herald.persistence.fencing.OwnedEvents;
+import io.herald.persistence.journal.EventWriter;
+import io.herald.persistence.journal.PersistenceIdPurge;
+import io.herald.persistence.partition.PartitionId;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Deletes the objects of deleted partitions, so that deleting a topic does not depend on the
+ * archive. Such a partition leaves a tombstone in the store. A missing manifest would not be proof
+ * enough: it may be damaged, or on other nodes.
+ */
+public final class Tombstones {
+  private final NodeArchive archive;
+  private final PersistenceIdPurge purge;
+  private Set<PartitionId> emptied = Set.of(); // by the previous sweep
+
+  public Tombstones(NodeArchive archive, PersistenceIdPurge purge) {
+    this.archive = archive;
+    this.purge = purge;
+  }
+
+  /** Records that a partition is deleted for good. Can be repeated after a failure. */
+  public static CompletionStage<Done> write(
+      PartitionId id, EventWriter writer, PersistenceIdPurge purge) {
+    String tombstone = id.tombstonePersistenceId();
+    return purge
+        .purge(tombstone)
+        .thenCompose(done -> writer.write(tombstone, 1, OwnedEvents.NoOpEvent.INSTANCE));
+  }
+
+  /** Deletes all of this owner's objects for a partition that has a tombstone. */
+  public static CompletionStage<Done> deleteObjects(NodeArchive archive, PartitionId id) {
+    return archive.list(id).thenCompose(keys -> archive.delete(id, keys));
+  }
+
+  /**
+   * Deletes the objects of all partitions that have a tombstone. A tombstone is removed by its
+   * second sweep, because an upload may have been in progress during the first. Calls must not
+   * overlap.
+   *
+   * @param persistenceIds all IDs in the store
+   * @return fails if the archive does
+   */
+  public CompletionStage<Done> sweep(List<String> persistenceIds) {
+    Set<String> all = new HashSet<>(persistenceIds);
+    Set<PartitionId> before = emptied;
+    Set<PartitionId> now = new HashSet<>();
+    emptied = now;
+    CompletionStage<Done> swept = CompletableFuture.completedStage(Done.getInstance());
+    for (String each : persistenceIds) {
+      PartitionId id = PartitionId.isTombstone(each) ? PartitionId.of(each) : null;
+      if (id != null && !all.contains(id.manifestPersistenceId())) {
+        swept =
+            swept
+                .thenCompose(done -> deleteObjects(archive, id))
+                .thenRun(() -> now.add(id))
+                .thenCompose(done -> removeIf(before.contains(id), each));
+      }
+    }
+    return swept;
+  }
+
+  /** Ignores a failure, because only the leader of the partition's shard can remove it. */
+  private CompletionStage<Done> removeIf(boolean isDue, String tombstone) {
+    return isDue
+        ? purge.purge(tombstone).exceptionally(failure -> Done.getInstance())
+        : CompletableFuture.completedStage(Done.getInstance());
+  }
+}

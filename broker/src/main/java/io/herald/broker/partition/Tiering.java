@@ -1,0 +1,272 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.archive.LocalRetention;
+import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.archive.ObjectKeys;
+import io.herald.broker.history.SegmentAges;
+import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.partition.ArchivedCopy;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.Segment;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.LongConsumer;
+
+/**
+ * Uploads a partition's sealed segments to the archive, and evicts their local copies. Part of the
+ * actor {@link TopicPartition}, so only the leader does this.
+ *
+ * <pre>
+ * sealed ─upload─► (orphan) ─SegmentArchived─► archived ─purge─► ─SegmentEvicted─► evicted
+ * </pre>
+ *
+ * <p>The next step follows from the manifest alone, so a restart or failover repeats at most one
+ * step. {@link ObjectCleaner} deletes orphans and the objects of deleted segments.
+ */
+final class Tiering {
+  private static final int UPLOADS_MAX = 2;
+  private static final int EVICTIONS_MAX = 32;
+  private static final long BACKOFF_MIN_MILLIS = 250;
+  private static final long BACKOFF_MAX_MILLIS = 15_000;
+
+  /** How long a segment that cannot be read locally is left out, so that later ones continue. */
+  private static final long DAMAGED_RETRY_MILLIS = 60_000;
+
+  private final PartitionLog log;
+  private final NodeArchive archive;
+  private final ObjectCleaner objects;
+
+  /** The keys by segment number, until their manifest events have succeeded or failed. */
+  private final Map<Long, String> uploading = new HashMap<>();
+
+  private final Set<Long> evicting = new HashSet<>();
+  private final Set<Long> damaged = new HashSet<>();
+  private LocalRetention retention;
+  private boolean isRunning;
+  private boolean isBackingOff;
+  private long backoffMillis = BACKOFF_MIN_MILLIS;
+  private long pendingBytes; // this partition's share of the node's statistic
+
+  Tiering(PartitionLog log) {
+    this.log = log;
+    this.archive = log.shared.archive();
+    this.objects = new ObjectCleaner(log, uploading.values());
+  }
+
+  void configure(LocalRetention rules) {
+    retention = rules;
+    proceed();
+  }
+
+  /** Called once the log has been recovered. */
+  void start() {
+    isRunning = archive.isConfigured() && !log.id.topic().isEphemeral();
+    proceed();
+  }
+
+  /** Called when the partition is deleted, handed off or stopped. */
+  void stop() {
+    isRunning = false;
+    objects.stop();
+    countPending(0);
+  }
+
+  void housekeep() {
+    if (isRunning) {
+      proceed();
+      objects.sweepIfDue();
+    }
+  }
+
+  /** Called after the manifest has recorded that a segment is deleted. */
+  void deleted(Segment segment) {
+    if (isRunning && segment.isArchived()) {
+      objects.delete(ObjectKeys.of(log.id, segment));
+    }
+  }
+
+  /** Starts the uploads and evictions that are due. */
+  void proceed() {
+    if (!isRunning) {
+      return;
+    }
+    Local local = local();
+    countPending(bytes(local.pending()));
+    for (Segment next : local.pending()) {
+      if (isBackingOff || uploading.size() >= UPLOADS_MAX) {
+        break;
+      } else if (!uploading.containsKey(next.number()) && !damaged.contains(next.number())) {
+        upload(next);
+      }
+    }
+    // During an outage, only a full disk justifies making messages unreadable.
+    if (evicting.isEmpty() && !archive.isFailingUploads()) {
+      SegmentAges ages = log.ages();
+      long bytes = bytes(local.pending()) + bytes(local.evictable()) + log.openBytes();
+      evict(
+          retention.due(
+              local.evictable(),
+              bytes,
+              each -> ages.hasPassed(ages.writtenMillis(each), retention.ageMillis())),
+          freed -> {});
+    }
+  }
+
+  /** The sealed segments on the disk, oldest first. */
+  private record Local(List<Segment> pending, List<Segment> evictable) {}
+
+  /** A restored segment is uploaded again while it is local, because its owner may delete it. */
+  private Local local() {
+    Local local = new Local(new ArrayList<>(), new ArrayList<>());
+    if (isRunning && retention.isArchiving()) {
+      long owner = archive.owner();
+      for (Segment each : log.manifest().segments()) {
+        if (!each.isEvicted() && each.bytes() > 0 && isWanted(each)) {
+          boolean isOwn = each.isArchived() && each.archived().owner() == owner;
+          (isOwn ? local.evictable() : local.pending()).add(each);
+        }
+      }
+    }
+    return local;
+  }
+
+  private boolean isWanted(Segment segment) {
+    return segment.endOffset() > log.manifest().droppedTo()
+        && !evicting.contains(segment.number())
+        && !log.cleaner().isBeingDeleted(segment);
+  }
+
+  private static long bytes(List<Segment> segments) {
+    return segments.stream().mapToLong(Segment::bytes).sum();
+  }
+
+  private void countPending(long bytes) {
+    archive.stats().addPendingBytes(bytes - pendingBytes);
+    pendingBytes = bytes;
+  }
+
+  /** Whether uploads or evictions are making progress, so that disk space can be freed soon. */
+  boolean isUploading() {
+    return isRunning && (!evicting.isEmpty() || (!uploading.isEmpty() && !isFailing()));
+  }
+
+  private boolean isFailing() {
+    return backoffMillis > BACKOFF_MIN_MILLIS || archive.isFailingUploads();
+  }
+
+  private void upload(Segment segment) {
+    long owner = archive.owner();
+    long attempt = ThreadLocalRandom.current().nextLong(); // never overwrites a recorded object
+    String key = ObjectKeys.of(log.id, segment.baseOffset(), owner, attempt);
+    uploading.put(segment.number(), key);
+    log.when(
+        archive.upload(log.id, segment, key),
+        (uploaded, failure) -> {
+          if (!isRunning) {
+            uploading.remove(segment.number());
+          } else if (failure == null) {
+            record(segment, key, new ArchivedCopy(owner, attempt, uploaded.bytes(), false));
+          } else {
+            uploadFailed(segment, failure);
+          }
+        });
+  }
+
+  private void record(Segment segment, String key, ArchivedCopy copy) {
+    log.persist(
+        List.of(new ManifestEvent.SegmentArchived(segment.number(), segment.baseOffset(), copy)),
+        () -> {
+          uploading.remove(segment.number());
+          backoffMillis = BACKOFF_MIN_MILLIS;
+          if (isRunning && log.current(segment) == null) { // deleted during the upload
+            objects.delete(key);
+          }
+        },
+        () -> {
+          uploading.remove(segment.number());
+          backOff(); // the event may still be stored, so only a sweep may delete the object
+        });
+  }
+
+  private void uploadFailed(Segment segment, Throwable failure) {
+    uploading.remove(segment.number());
+    if (log.current(segment) == null || log.cleaner().isBeingDeleted(segment)) {
+      objects.sweepSoon();
+    } else if (archive.uploadFailed(log.id, failure) == Kind.LOCAL) {
+      damaged.add(segment.number());
+      after(DAMAGED_RETRY_MILLIS, () -> damaged.remove(segment.number()));
+    } else {
+      backOff();
+    }
+    proceed();
+  }
+
+  private void backOff() {
+    objects.sweepSoon();
+    if (!isBackingOff) {
+      isBackingOff = true;
+      long jitter = ThreadLocalRandom.current().nextLong(backoffMillis / 5);
+      after(backoffMillis + jitter, () -> isBackingOff = false);
+      backoffMillis = Math.min(2 * backoffMillis, BACKOFF_MAX_MILLIS);
+    }
+  }
+
+  private void after(long millis, Runnable change) {
+    Runnable next =
+        () -> {
+          change.run();
+          proceed();
+        };
+    log.context.scheduleOnce(
+        Duration.ofMillis(millis), log.context.getSelf(), new TopicPartition.Resumed(next));
+  }
+
+  /** The oldest archived segments that still have a local copy, whether finished or not. */
+  List<Segment> evictable() {
+    return local().evictable().stream().limit(EVICTIONS_MAX).toList();
+  }
+
+  /**
+   * Evicts the {@link #evictable} segments that end at or below an offset, regardless of the local
+   * retention.
+   *
+   * @param freed receives their uncompressed size once they are deleted; 0 after a failure
+   */
+  void evict(long belowOffset, LongConsumer freed) {
+    evict(evictable().stream().filter(each -> each.endOffset() <= belowOffset).toList(), freed);
+  }
+
+  /** Purges first and records it afterwards, so that a crash leaves no forgotten files. */
+  private void evict(List<Segment> due, LongConsumer freed) {
+    List<Segment> batch = due.stream().limit(EVICTIONS_MAX).toList();
+    if (batch.isEmpty()) {
+      freed.accept(0);
+      return;
+    }
+    List<ManifestEvent> events = new ArrayList<>();
+    List<CompletableFuture<?>> purges = new ArrayList<>();
+    for (Segment each : batch) {
+      evicting.add(each.number());
+      events.add(new ManifestEvent.SegmentEvicted(each.number(), each.baseOffset()));
+      purges.add(log.cleaner().purge(log.id.segmentPersistenceId(each.number())));
+    }
+    Runnable done = () -> batch.forEach(each -> evicting.remove(each.number()));
+    log.when(
+        CompletableFuture.allOf(purges.toArray(CompletableFuture<?>[]::new)),
+        (purged, failure) -> {
+          freed.accept(failure == null ? bytes(batch) : 0);
+          if (failure == null && isRunning) {
+            log.persist(events, done, done);
+          } else {
+            done.run(); // retried by the next housekeeping run
+          }
+        });
+  }
+}
