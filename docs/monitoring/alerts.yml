@@ -122,6 +122,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has a slow disk; other nodes are running its topics"
 
+      - alert: HeraldArchiveFailing
+        # Failed operations are retried at least once a minute, so a short outage does not fire.
+        expr: increase(herald_archive_failures_total[3m]) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.operation }} requests from {{ $labels.instance }} to the archive keep failing"
+
       - alert: HeraldLeaseRenewalFailing
         # Nodes with the Cassandra store renew their leases every two seconds.
         expr: increase(herald_lease_renewal_failures_total[5m]) > 5 or increase(herald_leases_lost_total[15m]) > 0

@@ -56,9 +56,6 @@ public final class NodeArchive {
     this.uploads = new ArchiveHealth(Operation.UPLOAD, stats);
     this.reads = new ArchiveHealth(Operation.READ, stats);
     this.deletes = new ArchiveHealth(Operation.DELETE, stats);
-    if (objects != null) {
-      stats.markUsed();
-    }
   }
 
   /** For a node without {@code --archive}. */

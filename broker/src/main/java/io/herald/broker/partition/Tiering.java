@@ -1,5 +1,7 @@
 package io.herald.broker.partition;
 
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 import io.herald.broker.archive.LocalRetention;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
@@ -250,23 +252,32 @@ final class Tiering {
       freed.accept(0);
       return;
     }
-    List<ManifestEvent> events = new ArrayList<>();
-    List<CompletableFuture<?>> purges = new ArrayList<>();
-    for (Segment each : batch) {
-      evicting.add(each.number());
-      events.add(new ManifestEvent.SegmentEvicted(each.number(), each.baseOffset()));
-      purges.add(log.cleaner().purge(log.id.segmentPersistenceId(each.number())));
-    }
+    batch.forEach(each -> evicting.add(each.number()));
     Runnable done = () -> batch.forEach(each -> evicting.remove(each.number()));
-    log.when(
-        CompletableFuture.allOf(purges.toArray(CompletableFuture<?>[]::new)),
-        (purged, failure) -> {
+    BiConsumer<Void, Throwable> purged =
+        (any, failure) -> {
           freed.accept(failure == null ? bytes(batch) : 0);
           if (failure == null && isRunning) {
-            log.persist(events, done, done);
+            log.persist(batch.stream().map(Tiering::evicted).toList(), done, done);
           } else {
             done.run(); // retried by the next housekeeping run
           }
-        });
+        };
+    // With --durability=process, a power loss could otherwise keep the purge and lose the object.
+    log.when(
+        log.shared.eventWriter().orElseThrow().sync(),
+        (synced, failure) ->
+            log.when(failure == null ? purge(batch) : CompletableFuture.failedStage(failure), purged));
+  }
+
+  private CompletionStage<Void> purge(List<Segment> batch) {
+    return CompletableFuture.allOf(
+        batch.stream()
+            .map(each -> log.cleaner().purge(log.id.segmentPersistenceId(each.number())))
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  private static ManifestEvent evicted(Segment segment) {
+    return new ManifestEvent.SegmentEvicted(segment.number(), segment.baseOffset());
   }
 }

@@ -22,20 +22,9 @@ public final class ArchiveStats {
   private final AtomicLongArray failures = new AtomicLongArray(Operation.values().length);
   private final AtomicLong uploadedBytes = new AtomicLong();
   private final AtomicLong pendingBytes = new AtomicLong();
-  private volatile boolean isUsed;
-
-  /** Whether the node has an archive, or has needed one. */
-  public boolean isUsed() {
-    return isUsed;
-  }
-
-  public void markUsed() {
-    isUsed = true;
-  }
 
   public void count(Operation operation, boolean isSuccess) {
     (isSuccess ? successes : failures).incrementAndGet(operation.ordinal());
-    isUsed = true;
   }
 
   /** The number of objects that were uploaded, opened for reading, or deleted. */

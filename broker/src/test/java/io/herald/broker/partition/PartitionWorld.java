@@ -436,6 +436,11 @@ public final class PartitionWorld implements AutoCloseable {
     }
 
     @Override
+    public CompletableFuture<Done> sync() {
+      return store.sync();
+    }
+
+    @Override
     public boolean isDamaged(String persistenceId) {
       return store.isDamaged(persistenceId);
     }

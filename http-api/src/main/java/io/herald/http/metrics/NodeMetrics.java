@@ -3,6 +3,7 @@ package io.herald.http.metrics;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
+import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.Broker;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.stats.BrokerStats;
@@ -73,6 +74,7 @@ public final class NodeMetrics {
     Scrape scrape = new Scrape();
     scrape.addNode();
     scrape.addDisk(stats.disk());
+    scrape.addArchive(stats.archive());
     stats.leases().ifPresent(scrape::addLeases);
     ClusterResponse view = cluster.get();
     scrape.addMembers(view);
@@ -173,6 +175,37 @@ public final class NodeMetrics {
       String help =
           "1 while the node hands off its topics to other nodes because its disk is" + " slow.";
       disk.isSlow().ifPresent(isSlow -> gauge("herald_disk_slow", help, isSlow ? 1 : 0));
+    }
+
+    void addArchive(ArchiveStats archive) {
+      byOperation(
+          "herald_archive_operations",
+          "Objects that the node has uploaded to, read from or deleted from the archive.",
+          archive::successes);
+      byOperation(
+          "herald_archive_failures",
+          "Failed operations on the archive, including retries.",
+          archive::failures);
+      counter(
+          "herald_archive_uploaded_bytes",
+          "Compressed size of the segments that the node has uploaded.",
+          archive.uploadedBytes());
+      gauge(
+          "herald_archive_pending_bytes",
+          "Uncompressed size of the sealed segments that the node has yet to upload.",
+          archive.pendingBytes());
+    }
+
+    private void byOperation(String name, String help, ToLongFunction<ArchiveStats.Operation> value) {
+      CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
+      for (ArchiveStats.Operation operation : ArchiveStats.Operation.values()) {
+        counter.dataPoint(
+            CounterDataPointSnapshot.builder()
+                .labels(Labels.of("operation", operation.label()))
+                .value((double) value.applyAsLong(operation))
+                .build());
+      }
+      all.add(counter.build());
     }
 
     /** Adds the lease metrics, which only the Cassandra store has. */

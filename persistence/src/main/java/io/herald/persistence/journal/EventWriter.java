@@ -1,5 +1,7 @@
 package io.herald.persistence.journal;
 
+import java.io.IOException;
+import io.herald.config.Durability;
 import akka.Done;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.typed.ActorSystem;
@@ -36,6 +38,11 @@ public interface EventWriter {
    */
   boolean isDamaged(String persistenceId);
 
+  /** Completes when all acknowledged writes survive a power loss, whatever the durability. */
+  default CompletableFuture<Done> sync() {
+    return CompletableFuture.completedFuture(Done.getInstance());
+  }
+
   /** Writes to the embedded store of an actor system. */
   static EventWriter of(ActorSystem<?> system) {
     var classic = (ExtendedActorSystem) Adapter.toClassic(system);
@@ -64,6 +71,22 @@ public interface EventWriter {
       @Override
       public boolean isDamaged(String persistenceId) {
         return store.isAccepted(persistenceId);
+      }
+
+      @Override
+      public CompletableFuture<Done> sync() {
+        if (store.durability() == Durability.POWER) {
+          return EventWriter.super.sync();
+        }
+        return store.async(
+            () -> {
+              store.syncAll();
+              StoreHealth health = store.health();
+              if (!health.isHealthy()) {
+                throw new IOException(health.reason());
+              }
+              return Done.getInstance();
+            });
       }
 
       private LogRecord record(long sequenceNr, Object payload) {

@@ -36,7 +36,8 @@ class LargeManifestTest {
       manifest =
           manifest
               .apply(new SegmentOpened(number, base))
-              .apply(new SegmentSealed(end, 64 << 20, 1_800_000_000_000L + number, index));
+              .apply(new SegmentSealed(end, 64 << 20, 1_800_000_000_000L + number, index))
+.apply(new ManifestEvent.SegmentArchived(number, base, new ArchivedCopy(Long.MIN_VALUE, Long.MAX_VALUE - number, 7 << 20, true)));
     }
   }
 
