@@ -1,7 +1,5 @@
 package io.herald.broker.partition;
 
-import java.util.concurrent.CompletionStage;
-import java.util.function.BiConsumer;
 import io.herald.broker.archive.LocalRetention;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
@@ -18,7 +16,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BiConsumer;
 import java.util.function.LongConsumer;
 
 /**
@@ -267,7 +267,8 @@ final class Tiering {
     log.when(
         log.shared.eventWriter().orElseThrow().sync(),
         (synced, failure) ->
-            log.when(failure == null ? purge(batch) : CompletableFuture.failedStage(failure), purged));
+            log.when(
+                failure == null ? purge(batch) : CompletableFuture.failedStage(failure), purged));
   }
 
   private CompletionStage<Void> purge(List<Segment> batch) {

@@ -3,9 +3,9 @@ package io.herald.http.metrics;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
-import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.Broker;
 import io.herald.broker.keeper.StoreErrorLog;
+import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.DiskStats;
@@ -196,7 +196,8 @@ public final class NodeMetrics {
           archive.pendingBytes());
     }
 
-    private void byOperation(String name, String help, ToLongFunction<ArchiveStats.Operation> value) {
+    private void byOperation(
+        String name, String help, ToLongFunction<ArchiveStats.Operation> value) {
       CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
       for (ArchiveStats.Operation operation : ArchiveStats.Operation.values()) {
         counter.dataPoint(

@@ -1,11 +1,11 @@
 package io.herald.persistence.journal;
 
-import java.io.IOException;
-import io.herald.config.Durability;
 import akka.Done;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Adapter;
+import io.herald.config.Durability;
+import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import scala.Option;

@@ -37,7 +37,11 @@ class LargeManifestTest {
           manifest
               .apply(new SegmentOpened(number, base))
               .apply(new SegmentSealed(end, 64 << 20, 1_800_000_000_000L + number, index))
-.apply(new ManifestEvent.SegmentArchived(number, base, new ArchivedCopy(Long.MIN_VALUE, Long.MAX_VALUE - number, 7 << 20, true)));
+              .apply(
+                  new ManifestEvent.SegmentArchived(
+                      number,
+                      base,
+                      new ArchivedCopy(Long.MIN_VALUE, Long.MAX_VALUE - number, 7 << 20, true)));
     }
   }
 
