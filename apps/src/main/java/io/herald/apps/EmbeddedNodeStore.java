@@ -69,7 +69,7 @@ final class EmbeddedNodeStore implements NodeStore {
         store,
         PersistenceQuery.get(system)
             .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
-        DiskSpace.of(store.dataDirectory()),
+        DiskSpace.of(store),
         leadership,
         replicas.map(all -> all),
         () -> Math.max(restoredMillis, replicas.map(Replicas::restoredMillis).orElse(0L)),

@@ -241,6 +241,7 @@ public final class LocalBroker implements Broker {
   /** Must run before any partition starts, because partitions depend on the disk keeper. */
   private void startDiskKeeper() {
     if (store.disk() != DiskSpace.UNLIMITED) {
+      stats.disk().compressedBy(store.disk().compression());
       var keeper = DiskKeeper.create(reserve, stats.disk(), directory::localPartitions);
       reserve.keptBy(NodeActors.start(system, keeper, "herald-disk-keeper", ON_LOOP));
     }

@@ -49,8 +49,8 @@ public record StoreSettings(
       Setting.of("segment-bytes", SIZE, 64 * MIB)
           .within(MIB, 1024 * MIB)
           .describedAs(
-              "Size at which a partition starts a new segment. Old messages are deleted a segment"
-                  + " at a time.");
+              "Uncompressed size at which a partition starts a new segment. Messages are"
+                  + " compressed, archived and deleted a segment at a time.");
 
   static final Setting<Duration> CURSOR_FLUSH_INTERVAL =
       Setting.of("cursor-flush-interval", DURATION, Duration.ofMillis(100))
@@ -70,7 +70,8 @@ public record StoreSettings(
       Setting.of("retention-bytes", SIZE, 0L)
           .within(0L, 1L << 50)
           .describedAs(
-              "Maximum size of a partition on disk. Above it, finished messages are"
+              "Maximum uncompressed size of a partition, including archived messages. Above it,"
+                  + " finished messages are"
                   + " deleted early, and if that is not enough, publishes are rejected; 0 = no"
                   + " limit.");
 
@@ -83,7 +84,8 @@ public record StoreSettings(
       Setting.of("min-free-space", SIZE, 0L)
           .within(0L, 1L << 50)
           .describedAs(
-              "When free space on the --data-path disk falls below this, finished"
+              "When free space on the --data-path disk falls below this, and neither compression"
+                  + " nor the archive frees enough, finished"
                   + " messages are deleted early, oldest first; 0 = 5% of the disk, between"
                   + " 16MiB and 1GiB. If free space still drops to half this value or 64MiB,"
                   + " whichever is less, publishes are rejected. With the replicated store, the"

@@ -45,14 +45,15 @@ public record TopicSettings(
       Setting.of("retention-bytes", ValueType.SIZE, 0L)
           .within(0L, BYTES_MAX)
           .describedAs(
-              "Partition size above which finished messages are deleted early; 0 = never;"
-                  + " unset = the node's --retention-bytes.");
+              "Uncompressed partition size, including archived messages, above which finished"
+                  + " messages are deleted early; 0 = never; unset = the node's --retention-bytes.");
 
   static final Setting<Long> LIMIT_BYTES =
       Setting.of("limit-bytes", ValueType.SIZE, 0L)
           .within(0L, BYTES_MAX)
           .describedAs(
-              "Size at which a partition is full and when-full applies; 0 = publishes are"
+              "Uncompressed size, including archived messages, at which a partition is full and"
+                  + " when-full applies; 0 = publishes are"
                   + " rejected at the node's --retention-bytes.");
 
   static final Setting<WhenFull> WHEN_FULL =

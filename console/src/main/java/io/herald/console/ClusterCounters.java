@@ -163,6 +163,16 @@ record ClusterCounters(
     long storedBytes() {
       return counts.value(STORED_BYTES);
     }
+
+    @JsonProperty
+    long diskBytes() {
+      return counts.value(DISK_BYTES);
+    }
+
+    @JsonProperty
+    long archivedBytes() {
+      return counts.value(ARCHIVED_BYTES);
+    }
   }
 
   /** A channel across all nodes; see {@link TopicRow}. */

@@ -171,6 +171,10 @@ record StatsView(
         json.writeNumberField("free_bytes", disk.freeBytes());
         json.writeNumberField("min_free_bytes", disk.minFreeBytes());
         json.writeNumberField("early_deleted_bytes", disk.earlyDeletedBytes());
+        var compression = disk.compression();
+        json.writeNumberField("compression_input_bytes", compression.originalBytes());
+        json.writeNumberField("compression_output_bytes", compression.compressedBytes());
+        json.writeNumberField("compression_pending_bytes", compression.pendingBytes());
         json.writeEndObject();
       }
     }
@@ -184,7 +188,7 @@ record StatsView(
       json.writeBooleanField("paused", topic.paused());
       writeLatency("e2e_processing_latency", topic.latency());
       json.writeNumberField("partitions", topic.partitionCount()); // not in nsqd
-      write(topic, STORED_BYTES);
+      write(topic, STORED_BYTES, DISK_BYTES, ARCHIVED_BYTES);
       if (topic.value(INHERITED) > 0) {
         write(topic, INHERITED);
       }

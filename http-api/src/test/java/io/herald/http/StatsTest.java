@@ -67,7 +67,8 @@ class StatsTest {
                 + "\"depth\":0,\"backend_depth\":0,\"message_count\":1,\"message_bytes\":3,"
                 + "\"paused\":false,"
                 + NO_LATENCY
-                + ",\"partitions\":1,\"stored_bytes\":96}],\"producers\":["
+                + ",\"partitions\":1,\"stored_bytes\":96,\"disk_bytes\":40,"
+                + "\"archived_bytes\":0}],\"producers\":["
                 + producer(
                     "\"pub_counts\":[{\"topic\":\"t2\",\"count\":1},"
                         + "{\"topic\":\"t3\",\"count\":2}],")
@@ -276,6 +277,7 @@ Producers:
     topic.partition(0).set(MESSAGES, 1);
     topic.partition(0).set(MESSAGE_BYTES, 3);
     topic.partition(0).set(STORED_BYTES, 96);
+    topic.partition(0).set(DISK_BYTES, 40);
     topic.partition(0).set(STORED, 3);
     return topic.channel(new ChannelName("c2"));
   }

@@ -53,7 +53,9 @@ abstract class HttpStatsScenario extends ClientScenario {
       assertThat(stats.get("health").asText()).isEqualTo("OK");
       assertThat(keys(stats.at("/topics/0")))
           .filteredOn(
-              key -> !Set.of("partitions", "stored_bytes", "node").contains(key)) // Herald only
+              key ->
+                  !Set.of("partitions", "stored_bytes", "disk_bytes", "archived_bytes", "node")
+                      .contains(key)) // Herald only
           .containsExactlyInAnyOrder(
               "topic_name",
               "channels",

@@ -12,8 +12,10 @@ import java.net.SocketException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
@@ -129,6 +131,13 @@ class SmallDiskTest {
     WorkDirectory.delete(mount);
   }
 
+  /** Larger than a compression frame, so that repeating it does not help either. */
+  private static byte[] incompressible() {
+    byte[] body = new byte[BODY_BYTES];
+    new Random(1).nextBytes(body);
+    return body;
+  }
+
   private NsqConnection consumer() throws IOException {
     NsqConnection consumer = NsqConnection.open(node.tcp());
     consumer.sub(topic, "c");
@@ -155,7 +164,7 @@ class SmallDiskTest {
     startAlone();
     try (NsqConnection consumer = consumer()) {
       CompletableFuture<Void> finishing = CompletableFuture.runAsync(() -> finishAll(consumer));
-      byte[] body = new byte[BODY_BYTES];
+      byte[] body = incompressible();
       for (int n = 0; n < 1500; n++) {
         HttpProbe.Response answer = http.post(PUB, body);
         assertThat(answer.status()).as("publish %d: %s", n, answer.text()).isEqualTo(200);
@@ -169,9 +178,42 @@ class SmallDiskTest {
   }
 
   @Test
+  void aCompressibleBacklogLargerThanTheDiskIsNotRejected() throws Exception {
+    startAlone();
+    publishCompressible(1000);
+    assertThat(http.get("/stats?format=json").json().at("/disk/early_deleted_bytes").asLong())
+        .isZero();
+    assertThat(node.loggedFailures()).isEmpty();
+  }
+
+  @Test
+  void replicasCompressABacklogLargerThanTheirDisks() throws Exception {
+    startThree();
+    publishCompressible(700);
+    assertThat(nodes).allSatisfy(each -> assertThat(each.logged("stopped replicating")).isEmpty());
+  }
+
+  private void publishCompressible(int count) throws Exception {
+    byte[] body = Arrays.copyOf(Arrays.copyOf(incompressible(), BODY_BYTES / 20), BODY_BYTES);
+    for (int n = 0; n < count; n++) {
+      HttpProbe.Response answer = http.post("/pub?topic=" + topic, body);
+      assertThat(answer.status()).as("publish %d: %s", n, answer.text()).isEqualTo(200);
+    }
+    long bytes = (long) count * BODY_BYTES;
+    for (String sizes : List.of("/topic/describe?topic=", "/stats?format=json&topic=")) {
+      Await.until(
+          "the size on disk in " + sizes,
+          () -> http.get(sizes + topic).json().findPath("disk_bytes").asLong(),
+          onDisk -> onDisk > 0 && onDisk < bytes / 4);
+    }
+    assertThat(http.get("/topic/describe?topic=" + topic).json().path("bytes").asLong())
+        .isGreaterThan(bytes);
+  }
+
+  @Test
   void unfinishedMessagesStopPublishingUntilTheyAreFinished() throws Exception {
     startAlone();
-    byte[] body = new byte[BODY_BYTES];
+    byte[] body = incompressible();
     HttpProbe.Response answer = http.post(PUB, body);
     int stored = 0;
     while (answer.status() == 200) {
@@ -200,7 +242,7 @@ class SmallDiskTest {
   @Test
   void anOwnerDoesNotFillTheDisksOfItsReplicas() throws Exception {
     startThree();
-    byte[] body = new byte[BODY_BYTES];
+    byte[] body = incompressible();
     String pub = "/pub?topic=" + topic;
     int fillsCopy = (COPY_MEBIBYTES << 20) / BODY_BYTES;
     HttpProbe.Response answer = http.post(pub, body);

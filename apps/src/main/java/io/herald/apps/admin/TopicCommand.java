@@ -23,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.Yaml;
@@ -316,6 +317,7 @@ public final class TopicCommand extends CommandGroup {
                     nodes < 2 ? "" : " on " + nodes + " nodes",
                     topic.order().isOrdered() ? ", ordered" : "",
                     topic.isPaused() ? ", paused" : "")));
+    space(topic).ifPresent(sentence -> lines.addAll(TextTable.wrapped(sentence)));
     lines.addAll(
         TextTable.wrapped(
             "finished messages are kept for %s%s; %s%s"
@@ -350,6 +352,21 @@ public final class TopicCommand extends CommandGroup {
               .lines());
     }
     return lines;
+  }
+
+  /** The space that the topic takes; empty unless some of it is compressed or archived. */
+  private static Optional<String> space(TopicDescription topic) {
+    boolean isPlain = topic.diskBytes() == 0 || topic.diskBytes() >= topic.bytes();
+    if (isPlain && topic.archivedBytes() == 0) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        "sizes and limits are uncompressed; the messages take %s on disk%s"
+            .formatted(
+                Human.size(topic.diskBytes()),
+                topic.archivedBytes() == 0
+                    ? ""
+                    : " and " + Human.size(topic.archivedBytes()) + " in the archive"));
   }
 
   /** What each channel is ordered by, and the limits of that order. */

@@ -176,7 +176,10 @@ final class MessageFetch {
       return false;
     }
     long between = offset - last.endOffset();
-    return between >= 0 && between * last.sizeBytes() <= SKIPPED_BYTES_MAX * last.count();
+    // In an old segment, a new stream would start far back, because its index is coarse.
+    boolean isNearerThanIndex = between < stored.eventMessagesMax() / 2;
+    return between >= 0
+        && (isNearerThanIndex || between * last.sizeBytes() <= SKIPPED_BYTES_MAX * last.count());
   }
 
   private void onFailed(Throwable failure) {

@@ -18,9 +18,14 @@ public record LogExtent(List<Segment> segments) {
     return segments.stream().mapToLong(Segment::bytes).sum();
   }
 
+  /** The size of the segments' objects in the archive, which are compressed. */
+  public long archivedBytes() {
+    return segments.stream().mapToLong(each -> each.archived().bytes()).sum();
+  }
+
   /**
    * The size of all messages at or after {@code offset}. The share of the first segment is
-   * estimated from its index, with an error of up to 256 KiB plus one batch.
+   * estimated from its index, with an error of up to one index interval plus one batch.
    */
   public long bytesFrom(long offset) {
     long bytes = 0;

@@ -82,7 +82,9 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
    * @param firstOffset offset of the oldest retained message; the next offset if there is none
    * @param nextOffset offset that the next message will get
    * @param messages number of retained messages; after a restore, smaller than the offset range
-   * @param bytes total size of their frames
+   * @param bytes total size of their frames, uncompressed, as the size limits count it
+   * @param diskBytes the space that they take on the disk of the partition's node
+   * @param archivedBytes the space that they take in the archive
    * @param segments number of segments that contain them
    * @param held messages not yet passed to channels, because the topic is paused or has no channel
    * @param oldestMessageAt when the oldest message was published; empty if unknown
@@ -93,6 +95,8 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
       long nextOffset,
       long messages,
       long bytes,
+      long diskBytes,
+      long archivedBytes,
       int segments,
       long held,
       Optional<Instant> oldestMessageAt,
@@ -214,6 +218,8 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
                       tail,
                       restores.count(first, tail),
                       extent.bytes(),
+                      partition.diskBytes(),
+                      extent.archivedBytes(),
                       extent.segments().size(),
                       held,
                       Optional.ofNullable(times.get(restores.advance(first, 0))),

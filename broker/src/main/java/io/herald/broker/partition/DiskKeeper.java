@@ -20,20 +20,32 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 
 /**
- * Deletes finished messages from all topics on a node, oldest first, while the disk has less free
- * space than its {@link DiskReserve}: it first deletes whole segments, and then compacts segments
- * with few unfinished messages. If nothing is left to delete and the disk is full, publishes are
- * rejected until space is available, unless the topics can fail over to replicas that have space.
+ * Frees space while a disk has less than its {@link DiskReserve}. Each step applies to all topics
+ * of the node, oldest segments first, and only if the previous steps cannot help:
+ *
+ * <ol>
+ *   <li>Wait for the compression of sealed segments.
+ *   <li>Evict the local copies of archived segments, and wait for uploads.
+ *   <li>Delete finished segments, and then compact segments with few unfinished messages.
+ *   <li>Reject publishes if the disk is full, unless the topics can fail over to replicas that have
+ *       space.
+ * </ol>
+ *
+ * <p>While the keeper waits, so do publishes, which slows publishers down to the speed of
+ * compression or uploads. After {@link #DELAY_MAX}, they may use the reserve instead, and step 3
+ * follows when that is exhausted.
  *
  * <pre>
  * IDLE ───low on space───► ASKING ──segments──► DELETING ──► (check again)
  *                            ▲ │ none                │ none deleted
  *                            │ └──► PAUSING, a few times, ◄───┘
- *                            └────────┘ because channels store progress at intervals
+ *                            └────────┘ because channels store progress at intervals,
+ *                                       or until compression and uploads have caught up
  * </pre>
  */
 public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Command> {
@@ -52,20 +64,33 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   record FreeSpace(ActorRef<TopicPartition.Command> partition) implements Command {}
 
   /**
-   * The finished segments of a partition.
+   * The oldest segments with which a partition can free space.
    *
-   * @param isClosing whether the partition is closing another segment, which can be deleted soon
+   * @param archived segments whose local copy can be evicted
+   * @param finished segments that all channels have finished
    * @param unfinished the oldest closed segment that a channel still needs, if any
+   * @param isUploading whether the partition is archiving a segment, which can be evicted soon
+   * @param isClosing whether the partition is closing another segment, which can be deleted soon
    */
   record Offered(
       int round,
-      ActorRef<TopicPartition.Command> partition,
-      List<Segment> finished,
-      boolean isClosing,
-      List<Segment> unfinished)
+      List<Piece> archived,
+      List<Piece> finished,
+      List<Piece> unfinished,
+      boolean isUploading,
+      boolean isClosing)
       implements Command {}
 
-  record Deleted(int round, long bytes) implements Command {}
+  /** A segment and the space that it takes on this node's disk. */
+  record Piece(ActorRef<TopicPartition.Command> partition, Segment segment, long diskBytes) {}
+
+  /**
+   * The result of an eviction, deletion or compaction.
+   *
+   * @param messageBytes the size of the messages that no longer exist anywhere
+   * @param diskBytes the space that was freed on each replica
+   */
+  record Deleted(int round, long messageBytes, long diskBytes) implements Command {}
 
   private record Overdue(int round) implements Command {}
 
@@ -77,7 +102,13 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     INSTANCE
   }
 
-  private record Piece(ActorRef<TopicPartition.Command> partition, Segment segment) {}
+  private enum DelayOver implements Command {
+    INSTANCE
+  }
+
+  private enum Rested implements Command {
+    INSTANCE
+  }
 
   private static final Comparator<Piece> OLDEST_FIRST =
       Comparator.comparing(piece -> piece.segment().sealedAtMillis());
@@ -97,6 +128,15 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   /** Delay between rounds, which gives channels time to store their progress. */
   private static final Duration PAUSE = Duration.ofMillis(250);
 
+  /**
+   * Delay between rounds while compression or uploads are running, and between rounds that writes
+   * trigger in vain.
+   */
+  private static final Duration SHORT_PAUSE = Duration.ofMillis(100);
+
+  /** How long publishes wait for compression and uploads; well below append-deadline. */
+  static final Duration DELAY_MAX = Duration.ofSeconds(5);
+
   /** Number of rounds without a deletion after which publishes are rejected. */
   private static final int ROUNDS_MAX = 3;
 
@@ -110,15 +150,18 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private final DiskStats stats;
   private final Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions;
   private final Set<ActorRef<TopicPartition.Command>> waiting = new HashSet<>();
-  private final List<Piece> offers = new ArrayList<>();
+  private final List<Piece> archived = new ArrayList<>();
+  private final List<Piece> finished = new ArrayList<>();
   private final List<Piece> unfinished = new ArrayList<>();
   private final Set<ActorRef<TopicPartition.Command>> spared = new HashSet<>(); // already tried
   private Phase phase = Phase.IDLE;
   private int round;
   private int missingAnswers;
-  private long deletedBytes; // in this round
+  private boolean hasFreed; // in this round
   private int fruitlessRounds;
+  private boolean isUploading;
   private boolean isClosing;
+  private boolean isDelayOver; // until the reserve is free again
   private boolean isFailedOver;
   private boolean isMoveLate;
   private final LogLimit deletionLines = new LogLimit(LOG_INTERVAL);
@@ -175,6 +218,11 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       }
     } else if (command == NotMoved.INSTANCE) {
       isMoveLate = true;
+    } else if (command == DelayOver.INSTANCE) {
+      isDelayOver = true;
+      reserve.delayWrites(false);
+    } else if (command == Rested.INSTANCE) {
+      timers.cancel(Rested.INSTANCE);
     } else if (command == AskAgain.INSTANCE) {
       look();
     } else {
@@ -186,7 +234,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     Level own = reserve.own();
     stats.measured(own.freeBytes(), own.reserveBytes());
     reserve.endAllowance();
-    if (phase == Phase.IDLE) {
+    boolean isResting = timers.isTimerActive(Rested.INSTANCE) && waiting.isEmpty();
+    if (phase == Phase.IDLE && !isResting) {
       fruitlessRounds = 0;
       spared.clear();
       look();
@@ -194,26 +243,61 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void look() {
-    reserve.abortBackupsIfLow();
+    reserve.prepareIfLow();
+    // Read first: if compression ends in between, the space that it has freed must count.
+    boolean isCompressing = reserve.isCompressing();
     boolean isDone = reserve.missingBytes() == 0;
     if (isDone || reserve.isAmple()) {
+      isDelayOver = false;
       finish(); // publishes do not wait for deletions that only benefit an optional replica
     }
     if (isDone) {
       return;
     }
-    offers.clear();
+    if (isCompressing && mayWait()) {
+      waitForSpace();
+      return;
+    }
+    archived.clear();
+    finished.clear();
     unfinished.clear();
+    isUploading = false;
     isClosing = false;
     Collection<ActorRef<TopicPartition.Command>> all = partitions.get();
     await(Phase.ASKING, all.size());
-    all.forEach(each -> each.tell(new TopicPartition.OfferFinished(round, getContext().getSelf())));
+    all.forEach(each -> each.tell(new TopicPartition.OfferSegments(round, getContext().getSelf())));
+  }
+
+  /** Whether finished messages can be kept for now, because no publish would be rejected. */
+  private boolean mayWait() {
+    return !isDelayOver
+        || (waiting.isEmpty() && !reserve.isExhausted() && !reserve.isExhaustedElsewhere());
+  }
+
+  private void waitForSpace() {
+    if (isDelayOver || reserve.isAmple()) {
+      rest();
+      return;
+    }
+    reserve.delayWrites(true);
+    if (!timers.isTimerActive(DelayOver.INSTANCE)) {
+      timers.startSingleTimer(DelayOver.INSTANCE, DELAY_MAX);
+    }
+    phase = Phase.PAUSING;
+    timers.startSingleTimer(AskAgain.INSTANCE, SHORT_PAUSE);
+  }
+
+  /** Finishes while space is still low. Otherwise, every write would start another round. */
+  private void rest() {
+    timers.startSingleTimer(Rested.INSTANCE, SHORT_PAUSE);
+    finish();
   }
 
   private void await(Phase next, int answers) {
     phase = next;
     round++;
     missingAnswers = answers;
+    hasFreed = false;
     if (answers == 0) {
       allAnswered();
     } else {
@@ -223,20 +307,22 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void onOffered(Offered offered) {
     if (offered.round() == round) {
-      offered.finished().forEach(each -> offers.add(new Piece(offered.partition(), each)));
+      archived.addAll(offered.archived());
+      finished.addAll(offered.finished());
+      offered.unfinished().stream()
+          .filter(each -> !spared.contains(each.partition()))
+          .forEach(unfinished::add);
+      isUploading |= offered.isUploading();
       isClosing |= offered.isClosing();
-      if (!spared.contains(offered.partition())) {
-        offered.unfinished().forEach(each -> unfinished.add(new Piece(offered.partition(), each)));
-      }
       answered();
     }
   }
 
   private void onDeleted(Deleted deleted) {
-    stats.deletedEarly(deleted.bytes());
-    reserve.others().deleted(deleted.bytes());
+    stats.deletedEarly(deleted.messageBytes());
+    reserve.others().deleted(deleted.diskBytes());
     if (deleted.round() == round) {
-      deletedBytes += deleted.bytes();
+      hasFreed |= deleted.messageBytes() > 0 || deleted.diskBytes() > 0;
       answered();
     }
   }
@@ -250,11 +336,18 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void allAnswered() {
     timers.cancel(Phase.ASKING);
-    if (phase == Phase.DELETING && deletedBytes > 0) {
+    if (hasFreed || reserve.missingBytes() == 0) {
       fruitlessRounds = 0;
       look();
-    } else if (phase == Phase.ASKING && !offers.isEmpty()) {
-      delete();
+    } else if (!archived.isEmpty()) {
+      ActorRef<Command> self = getContext().getSelf();
+      free(archived, offset -> new TopicPartition.EvictArchived(round, offset, self));
+    } else if (isUploading && mayWait()) {
+      waitForSpace();
+    } else if (!finished.isEmpty()) {
+      logDeletion();
+      ActorRef<Command> self = getContext().getSelf();
+      free(finished, offset -> new TopicPartition.DeleteFinished(round, offset, self));
     } else if (!unfinished.isEmpty()) {
       compact();
     } else {
@@ -262,25 +355,26 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     }
   }
 
-  private void delete() {
+  /**
+   * Frees the oldest pieces and clears the list, so that the next step follows if this one fails.
+   *
+   * @param request takes the offset below which a partition frees its segments
+   */
+  private void free(List<Piece> pieces, LongFunction<TopicPartition.Command> request) {
     Map<ActorRef<TopicPartition.Command>, Long> upTo = new HashMap<>();
-    offers.sort(OLDEST_FIRST);
+    pieces.sort(OLDEST_FIRST);
     long missing = reserve.missingBytes();
     long chosen = 0;
-    for (Piece piece : offers) {
+    for (Piece piece : pieces) {
       if (chosen >= missing) {
         break;
       }
       upTo.merge(piece.partition(), piece.segment().endOffset(), Math::max);
-      chosen += piece.segment().bytes();
+      chosen += piece.diskBytes();
     }
-    logDeletion();
-    deletedBytes = 0;
+    pieces.clear();
     await(Phase.DELETING, upTo.size());
-    upTo.forEach(
-        (partition, offset) ->
-            partition.tell(
-                new TopicPartition.DeleteFinished(round, offset, getContext().getSelf())));
+    upTo.forEach((partition, offset) -> partition.tell(request.apply(offset)));
   }
 
   /** Compacts one partition at a time, so that no more is deleted than necessary. */
@@ -289,7 +383,6 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     ActorRef<TopicPartition.Command> partition = unfinished.remove(0).partition();
     spared.add(partition);
     logDeletion();
-    deletedBytes = 0;
     await(Phase.DELETING, 1);
     partition.tell(
         new TopicPartition.CompactUnfinished(
@@ -319,7 +412,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       phase = Phase.PAUSING;
       timers.startSingleTimer(AskAgain.INSTANCE, PAUSE);
     } else {
-      finish();
+      rest();
     }
   }
 
@@ -339,6 +432,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
         (isExhausted && (!isFailedOver || isMoveLate)) || reserve.isExhaustedElsewhere();
     decide(isFull, refuses);
     if (isMoving && !isMoveLate) {
+      endDelay();
       phase = Phase.IDLE; // partitions keep waiting, and pass their publishes to the next owner
     } else {
       release();
@@ -362,8 +456,14 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     }
   }
 
+  private void endDelay() {
+    timers.cancel(DelayOver.INSTANCE);
+    reserve.delayWrites(false);
+  }
+
   /** Stops freeing space; the partitions then check whether they can write. */
   private void release() {
+    endDelay();
     phase = Phase.IDLE;
     waiting.forEach(each -> each.tell(TopicPartition.DiskChecked.INSTANCE));
     waiting.clear();

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 /**
  * Reserves disk space, so that channels can still store their progress when publishers have filled
  * the rest. Every partition calls {@link #roomFor} before it writes messages. {@link DiskKeeper}
- * deletes finished messages when the disk is filling up.
+ * frees space when the disk is filling up.
  *
  * <p>With replication, low space on {@link PeerDisks} also causes messages to be deleted and
  * publishes to be rejected.
@@ -32,6 +32,8 @@ public final class DiskReserve {
     ENOUGH,
     /** The messages fit, but {@link DiskKeeper} should delete finished ones. */
     SHORT,
+    /** The messages must wait, because compression or an upload is about to free space. */
+    SOON,
     /** The messages do not fit until others have been deleted. */
     NONE
   }
@@ -45,6 +47,7 @@ public final class DiskReserve {
   private final AtomicLong allowance = new AtomicLong();
 
   private volatile ActorRef<DiskKeeper.Command> keeper;
+  private volatile boolean delaysWrites;
   private volatile String trouble;
   private volatile String refusal;
 
@@ -78,6 +81,9 @@ public final class DiskReserve {
   }
 
   Room roomFor(long bytes) {
+    if (delaysWrites) {
+      return Room.SOON;
+    }
     if (allowance.addAndGet(-bytes) >= 0) {
       return Room.ENOUGH;
     }
@@ -91,6 +97,24 @@ public final class DiskReserve {
       return Room.ENOUGH;
     }
     return writable >= 0 ? Room.SHORT : Room.NONE;
+  }
+
+  /** Sets whether {@link #roomFor} returns {@link Room#SOON}. */
+  void delayWrites(boolean delays) {
+    delaysWrites = delays;
+  }
+
+  /** Whether compression may soon free space on a disk that is low. */
+  boolean isCompressing() {
+    // Publishes do not wait for an optional replica, so its time is over once it is full.
+    Stream<Level> withRoom = others.all().stream().filter(other -> !other.isExhausted());
+    return (isLow() && disk.compression().isPending())
+        || Stream.concat(others.needed().stream(), withRoom)
+            .anyMatch(other -> other.isCompressing() && other.missingBytes() > 0);
+  }
+
+  DiskSpace disk() {
+    return disk;
   }
 
   Level own() {
@@ -130,12 +154,13 @@ public final class DiskReserve {
   }
 
   /**
-   * Aborts running backups if space is low, because deletions free nothing on this disk while they
-   * run.
+   * If space is low, starts compression without its usual delay and aborts running backups, because
+   * neither compression nor deletion frees anything on this disk while they run.
    */
-  void abortBackupsIfLow() {
+  void prepareIfLow() {
     if (isLow()) {
       disk.abortBackups();
+      disk.compression().hurry();
     }
   }
 

@@ -46,7 +46,6 @@ import io.herald.config.OrderBy;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
-import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.MessageBatch;
@@ -163,8 +162,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** Stops delivery and lets the channels store their progress. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
-  /** Requests the segments that all channels have finished, because the disk is filling up. */
-  record OfferFinished(int round, ActorRef<DiskKeeper.Command> replyTo) implements Command {}
+  /** Requests the segments that can be evicted or deleted, because the disk is filling up. */
+  record OfferSegments(int round, ActorRef<DiskKeeper.Command> replyTo) implements Command {}
+
+  /** Deletes the local copies of the archived segments below {@code offset} now. */
+  record EvictArchived(int round, long offset, ActorRef<DiskKeeper.Command> replyTo)
+      implements Command {}
 
   /** Deletes the finished segments below {@code offset} now. */
   record DeleteFinished(int round, long offset, ActorRef<DiskKeeper.Command> replyTo)
@@ -246,10 +249,14 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    */
   private static final Duration FULL_WAIT = Duration.ofSeconds(8);
 
+  /** How often a write that waits for compression or uploads is retried. */
+  private static final Duration ROOM_RETRY = Duration.ofMillis(50);
+
   private final TimerScheduler<Command> timers;
   private final PartitionLog log;
   private final PartitionChannels channels;
   private final Compaction compaction;
+  private final PartitionSpace space;
   private final Requests requests;
   private final AppendQueue appends;
   private final Counts stats;
@@ -302,6 +309,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
             shared.history(), shared.archive(), Materializer.matFromSystem(context.getSystem()));
     this.requests = new Requests(history);
     this.compaction = new Compaction(log, channels, history);
+    this.space = new PartitionSpace(log, channels, compaction);
     Duration check = shared.store().retentionCheckInterval();
     timers.startTimerWithFixedDelay(Housekeeping.INSTANCE, check);
   }
@@ -397,12 +405,14 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       resumeIfFreed(true);
     } else if (command == Housekeeping.INSTANCE) {
       onHousekeeping();
-    } else if (command instanceof OfferFinished offer) {
-      onOfferFinished(offer);
+    } else if (command instanceof OfferSegments offer) {
+      space.offer(offer);
+    } else if (command instanceof EvictArchived evict) {
+      space.evict(evict);
     } else if (command instanceof CompactUnfinished request) {
-      onCompactUnfinished(request);
+      space.compact(request);
     } else if (command instanceof DeleteFinished delete) {
-      onDeleteFinished(delete);
+      space.delete(delete);
     } else if (command == DiskChecked.INSTANCE) {
       onDiskChecked();
     } else if (command instanceof HandOff handOver) {
@@ -510,11 +520,19 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     DiskReserve.Room room = reserve.roomFor(appends.nextBytesMax());
     if (room == DiskReserve.Room.SHORT) {
       reserve.free();
+    } else if (room == DiskReserve.Room.SOON) {
+      isWaitingForRoom = true;
+      timers.startSingleTimer(ROOM_RETRY, new Resumed(this::retryWrite), ROOM_RETRY);
     } else if (room == DiskReserve.Room.NONE) {
       isWaitingForRoom = true;
       reserve.freeFor(getContext().getSelf());
     }
     return !isWaitingForRoom;
+  }
+
+  private void retryWrite() {
+    isWaitingForRoom = false;
+    writeNext();
   }
 
   private void onWritten(SegmentState segment) {
@@ -572,6 +590,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private void onManifestReplied(EventKeeper.Reply<ManifestState> reply) {
     log.manifestReplied(reply);
+    space.changed();
     if (reply instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
       rejectIfUnreadable(unreadable.reason());
     } else if (reply instanceof EventKeeper.PersistFailed && log.isDown() && log.isShared()) {
@@ -588,36 +607,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       recoverKeys();
       channels.restartAll();
     }
+    space.changed();
     channels.expireHeld();
     channels.expireUnused(now);
     log.housekeep(channels.finishedTo(), channels::drop);
     if (isReady && phase == Phase.ACTIVE) {
       compaction.housekeep();
     }
-  }
-
-  private void onOfferFinished(OfferFinished offer) {
-    boolean isClosing = log.cleaner().closeFinished(channels.finishedTo());
-    List<Segment> finished = log.cleaner().finished(channels.finishedTo());
-    List<Segment> unfinished =
-        log.cleaner().unfinishedOnDisk(channels.finishedTo()).stream().limit(1).toList();
-    ActorRef<Command> self = getContext().getSelf();
-    offer
-        .replyTo()
-        .tell(new DiskKeeper.Offered(offer.round(), self, finished, isClosing, unfinished));
-  }
-
-  private void onCompactUnfinished(CompactUnfinished request) {
-    compaction.whenDiskIsFull(
-        request.bytes(),
-        bytes -> request.replyTo().tell(new DiskKeeper.Deleted(request.round(), bytes)));
-  }
-
-  private void onDeleteFinished(DeleteFinished delete) {
-    log.cleaner()
-        .deleteFinished(
-            Math.min(delete.offset(), channels.finishedTo()),
-            bytes -> delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), bytes)));
   }
 
   private void onDiskChecked() {
@@ -656,6 +652,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         DEPTH,
         log.restores().count(Math.max(channels.releasedTo(), log.firstOffset()), log.tail()));
     stats.set(STORED_BYTES, log.storedBytes());
+    stats.set(DISK_BYTES, space.diskBytes());
+    stats.set(ARCHIVED_BYTES, space.archivedBytes());
     stats.set(STORED, log.storedCount());
   }
 
@@ -778,6 +776,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     @Override
     public LogExtent extent() {
       return log.extent();
+    }
+
+    @Override
+    public long diskBytes() {
+      space.measure();
+      return space.diskBytes();
     }
 
     @Override

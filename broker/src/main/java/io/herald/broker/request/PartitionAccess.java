@@ -46,6 +46,9 @@ public interface PartitionAccess {
 
   LogExtent extent();
 
+  /** The space that the messages take on this node's disk; 0 if the store does not use it. */
+  long diskBytes();
+
   Retention retention();
 
   TopicConfig config();

@@ -66,8 +66,12 @@ public enum Count {
   ORDER_LIMIT("order_limit_count"),
   /** Messages in the topic's log; 0 for an ephemeral topic. */
   STORED("stored_count"),
-  /** Size of the topic's log in the store. */
+  /** Uncompressed size of the messages in the topic's log, whether local or archived. */
   STORED_BYTES("stored_bytes"),
+  /** The space that the topic's log takes on this node's disk; 0 with Cassandra. */
+  DISK_BYTES("disk_bytes"),
+  /** The space that the topic's log takes in the archive. */
+  ARCHIVED_BYTES("archived_bytes"),
   /** Messages rejected because there was no space or the store failed. */
   REFUSED("rejected_count"),
   /**

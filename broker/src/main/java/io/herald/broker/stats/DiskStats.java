@@ -1,5 +1,6 @@
 package io.herald.broker.stats;
 
+import io.herald.persistence.journal.Compression;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -10,6 +11,16 @@ public final class DiskStats {
   private final AtomicLong minFreeBytes = new AtomicLong();
   private final AtomicLong earlyDeletedBytes = new AtomicLong();
   private volatile Optional<BooleanSupplier> slowness = Optional.empty();
+  private volatile Compression compression = Compression.NONE;
+
+  /** Sets the source of {@link #compression()}. */
+  public void compressedBy(Compression source) {
+    compression = source;
+  }
+
+  public Compression.Counters compression() {
+    return compression.counters();
+  }
 
   /** Sets the source of {@link #isSlow}. */
   public void slowness(BooleanSupplier source) {
@@ -42,7 +53,7 @@ public final class DiskStats {
     return minFreeBytes.get();
   }
 
-  /** The size of finished messages deleted early to free disk space since the node started. */
+  /** The uncompressed size of the finished messages deleted early since the node started. */
   public long earlyDeletedBytes() {
     return earlyDeletedBytes.get();
   }

@@ -397,7 +397,7 @@ class ChannelSeekTest {
         };
     world.tell(new TopicPartition.Resumed(backToBack));
     replyTo.expectMessageClass(PartitionReply.Answered.class);
-    diskKeeper.expectMessage(new DiskKeeper.Deleted(1, 0));
+    diskKeeper.expectMessage(new DiskKeeper.Deleted(1, 0, 0));
   }
 
   private static SeekTarget time(long nanos) {

@@ -8,9 +8,13 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
+import io.herald.broker.partition.DiskKeeper.Piece;
+import io.herald.broker.partition.DiskReserve.Room;
 import io.herald.broker.partition.TopicPartition.DeleteFinished;
-import io.herald.broker.partition.TopicPartition.OfferFinished;
+import io.herald.broker.partition.TopicPartition.EvictArchived;
+import io.herald.broker.partition.TopicPartition.OfferSegments;
 import io.herald.broker.stats.DiskStats;
+import io.herald.persistence.journal.Compression;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.partition.OffsetIndex;
@@ -19,6 +23,8 @@ import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -30,6 +36,7 @@ class DiskKeeperTest {
   private static final long MIB = 1L << 20;
 
   private final AtomicLong free = new AtomicLong();
+  private final SimulatedCompression compression = new SimulatedCompression();
   private final DiskSpace disk =
       new DiskSpace() {
         @Override
@@ -40,6 +47,11 @@ class DiskKeeperTest {
         @Override
         public long totalBytes() {
           return 300 * MIB; // the reserve is 16 MiB, of which 8 are for channel progress only
+        }
+
+        @Override
+        public Compression compression() {
+          return compression;
         }
       };
 
@@ -99,12 +111,13 @@ class DiskKeeperTest {
 
       List<Segment> finished =
           LongStream.range(0, 5)
-              .mapToObj(n -> new Segment(n + 1, n, n + 1, 10 * MIB, n + 1, OffsetIndex.EMPTY))
+              .mapToObj(n -> new Segment(n + 1, n, n + 1, 90 * MIB, n + 1, OffsetIndex.EMPTY))
               .toList();
       DeleteFinished delete = offer(partition, finished);
       assertThat(delete.offset()).as("until twice its own reserve is free").isEqualTo(2);
-      delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 20 * MIB));
+      delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 180 * MIB, 20 * MIB));
       Await.until("nothing more is to be deleted", () -> reserve.missingBytes() == 0);
+      assertThat(other.free.get()).as("credited with the compressed size").isEqualTo(32 * MIB);
       assertThat(reserve.trouble()).isNull();
     } finally {
       kit.shutdownTestKit();
@@ -137,9 +150,157 @@ class DiskKeeperTest {
     }
   }
 
+  @Test
+  void compressionComesFirstThenEvictionThenUploadsAndThenDeletion() {
+    try (var node = new LowNode(PeerDisks.NONE)) {
+      free.set(15 * MIB);
+      compression.isPending = true;
+      node.hasArchived = true;
+      node.isUploading = true;
+      node.until(() -> node.reserve.roomFor(1) == Room.SOON);
+      assertThat(compression.isHurried).isTrue();
+      assertThat(node.steps).isEmpty();
+
+      compression.isPending = false;
+      node.until(() -> !node.hasArchived);
+      long offers = node.offers.get();
+      node.until(() -> node.offers.get() > offers + 1);
+      assertThat(node.steps).containsExactly("evict");
+      assertThat(node.stats.earlyDeletedBytes()).isZero();
+
+      node.isUploading = false;
+      node.until(() -> node.reserve.roomFor(1) == Room.ENOUGH);
+      assertThat(node.steps).containsExactly("evict", "delete");
+      node.until(() -> node.stats.earlyDeletedBytes() == 90 * MIB);
+    }
+  }
+
+  @Test
+  void aStuckUploadDelaysPublishesOnceAndSparesHistoryUntilTheDiskIsFull() {
+    try (var node = new LowNode(PeerDisks.NONE)) {
+      free.set(15 * MIB);
+      node.isUploading = true;
+      node.until(() -> node.reserve.roomFor(1) == Room.SOON);
+      node.time.timePasses(DiskKeeper.DELAY_MAX);
+      node.until(() -> node.reserve.roomFor(1) == Room.SHORT);
+      long offers = node.offers.get();
+      node.until(() -> node.offers.get() > offers + 1);
+      assertThat(node.reserve.roomFor(1)).isEqualTo(Room.SHORT);
+      assertThat(node.steps).isEmpty();
+
+      free.set(8 * MIB);
+      node.until(() -> node.reserve.roomFor(1) == Room.ENOUGH);
+      assertThat(node.steps).containsExactly("delete");
+      assertThat(node.reserve.refusal()).isNull();
+    }
+  }
+
+  @Test
+  void publishesWaitForTheCompressionOnAnotherNode() {
+    var other = new OtherDisk(12 * MIB);
+    other.isNeeded = true;
+    other.isCompressing = true;
+    try (var node = new LowNode(other)) {
+      node.until(() -> node.reserve.roomFor(1) == Room.SOON);
+      other.free.set(40 * MIB);
+      node.until(() -> node.reserve.roomFor(1) == Room.ENOUGH);
+      assertThat(node.steps).isEmpty();
+    }
+  }
+
+  /** A keeper whose partition has a finished segment. Only deleting that restores the reserve. */
+  private final class LowNode implements AutoCloseable {
+    private final ActorTestKit kit = ActorTestKit.create(ManualTime.config());
+    private final ManualTime time = ManualTime.get(kit.system());
+    private final DiskStats stats = new DiskStats();
+    private final DiskReserve reserve;
+    private final List<String> steps = new CopyOnWriteArrayList<>();
+    private final AtomicLong offers = new AtomicLong();
+    private final ActorRef<TopicPartition.Command> partition;
+    private boolean isStarted;
+    private volatile boolean hasArchived;
+    private volatile boolean isUploading;
+
+    LowNode(PeerDisks others) {
+      free.set(200 * MIB);
+      reserve = new DiskReserve(disk, others, 0);
+      partition = kit.spawn(Behaviors.receiveMessage(this::answer));
+    }
+
+    private Behavior<TopicPartition.Command> answer(TopicPartition.Command command) {
+      if (command instanceof OfferSegments offer) {
+        var segment = new Segment(1, 0, 10, 90 * MIB, 1, OffsetIndex.EMPTY);
+        List<Piece> one = List.of(new Piece(partition, segment, 10 * MIB));
+        List<Piece> archived = hasArchived ? one : List.of();
+        offer
+            .replyTo()
+            .tell(
+                new DiskKeeper.Offered(
+                    offer.round(), archived, one, List.of(), isUploading, false));
+        offers.incrementAndGet();
+      } else if (command instanceof EvictArchived evict) {
+        steps.add("evict");
+        hasArchived = false;
+        evict.replyTo().tell(new DiskKeeper.Deleted(evict.round(), 0, 1));
+      } else if (command instanceof DeleteFinished delete) {
+        steps.add("delete");
+        free.addAndGet(10 * MIB);
+        delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 90 * MIB, 10 * MIB));
+      }
+      return Behaviors.same();
+    }
+
+    /** Starts the keeper if necessary, and lets time pass in steps far below its timeouts. */
+    void until(Condition condition) {
+      if (!isStarted) {
+        isStarted = true;
+        reserve.keptBy(kit.spawn(DiskKeeper.create(reserve, stats, () -> List.of(partition))));
+      }
+      Await.until(
+          "the keeper has decided",
+          () -> {
+            reserve.endAllowance();
+            reserve.free();
+            time.timePasses(Duration.ofMillis(25));
+            return condition.holds();
+          });
+    }
+
+    @Override
+    public void close() {
+      kit.shutdownTestKit();
+    }
+  }
+
+  private static final class SimulatedCompression implements Compression {
+    private volatile boolean isPending;
+    private volatile boolean isHurried;
+
+    @Override
+    public OptionalLong diskBytes(String persistenceId) {
+      return OptionalLong.empty();
+    }
+
+    @Override
+    public boolean isPending() {
+      return isPending;
+    }
+
+    @Override
+    public void hurry() {
+      isHurried = true;
+    }
+
+    @Override
+    public Counters counters() {
+      return NONE.counters();
+    }
+  }
+
   private static final class OtherDisk implements PeerDisks {
     private final AtomicLong free;
     private volatile boolean isNeeded;
+    private volatile boolean isCompressing;
 
     OtherDisk(long freeBytes) {
       free = new AtomicLong(freeBytes);
@@ -152,7 +313,7 @@ class DiskKeeperTest {
 
     @Override
     public List<Level> all() {
-      return List.of(new Level("b:4550", free.get(), 16 * MIB));
+      return List.of(new Level("b:4550", free.get(), 16 * MIB, isCompressing));
     }
 
     @Override
@@ -182,12 +343,12 @@ class DiskKeeperTest {
   private static Behavior<TopicPartition.Command> withNothingToDelete(AtomicBoolean isWaiting) {
     return Behaviors.receive(
         (context, command) -> {
-          if (command instanceof OfferFinished offer) {
+          if (command instanceof OfferSegments offer) {
             offer
                 .replyTo()
                 .tell(
                     new DiskKeeper.Offered(
-                        offer.round(), context.getSelf(), List.of(), false, List.of()));
+                        offer.round(), List.of(), List.of(), List.of(), false, false));
           } else if (command == TopicPartition.DiskChecked.INSTANCE) {
             isWaiting.set(false);
           }
@@ -207,16 +368,18 @@ class DiskKeeperTest {
     while (!condition.holds()) {
       assertThat(rounds++).as("rounds without a pause").isLessThan(20);
       DeleteFinished delete = offer(partition, List.of(segment));
-      delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 0));
+      delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 0, 0));
     }
   }
 
   private static DeleteFinished offer(
       TestProbe<TopicPartition.Command> partition, List<Segment> finished) {
-    OfferFinished offer = partition.expectMessageClass(OfferFinished.class, PartitionWorld.TIMEOUT);
+    OfferSegments offer = partition.expectMessageClass(OfferSegments.class, PartitionWorld.TIMEOUT);
+    List<Piece> pieces =
+        finished.stream().map(each -> new Piece(partition.ref(), each, each.bytes() / 9)).toList();
     offer
         .replyTo()
-        .tell(new DiskKeeper.Offered(offer.round(), partition.ref(), finished, false, List.of()));
+        .tell(new DiskKeeper.Offered(offer.round(), List.of(), pieces, List.of(), false, false));
     return partition.expectMessageClass(DeleteFinished.class, PartitionWorld.TIMEOUT);
   }
 }

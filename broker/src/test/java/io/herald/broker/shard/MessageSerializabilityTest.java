@@ -83,7 +83,8 @@ class MessageSerializabilityTest {
           "TopicPartition$Append", // sent in Appends
           "TopicPartition$Drain",
           "TopicPartition$HandOff",
-          "TopicPartition$OfferFinished",
+          "TopicPartition$OfferSegments",
+          "TopicPartition$EvictArchived",
           "TopicPartition$Read");
 
   @Test

@@ -33,7 +33,9 @@ export function draw(page, data) {
       ${entry(`Waiting${several}`, count(topic.waiting))}
       ${entry('In flight', count(topic.in_flight))}
       ${entry('Deferred', count(topic.deferred))}
-      ${entry('Stored', bytes(topic.stored_bytes))}
+      ${entry('Stored, uncompressed', bytes(topic.stored_bytes))}
+      ${topic.disk_bytes ? entry('On disk', bytes(topic.disk_bytes)) : nothing}
+      ${topic.archived_bytes ? entry('Archived', bytes(topic.archived_bytes)) : nothing}
     </dl>
     ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['published', `finished${several}`], {count})}
     <h2>Channels</h2>

@@ -56,8 +56,16 @@ public final class MetricsPage implements Iterator<byte[]> {
         "herald_topic_stored_messages", "Messages in the store, including finished ones.", STORED),
     gauge(
         "herald_topic_stored_bytes",
-        "Size of the messages in the store, including finished ones.",
+        "Uncompressed size of the stored messages, including finished and archived ones.",
         STORED_BYTES),
+    gauge(
+        "herald_topic_disk_bytes",
+        "Space that the partitions led by this node take on its disk, after compression.",
+        DISK_BYTES),
+    gauge(
+        "herald_topic_archived_bytes",
+        "Space that the partitions led by this node take in the archive.",
+        ARCHIVED_BYTES),
     gauge(
         "herald_topic_partitions",
         "Partitions of the topic on this node.",

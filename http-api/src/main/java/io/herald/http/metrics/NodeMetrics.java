@@ -169,8 +169,9 @@ public final class NodeMetrics {
             disk.minFreeBytes());
         counter(
             "herald_disk_early_deleted_bytes",
-            "Size of finished messages deleted early because the disk was nearly full.",
+            "Uncompressed size of finished messages deleted early because the disk was nearly full.",
             disk.earlyDeletedBytes());
+        addCompression(disk);
       }
       String help =
           "1 while the node hands off its topics to other nodes because its disk is" + " slow.";
@@ -207,6 +208,30 @@ public final class NodeMetrics {
                 .build());
       }
       all.add(counter.build());
+    }
+
+    private void addCompression(DiskStats disk) {
+      var counters = disk.compression();
+      counter(
+          "herald_compression_input_bytes",
+          "Size of the segment files that were compressed, before compression.",
+          counters.originalBytes());
+      counter(
+          "herald_compression_output_bytes",
+          "Size of the same files after compression.",
+          counters.compressedBytes());
+      gauge(
+          "herald_compression_pending_bytes",
+          "Size of the sealed segments that are waiting to be compressed.",
+          counters.pendingBytes());
+      counter(
+          "herald_compression_skipped_files",
+          "Segment files that were left as they are because they do not compress.",
+          counters.incompressibleFiles());
+      counter(
+          "herald_compression_failures",
+          "Failed attempts to compress a segment, which are retried.",
+          counters.failures());
     }
 
     /** Adds the lease metrics, which only the Cassandra store has. */

@@ -62,6 +62,8 @@ public final class ResponseBodies {
       AppliedSettings settings,
       long messages,
       long bytes,
+      long diskBytes,
+      long archivedBytes,
       long held,
       List<ChannelLag> channels,
       List<Row<PartitionContents>> partitions) {
@@ -87,6 +89,8 @@ public final class ResponseBodies {
           settings,
           sum(partitions, each -> each.messages()),
           sum(partitions, PartitionContents::bytes),
+          sum(partitions, PartitionContents::diskBytes),
+          sum(partitions, PartitionContents::archivedBytes),
           sum(partitions, PartitionContents::held),
           channels.values().stream().map(ChannelLag::sum).toList(),
           partitions);

@@ -999,7 +999,9 @@ schemas:
       settings: RetentionSettings
       <<: &contents
         messages: int64 The number of retained messages.
-        bytes: int64 Their size.
+        bytes: int64 Their uncompressed size, which `limit-bytes` and `retention-bytes` apply to.
+        disk_bytes: int64 The space that they take on the leader's disk; 0 with Cassandra.
+        archived_bytes: int64 The space that they take in the archive.
         held: int64 Messages that wait because the topic is paused or has no channel.
         channels: ChannelLag[]
       partitions: PartitionDescription[]
@@ -1126,7 +1128,13 @@ schemas:
       failed_handshakes: int64
       first_command_timeouts: int64
   DiskStats:
-    fields: {free_bytes: int64, min_free_bytes: int64, early_deleted_bytes: int64}
+    fields:
+      free_bytes: int64
+      min_free_bytes: int64
+      early_deleted_bytes: int64 The uncompressed size of the finished messages that were deleted to free space.
+      compression_input_bytes: int64 The size of the segment files that were compressed since the node started.
+      compression_output_bytes: int64 Their size afterward.
+      compression_pending_bytes: int64 The size of the sealed segments that are waiting to be compressed.
   TopicStats:
     fields:
       topic_name: TopicName
@@ -1139,7 +1147,9 @@ schemas:
       paused: boolean
       e2e_processing_latency: Latency
       partitions: integer
-      stored_bytes: int64
+      stored_bytes: int64 The uncompressed size of the retained messages.
+      disk_bytes: int64 The space that they take on the leader's disk; 0 with Cassandra.
+      archived_bytes: int64 The space that they take in the archive.
       inherited_count?: int64 The part of `message_count` that was published before the partitions moved here.
       ordered?: boolean Present if the topic is ordered.
   ChannelStats:

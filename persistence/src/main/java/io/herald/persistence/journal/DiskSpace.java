@@ -30,9 +30,14 @@ public interface DiskSpace {
    *
    * @param node the cluster address of its node; empty for this node
    * @param reserveBytes from that node's {@code --min-free-space}
+   * @param isCompressing whether compression may soon free space
    */
-  record Level(String node, long freeBytes, long reserveBytes) {
+  record Level(String node, long freeBytes, long reserveBytes, boolean isCompressing) {
     private static final long LAST_MAX = 64L << 20;
+
+    public Level(String node, long freeBytes, long reserveBytes) {
+      this(node, freeBytes, reserveBytes, false);
+    }
 
     private long lastBytes() {
       return Math.min(reserveBytes / 2, LAST_MAX);
@@ -62,6 +67,11 @@ public interface DiskSpace {
 
   long totalBytes();
 
+  /** The compression of the segments on this disk. */
+  default Compression compression() {
+    return Compression.NONE;
+  }
+
   /** Asynchronously frees the space that is retained only for backups in progress. */
   default void abortBackups() {}
 
@@ -76,7 +86,8 @@ public interface DiskSpace {
   }
 
   /** The disk of an open store. Detects when the store's files have been moved or deleted. */
-  static DiskSpace of(DataDirectory data) {
+  static DiskSpace of(EmbeddedStore store) {
+    DataDirectory data = store.dataDirectory();
     DiskSpace disk = of(data.path());
     Optional<Object> opened = FileErrors.identity(data.journal());
     return new DiskSpace() {
@@ -88,6 +99,11 @@ public interface DiskSpace {
       @Override
       public long totalBytes() {
         return disk.totalBytes();
+      }
+
+      @Override
+      public Compression compression() {
+        return store.compression();
       }
 
       @Override

@@ -155,7 +155,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
    */
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
-    space = DiskSpace.of(store.dataDirectory());
+    space = DiskSpace.of(store);
     identity = new StartupDiskCheck(settings, store, statuses).identify();
     members =
         new GroupMembership(

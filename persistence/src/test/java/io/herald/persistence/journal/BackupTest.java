@@ -178,7 +178,7 @@ class BackupTest {
         store.write(id, 1, new byte[Checkpoint.PAGE_BYTES]).join();
       }
       byte[] header = backup.readNBytes(20);
-      DiskSpace.of(store.store().dataDirectory()).abortBackups();
+      DiskSpace.of(store.store()).abortBackups();
       Path trash = directory.resolve("data/trash");
       Await.until("the links are gone", () -> trash.toFile().list().length == 0);
       byte[] rest = backup.readAllBytes();

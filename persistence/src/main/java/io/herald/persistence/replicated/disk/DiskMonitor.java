@@ -160,10 +160,11 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   public Optional<DiskStatus> status(DiskSpace space) {
+    boolean compresses = space.compression().isPending(); // first, because it changes the rest
     long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // avoids overflow in sums
     return space.absence().isPresent()
         ? Optional.empty()
-        : Optional.of(new DiskStatus(free, reserveBytes, !isFailing()));
+        : Optional.of(new DiskStatus(free, reserveBytes, !isFailing(), compresses));
   }
 
   /** The free space that other nodes must have to justify running without this replica. */
@@ -223,7 +224,10 @@ public final class DiskMonitor implements PeerDisks {
       boolean keepsUp = part.committed() >= index;
       disk(answers, node)
           .filter(any -> others.contains(part.self()))
-          .map(disk -> new Level(node.toString(), disk.freeBytes(), disk.reserveBytes()))
+          .map(
+              disk ->
+                  new Level(
+                      node.toString(), disk.freeBytes(), disk.reserveBytes(), disk.compresses()))
           .ifPresent(level -> copies.add(new ReplicaDisk(level, keepsUp)));
     }
     return copies;
@@ -259,7 +263,9 @@ public final class DiskMonitor implements PeerDisks {
         (group, last) -> {
           for (Level disk : group.leads() ? which.apply(last) : List.<Level>of()) {
             long free = disk.freeBytes() - (takenNow - last.usedBytes());
-            levels.add(new Level(disk.node(), free, disk.reserveBytes()));
+            // The estimate ignores compression, so only a report can show that it has not helped.
+            boolean isCompressing = disk.isCompressing() || disk.missingBytes() == 0;
+            levels.add(new Level(disk.node(), free, disk.reserveBytes(), isCompressing));
           }
         });
     return levels;

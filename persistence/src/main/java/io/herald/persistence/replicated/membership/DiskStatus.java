@@ -5,5 +5,7 @@ package io.herald.persistence.replicated.membership;
  *
  * @param reserveBytes the space that the node keeps free
  * @param takesTopics whether the disk is healthy, so that topics can fail over to this node
+ * @param compresses whether compression may soon free space
  */
-public record DiskStatus(long freeBytes, long reserveBytes, boolean takesTopics) {}
+public record DiskStatus(
+    long freeBytes, long reserveBytes, boolean takesTopics, boolean compresses) {}

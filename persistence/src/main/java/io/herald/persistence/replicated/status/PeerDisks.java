@@ -32,6 +32,6 @@ public interface PeerDisks {
     return List.of();
   }
 
-  /** Accounts for deleted messages before the other nodes report the freed space. */
+  /** Accounts for the disk space of deleted segments before the other nodes report it. */
   default void deleted(long bytes) {}
 }
