@@ -8,9 +8,11 @@ import io.herald.broker.BrokerStore;
 import io.herald.broker.request.BrokerException;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.SoleLeader;
+import io.herald.config.Settings;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.SealedSegments;
+import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
@@ -36,10 +38,12 @@ final class EmbeddedNodeStore implements NodeStore {
           "herald.persistence.embedded-snapshot-store",
           EmbeddedReadJournal.IDENTIFIER);
 
+  private final Settings settings;
   private final DataDirectory directory;
   private EmbeddedStore store;
 
-  EmbeddedNodeStore(DataDirectory directory) {
+  EmbeddedNodeStore(Settings settings, DataDirectory directory) {
+    this.settings = settings;
     this.directory = directory;
   }
 
@@ -53,11 +57,12 @@ final class EmbeddedNodeStore implements NodeStore {
     store = EmbeddedStore.of(system);
     SealedSegments.compress(store);
     // This node owns everything in its data directory, which is locked.
-    return forBroker(system, store, SoleLeader.INSTANCE, Optional.empty());
+    return forBroker(settings, system, store, SoleLeader.INSTANCE, Optional.empty());
   }
 
   /** Adapts the store for the broker; {@code replicas} is present if the store is replicated. */
   static BrokerStore forBroker(
+      Settings settings,
       ActorSystem<?> system,
       EmbeddedStore store,
       Leadership leadership,
@@ -79,7 +84,7 @@ final class EmbeddedNodeStore implements NodeStore {
               ? replicas.flatMap(Replicas::unavailableReason)
               : replicas.flatMap(Replicas::stopReason).or(() -> Optional.of(health.reason()));
         },
-        Optional.empty());
+        ObjectArchive.open(system, settings.archive()));
   }
 
   @Override

@@ -28,7 +28,7 @@ interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
     return switch (settings.store().store()) {
       case EMBEDDED -> {
         ReplicatedNodeStore.rejectReplica(directory);
-        yield new EmbeddedNodeStore(directory);
+        yield new EmbeddedNodeStore(settings, directory);
       }
       case REPLICATED -> new ReplicatedNodeStore(settings, directory, keys.orElseThrow());
       case CASSANDRA -> CassandraNodeStore.connect(settings, directory);

@@ -60,6 +60,7 @@ final class ReplicatedNodeStore implements NodeStore {
   private static final Duration LONG = Duration.ofDays(365);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
+  private final Settings settings;
   private final DataDirectory directory;
   private final Replicas replicas;
   private EmbeddedStore store;
@@ -87,6 +88,7 @@ final class ReplicatedNodeStore implements NodeStore {
           own.host());
       LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }
+    this.settings = settings;
     this.directory = directory;
     this.replicas = new Replicas(replicas(settings, directory.path(), keys));
   }
@@ -168,7 +170,8 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public BrokerStore open(ActorSystem<?> system) {
-    return EmbeddedNodeStore.forBroker(system, store, replicas.leadership(), Optional.of(replicas));
+    return EmbeddedNodeStore.forBroker(
+        settings, system, store, replicas.leadership(), Optional.of(replicas));
   }
 
   @Override

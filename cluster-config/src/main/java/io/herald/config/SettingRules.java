@@ -3,6 +3,7 @@ package io.herald.config;
 import io.herald.protocol.text.GoDuration;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
@@ -38,6 +39,7 @@ final class SettingRules {
           ClusterSettings.CLUSTER_BIND_ADDRESS,
           "also needs --cluster-address, which other nodes use to reach this one");
     }
+    checkArchive();
     checkSecret();
     checkTls();
     checkHttpAuth();
@@ -69,6 +71,25 @@ final class SettingRules {
     }
     if (!cluster.clusterSeed().stream().allMatch(SettingRules::canJoin)) {
       throw reject(ClusterSettings.CLUSTER_SEED, CANNOT_JOIN);
+    }
+  }
+
+  private void checkArchive() {
+    ArchiveSettings archive = settings.archive();
+    if (archive.isEnabled() && settings.store().store() == StoreSettings.Kind.CASSANDRA) {
+      throw reject(
+          ArchiveSettings.ARCHIVE,
+          "needs the embedded or replicated store, because Cassandra has no segment files to"
+              + " upload");
+    }
+    if (!archive.archiveEndpoint().isEmpty() && archive.bucket().isEmpty()) {
+      throw reject(ArchiveSettings.ARCHIVE_ENDPOINT, "also needs --archive=s3://bucket/prefix");
+    }
+    Path data = settings.node().dataPath().toAbsolutePath().normalize();
+    if (archive.directory().filter(at -> at.startsWith(data) || data.startsWith(at)).isPresent()) {
+      throw reject(
+          ArchiveSettings.ARCHIVE,
+          "must be outside the data directory and not contain it: " + data);
     }
   }
 

@@ -25,6 +25,7 @@ public final class SettingTable {
           new Group("TLS", Setting.of(TlsSettings.class)),
           new Group("AUTH", Setting.of(AuthSettings.class)),
           new Group("Store", Setting.of(StoreSettings.class)),
+          new Group("Archive", Setting.of(ArchiveSettings.class)),
           new Group("Cassandra", Setting.of(CassandraSettings.class)),
           new Group("HTTP", Setting.of(HttpSettings.class)),
           new Group("Console", Setting.of(ConsoleSettings.class)),

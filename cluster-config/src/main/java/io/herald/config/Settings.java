@@ -11,6 +11,7 @@ public record Settings(
     AuthSettings auth,
     StatsdSettings statsd,
     StoreSettings store,
+    ArchiveSettings archive,
     CassandraSettings cassandra,
     HttpSettings http,
     ConsoleSettings console,

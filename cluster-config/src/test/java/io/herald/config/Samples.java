@@ -82,6 +82,8 @@ final class Samples {
       retention-bytes     1GiB
       retention-check-interval 1m1s
       min-free-space      3GiB
+      archive             s3://logs/herald
+      archive-endpoint    http://minio.example:9000
       http-address        127.0.0.1:5153
       console-address     127.0.0.1:5154
       console-idle-timeout 20m

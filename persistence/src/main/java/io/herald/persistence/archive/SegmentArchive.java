@@ -63,6 +63,9 @@ public interface SegmentArchive {
    */
   Source<Listed, NotUsed> list(String prefix);
 
-  /** Unhealthy from an operation that failed as unavailable until the next one that succeeds. */
+  /**
+   * Unhealthy from an operation that failed as unavailable until the next one that succeeds, or for
+   * five minutes. After a failed upload, only an upload counts as a success.
+   */
   StoreHealth health();
 }

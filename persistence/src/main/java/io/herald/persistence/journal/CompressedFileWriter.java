@@ -29,6 +29,7 @@ final class CompressedFileWriter {
   private final List<Frame> frames = new ArrayList<>();
   private final CRC32C body = new CRC32C();
   private long position; // in the original, of the first byte in plain
+  private long storedBytes = Summary.BYTES; // where the next frame starts
   private LogRecord.Header record; // the last one that has started; null before the first
   private int bodyLeft;
   private LogFile.SparseIndex.Entry lastWrite;
@@ -63,14 +64,56 @@ final class CompressedFileWriter {
       Storage.File target)
       throws IOException {
     var writer = new CompressedFileWriter(LogFile.salt(persistenceId, firstSequenceNr));
-    long indexAt = writer.writeFrames(original, bytes, target);
-    long last = writer.record.sequenceNr();
-    var summary = new Summary(writer.frames.size(), bytes, firstSequenceNr, last, indexAt);
-    var end = ByteBuffer.allocate(summary.frames() * Frame.BYTES + Summary.BYTES);
-    writer.frames.forEach(frame -> frame.encode(end));
-    target.writeFully(end.put(summary.encode()).flip(), indexAt);
+    long at = target.writeFully(ByteBuffer.allocate(Summary.BYTES), 0);
+    while (writer.position < bytes) {
+      at = target.writeFully(writer.nextFrame(original, bytes), at);
+    }
+    Summary summary = writer.summary(firstSequenceNr);
+    target.writeFully(writer.end(summary), at);
     target.writeFully(summary.encode(), 0);
     return summary;
+  }
+
+  /** Like {@link #write}, but discards the output. */
+  static Summary measure(
+      Storage.File original, long bytes, String persistenceId, long firstSequenceNr)
+      throws IOException {
+    var writer = new CompressedFileWriter(LogFile.salt(persistenceId, firstSequenceNr));
+    while (writer.position < bytes) {
+      writer.nextFrame(original, bytes);
+    }
+    return writer.summary(firstSequenceNr);
+  }
+
+  /**
+   * Supplies the compressed file in pieces, then null, without using disk space. A piece is valid
+   * until the next one is requested, and the thread must not compress anything else until the end.
+   *
+   * @param summary the result of {@link #measure}, with which the file starts
+   */
+  static EmbeddedStore.Blocking<ByteBuffer> pieces(
+      Storage.File original, String persistenceId, Summary summary) {
+    var writer = new CompressedFileWriter(LogFile.salt(persistenceId, summary.firstSequenceNr()));
+    return new EmbeddedStore.Blocking<>() {
+      private boolean isStarted;
+      private boolean isEnded;
+
+      @Override
+      public ByteBuffer run() throws IOException {
+        if (!isStarted) {
+          isStarted = true;
+          return summary.encode();
+        } else if (writer.position < summary.bytes()) {
+          return writer.nextFrame(original, summary.bytes());
+        } else if (isEnded) {
+          return null;
+        } else if (!writer.summary(summary.firstSequenceNr()).equals(summary)) {
+          throw new IOException("the log file has changed");
+        }
+        isEnded = true;
+        return writer.end(summary);
+      }
+    };
   }
 
   /**
@@ -113,27 +156,35 @@ final class CompressedFileWriter {
     return (double) compressed / Math.max(1, read);
   }
 
-  /** Returns the position after the last frame. */
-  private long writeFrames(Storage.File original, long bytes, Storage.File target)
-      throws IOException {
-    long at = target.writeFully(ByteBuffer.allocate(Summary.BYTES), 0);
-    while (position < bytes) {
-      plain.limit((int) Math.min(plain.capacity(), bytes - position));
-      original.readFully(plain, position + plain.position());
-      if (plain.hasRemaining() || position + plain.limit() < LogFile.HEADER_BYTES) {
-        throw new DamagedException(position + plain.position());
-      }
-      LogFile.SparseIndex.Entry continued = lastWrite;
-      int frameBytes = cut();
-      at =
-          target.writeFully(frame(at, frameBytes, firstWrite == null ? continued : firstWrite), at);
-      plain.position(frameBytes).compact();
-      position += frameBytes;
+  /** The next frame with its header; valid until the next call. */
+  private ByteBuffer nextFrame(Storage.File original, long bytes) throws IOException {
+    plain.limit((int) Math.min(plain.capacity(), bytes - position));
+    original.readFully(plain, position + plain.position());
+    if (plain.hasRemaining() || position + plain.limit() < LogFile.HEADER_BYTES) {
+      throw new DamagedException(position + plain.position());
     }
+    LogFile.SparseIndex.Entry continued = lastWrite;
+    int frameBytes = cut();
+    ByteBuffer frame = frame(storedBytes, frameBytes, firstWrite == null ? continued : firstWrite);
+    plain.position(frameBytes).compact();
+    position += frameBytes;
+    storedBytes += frame.remaining();
+    return frame;
+  }
+
+  /** Call after the last frame. */
+  private Summary summary(long firstSequenceNr) throws DamagedException {
     if (record == null || bodyLeft > 0 || record.remaining() > 0) {
       throw new DamagedException(position);
     }
-    return at;
+    return new Summary(frames.size(), position, firstSequenceNr, record.sequenceNr(), storedBytes);
+  }
+
+  /** The index and the second copy of the summary. */
+  private ByteBuffer end(Summary summary) {
+    var end = ByteBuffer.allocate(summary.frames() * Frame.BYTES + Summary.BYTES);
+    frames.forEach(frame -> frame.encode(end));
+    return end.put(summary.encode()).flip();
   }
 
   private ByteBuffer frame(long at, int bytes, LogFile.SparseIndex.Entry write) throws IOException {

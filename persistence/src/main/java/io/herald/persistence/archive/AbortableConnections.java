@@ -1,0 +1,105 @@
+package io.herald.persistence.archive;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.time.Duration;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLSocketFactory;
+
+/**
+ * Opens HTTP connections that are closed when their call to {@link Workers} times out. A socket has
+ * no write timeout, so a stalled upload would otherwise hold its thread forever.
+ */
+final class AbortableConnections {
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
+
+  /** One instance, because the JDK reuses a connection only with the same factory. */
+  private final SSLSocketFactory tls;
+
+  private final Duration timeout;
+
+  AbortableConnections(Duration timeout) {
+    this(timeout, HttpsURLConnection.getDefaultSSLSocketFactory());
+  }
+
+  AbortableConnections(Duration timeout, SSLSocketFactory tls) {
+    this.timeout = timeout;
+    this.tls = new WithoutLinger(tls);
+  }
+
+  HttpURLConnection open(URI uri) {
+    try {
+      var connection = (HttpURLConnection) uri.toURL().openConnection();
+      connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
+      connection.setReadTimeout((int) timeout.toMillis());
+      if (connection instanceof HttpsURLConnection secure) {
+        secure.setSSLSocketFactory(tls);
+      }
+      Workers.onTimeout(connection::disconnect);
+      return connection;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Without SO_LINGER, closing a TLS socket waits for a blocked write instead of ending it. */
+  private static final class WithoutLinger extends SSLSocketFactory {
+    private final SSLSocketFactory standard;
+
+    WithoutLinger(SSLSocketFactory standard) {
+      this.standard = standard;
+    }
+
+    private static Socket configured(Socket socket) throws IOException {
+      socket.setSoLinger(true, 0);
+      return socket;
+    }
+
+    @Override
+    public Socket createSocket() throws IOException {
+      return configured(standard.createSocket());
+    }
+
+    @Override
+    public Socket createSocket(Socket plain, String host, int port, boolean autoClose)
+        throws IOException {
+      return configured(standard.createSocket(plain, host, port, autoClose));
+    }
+
+    @Override
+    public Socket createSocket(String host, int port) throws IOException {
+      return configured(standard.createSocket(host, port));
+    }
+
+    @Override
+    public Socket createSocket(String host, int port, InetAddress local, int localPort)
+        throws IOException {
+      return configured(standard.createSocket(host, port, local, localPort));
+    }
+
+    @Override
+    public Socket createSocket(InetAddress host, int port) throws IOException {
+      return configured(standard.createSocket(host, port));
+    }
+
+    @Override
+    public Socket createSocket(InetAddress host, int port, InetAddress local, int localPort)
+        throws IOException {
+      return configured(standard.createSocket(host, port, local, localPort));
+    }
+
+    @Override
+    public String[] getDefaultCipherSuites() {
+      return standard.getDefaultCipherSuites();
+    }
+
+    @Override
+    public String[] getSupportedCipherSuites() {
+      return standard.getSupportedCipherSuites();
+    }
+  }
+}

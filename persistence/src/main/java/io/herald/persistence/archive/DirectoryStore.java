@@ -1,0 +1,253 @@
+package io.herald.persistence.archive;
+
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.journal.PrivateDirectory;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * Objects as files under a directory, which is often a network mount.
+ *
+ * <p>An unmounted file system looks like a missing or empty directory. The root is therefore never
+ * created, and it gets a marker file on first use. Once a node has seen the marker, which it
+ * records in its data directory, the store is unavailable without it.
+ */
+final class DirectoryStore implements ObjectStore {
+  static final String MARKER = ".herald-archive";
+
+  private static final String TEMPORARY = ".upload-";
+  private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
+
+  /** The JDK copies each read or write through a native buffer of its size. */
+  private static final int STEP_BYTES = 64 << 10;
+
+  /** Fsyncing in steps keeps the last fsync of a large object within the timeout. */
+  private static final long SYNC_BYTES = 8 << 20;
+
+  private final Path root;
+  private final Path seen;
+  private final Object directories = new Object(); // held to create or remove one
+  private volatile boolean hasSeenMarker;
+
+  /**
+   * Creates the store without accessing the directory.
+   *
+   * @param seen the local file that names the root once its marker has been seen
+   */
+  DirectoryStore(Path root, Path seen) {
+    this.root = root;
+    this.seen = seen;
+  }
+
+  @Override
+  public void put(String key, Content content, Digest digest) throws IOException {
+    if (!isInitialized()) {
+      Files.write(root.resolve(MARKER), new byte[0]);
+      PrivateDirectory.sync(root);
+    }
+    requireMarker();
+    Path file = root.resolve(key);
+    Path temporary = file.resolveSibling(TEMPORARY + UUID.randomUUID());
+    try {
+      write(content, temporary);
+      if (!Digest.of(() -> Files.newInputStream(temporary)).equals(digest)) {
+        throw new IOException("the written file does not match its checksum");
+      }
+      Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+    } finally {
+      Files.deleteIfExists(temporary);
+    }
+    for (Path at = file; !at.equals(root); at = at.getParent()) {
+      PrivateDirectory.sync(at.getParent());
+    }
+    requireMarker();
+  }
+
+  private void write(Content content, Path file) throws IOException {
+    try (FileChannel out = create(file);
+        InputStream in = content.open()) {
+      var buffer = new byte[STEP_BYTES];
+      long unsynced = 0;
+      for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+        ByteBuffer rest = ByteBuffer.wrap(buffer, 0, count);
+        while (rest.hasRemaining()) {
+          unsynced += out.write(rest);
+        }
+        if (unsynced >= SYNC_BYTES) {
+          out.force(false);
+          unsynced = 0;
+        }
+        Workers.progress();
+      }
+      out.force(true);
+    }
+  }
+
+  private FileChannel create(Path file) throws IOException {
+    var notOthers = PosixFilePermissions.fromString("rwxrwx---");
+    synchronized (directories) {
+      Files.createDirectories(file.getParent(), PosixFilePermissions.asFileAttribute(notOthers));
+      return FileChannel.open(file, CREATE_NEW, WRITE);
+    }
+  }
+
+  @Override
+  public byte[] get(String key, long objectBytes, long position, int bytes) throws IOException {
+    try (FileChannel in = FileChannel.open(root.resolve(key))) {
+      ObjectStore.checkSize(in.size(), objectBytes);
+      var range = ByteBuffer.allocate(bytes);
+      while (range.position() < bytes) {
+        range.limit(Math.min(bytes, range.position() + STEP_BYTES));
+        if (in.read(range, position + range.position()) < 0) {
+          throw new EOFException("the file ends before the requested range");
+        }
+        Workers.progress();
+      }
+      return range.array();
+    } catch (NoSuchFileException e) {
+      requireMarker();
+      throw ObjectStore.missing();
+    }
+  }
+
+  @Override
+  public void delete(String key) throws IOException {
+    Path file = root.resolve(key);
+    if (!Files.deleteIfExists(file)) {
+      isInitialized(); // fails if the file may only be out of reach
+      return;
+    }
+    synchronized (directories) {
+      Path parent = file.getParent();
+      while (!parent.equals(root) && deleteIfEmpty(parent)) {
+        parent = parent.getParent();
+      }
+    }
+  }
+
+  private static boolean deleteIfEmpty(Path directory) throws IOException {
+    try {
+      return Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)
+          && Files.deleteIfExists(directory);
+    } catch (DirectoryNotEmptyException e) {
+      return false;
+    }
+  }
+
+  /** The token is the last key of the previous page. Also removes abandoned uploads. */
+  @Override
+  public Page list(String prefix, Optional<String> token) throws IOException {
+    List<Listed> objects = new ArrayList<>();
+    if (isInitialized()) {
+      collect(root.resolve(prefix), token.map(root::resolve).orElse(null), objects);
+      requireMarker();
+    }
+    boolean isFull = objects.size() == PAGE_OBJECTS;
+    return new Page(
+        objects, isFull ? Optional.of(objects.get(PAGE_OBJECTS - 1).key()) : Optional.empty());
+  }
+
+  /** Adds files depth first and by name; {@code after} is a path in the directory, or null. */
+  private void collect(Path directory, Path after, List<Listed> objects) throws IOException {
+    Path first = after == null ? null : directory.resolve(after.getName(directory.getNameCount()));
+    for (Path child : children(directory)) {
+      if (objects.size() == PAGE_OBJECTS) {
+        return;
+      }
+      if (first == null || child.compareTo(first) > 0) {
+        visit(child, objects);
+      } else if (child.equals(first) && !child.equals(after)) {
+        collect(child, after, objects);
+      }
+    }
+  }
+
+  private void visit(Path path, List<Listed> objects) throws IOException {
+    Workers.progress();
+    BasicFileAttributes attributes;
+    try {
+      attributes = Files.readAttributes(path, BasicFileAttributes.class);
+    } catch (NoSuchFileException justDeleted) {
+      return;
+    }
+    String name = path.getFileName().toString();
+    long modified = attributes.lastModifiedTime().toMillis();
+    if (name.startsWith(TEMPORARY)) {
+      // If a clock is wrong, an upload fails and is retried.
+      if (System.currentTimeMillis() - modified > ABANDONED_AFTER.toMillis()) {
+        Files.deleteIfExists(path);
+      }
+    } else if (ObjectArchive.isKey(name) && attributes.isDirectory()) {
+      collect(path, null, objects);
+    } else if (ObjectArchive.isKey(name)) {
+      objects.add(new Listed(root.relativize(path).toString(), attributes.size(), modified));
+    }
+  }
+
+  private static List<Path> children(Path directory) throws IOException {
+    try (Stream<Path> children = Files.list(directory)) {
+      return children.sorted().toList();
+    } catch (NoSuchFileException none) {
+      return List.of();
+    }
+  }
+
+  private void requireMarker() throws IOException {
+    if (!isInitialized()) {
+      throw notMounted();
+    }
+  }
+
+  /** Returns false if the archive has never been used, and fails if it is out of reach. */
+  private boolean isInitialized() throws IOException {
+    if (!Files.isDirectory(root)) {
+      throw new IOException("the directory does not exist; mount or create it");
+    }
+    boolean hasMarker = Files.exists(root.resolve(MARKER));
+    if (hasMarker && !hasSeenMarker) {
+      recordMarker();
+    } else if (!hasMarker && (hasSeenMarker || isRecorded())) {
+      throw notMounted();
+    }
+    return hasMarker;
+  }
+
+  private synchronized void recordMarker() throws IOException {
+    if (!isRecorded()) {
+      PrivateDirectory.replace(seen, root.toString().getBytes(StandardCharsets.UTF_8));
+      PrivateDirectory.sync(seen.getParent());
+    }
+    hasSeenMarker = true;
+  }
+
+  private boolean isRecorded() throws IOException {
+    return Files.exists(seen) && Files.readString(seen).equals(root.toString());
+  }
+
+  private IOException notMounted() {
+    return new IOException(
+        root.resolve(MARKER)
+            + " does not exist; mount the archive, or create that file to start a new one");
+  }
+}

@@ -1,0 +1,316 @@
+package io.herald.persistence.archive;
+
+import akka.Done;
+import akka.NotUsed;
+import akka.actor.ClassicActorSystemProvider;
+import akka.japi.Pair;
+import akka.persistence.query.EventEnvelope;
+import akka.stream.javadsl.Source;
+import io.herald.config.ArchiveSettings;
+import io.herald.config.HeapBudget;
+import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.ObjectStore.Digest;
+import io.herald.persistence.archive.ObjectStore.Page;
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.persistence.journal.FileErrors;
+import io.herald.persistence.journal.LogBundle;
+import io.herald.persistence.journal.LogBundleReader;
+import io.herald.persistence.journal.StoreHealth;
+import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.protocol.message.MessageBatch;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Archives the segments of the {@link EmbeddedStore} in an {@link ObjectStore}, each as one {@link
+ * LogBundle}. Uploads, reads and other requests have separate threads, so that a backlog of one
+ * kind does not delay the others.
+ */
+public final class ObjectArchive implements SegmentArchive {
+  private static final Logger LOG = LoggerFactory.getLogger(ObjectArchive.class);
+
+  /** How long an operation may make no progress. */
+  private static final String TIMEOUT = "herald.archive.timeout";
+
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_=-][A-Za-z0-9._=-]{0,199}");
+
+  private final ClassicActorSystemProvider system;
+  private final String location;
+  private final ObjectStore store;
+  private final Workers uploads;
+  private final Workers reads;
+  private final Workers requests;
+  private final RangeReader.Shared shared;
+  private final ArchiveHealth health = new ArchiveHealth();
+
+  private enum Operation {
+    UPLOAD("upload"),
+    READ("read"),
+    DELETE("delete"),
+    LIST("list");
+
+    private final String verb;
+
+    Operation(String verb) {
+      this.verb = verb;
+    }
+  }
+
+  ObjectArchive(
+      ClassicActorSystemProvider system,
+      String location,
+      ObjectStore store,
+      Duration timeout,
+      HeapBudget budget) {
+    this.system = system;
+    this.location = location;
+    this.store = store;
+    this.uploads = new Workers("herald-archive-upload", 4, timeout);
+    this.reads = new Workers("herald-archive-read", 8, timeout);
+    this.requests = new Workers("herald-archive", 4, timeout);
+    this.shared =
+        new RangeReader.Shared(
+            store,
+            new Workers("herald-archive-read-ahead", 8, timeout),
+            new IndexCache(HeapBudget.CACHE),
+            budget,
+            new HeapBudget("archive read-ahead", budget.bytesMax() / 4));
+    system.classicSystem().registerOnTermination(this::close);
+  }
+
+  /**
+   * Opens the archive for the embedded store of an actor system, without waiting for the object
+   * store. It is closed when the system terminates.
+   *
+   * @return empty if the settings name no archive
+   */
+  public static Optional<SegmentArchive> open(
+      ClassicActorSystemProvider system, ArchiveSettings settings) {
+    if (!settings.isEnabled()) {
+      return Optional.empty();
+    }
+    Duration timeout = system.classicSystem().settings().config().getDuration(TIMEOUT);
+    Path seen = EmbeddedStore.of(system).dataDirectory().path().resolve("archive");
+    ObjectStore store =
+        settings.directory().isPresent()
+            ? new DirectoryStore(settings.directory().orElseThrow(), seen)
+            : s3(settings, timeout);
+    var archive = new ObjectArchive(system, settings.location(), store, timeout, HeapBudget.READS);
+    archive.checkAccess();
+    return Optional.of(archive);
+  }
+
+  private static ObjectStore s3(ArchiveSettings settings, Duration timeout) {
+    try {
+      return S3Store.of(settings.bucket().orElseThrow(), settings.archiveEndpoint(), timeout);
+    } catch (NoClassDefFoundError e) {
+      throw new IllegalStateException(
+          "an archive in S3 needs s3 and url-connection-client from software.amazon.awssdk on the"
+              + " class path",
+          e);
+    }
+  }
+
+  /** Reports a wrong setting at startup, rather than when the first segment is sealed. */
+  private void checkAccess() {
+    var unused =
+        requests
+            .submit(() -> store.list("access-check/", Optional.empty()))
+            .exceptionally(
+                failure -> {
+                  LOG.warn(
+                      "The archive {} is unavailable: {}. Segments stay on the local disk until it"
+                          + " is available",
+                      location,
+                      FileErrors.describe(unwrap(failure)));
+                  return null;
+                });
+  }
+
+  static boolean isKey(String key) {
+    return Stream.of(key.split("/", -1)).allMatch(NAME.asMatchPredicate());
+  }
+
+  private static void checkKey(String key) {
+    if (!isKey(key)) {
+      throw new IllegalArgumentException("invalid archive key: " + key);
+    }
+  }
+
+  @Override
+  public String location() {
+    return location;
+  }
+
+  @Override
+  public CompletionStage<Uploaded> upload(String persistenceId, Segment segment, String key) {
+    checkKey(key);
+    CompletableFuture<Uploaded> uploaded =
+        LogBundle.of(system, persistenceId)
+            .exceptionallyCompose(failure -> CompletableFuture.failedFuture(local(failure)))
+            .thenCompose(bundle -> uploads.submit(() -> upload(bundle, segment, key)));
+    return reported(Operation.UPLOAD, key, uploaded);
+  }
+
+  private Uploaded upload(LogBundle bundle, Segment segment, String key) throws IOException {
+    try (bundle) {
+      Digest digest = verify(bundle, segment);
+      store.put(key, bundle::stream, digest);
+      shared.indexes().forget(key);
+      return new Uploaded(digest.bytes(), digest.crc32c());
+    }
+  }
+
+  /** Reads the local segment and checks that it has every message that the manifest lists. */
+  private static Digest verify(LogBundle bundle, Segment segment) throws ArchiveException {
+    var found = new AtomicLong();
+    try {
+      bundle.load(
+          event -> {
+            // A former leader may have written more, which was never acknowledged.
+            MessageBatch batch = ((MessagesAppended) event).batch();
+            found.addAndGet(batch.baseOffset() < segment.endOffset() ? batch.count() : 0);
+            Workers.progress();
+          });
+      if (found.get() < segment.messageCount()) {
+        throw new IOException(
+            "it has %d of %d messages".formatted(found.get(), segment.messageCount()));
+      }
+      return Digest.of(bundle::stream);
+    } catch (IOException | RuntimeException e) {
+      throw local(e);
+    }
+  }
+
+  private static ArchiveException local(Throwable failure) {
+    Throwable cause = unwrap(failure);
+    return new ArchiveException(
+        Kind.LOCAL, "the local segment is unusable: " + FileErrors.describe(cause), cause);
+  }
+
+  @Override
+  public Source<EventEnvelope, NotUsed> read(
+      String key, long bytes, String persistenceId, long fromSequenceNr) {
+    checkKey(key);
+    return Source.<List<EventEnvelope>, Pair<RangeReader, LogBundleReader>>unfoldResourceAsync(
+            () -> {
+              var ranges = new RangeReader(shared, key, bytes);
+              var events = new LogBundleReader(system, ranges, persistenceId, fromSequenceNr);
+              return CompletableFuture.completedFuture(Pair.create(ranges, events));
+            },
+            reader -> run(reads, Operation.READ, key, () -> nextChunk(reader, key)),
+            reader -> {
+              reader.first().close();
+              return CompletableFuture.completedFuture(Done.getInstance());
+            })
+        .mapConcat(chunk -> chunk);
+  }
+
+  private Optional<List<EventEnvelope>> nextChunk(
+      Pair<RangeReader, LogBundleReader> reader, String key) throws IOException {
+    try {
+      return Optional.of(reader.second().next()).filter(events -> !events.isEmpty());
+    } catch (LogBundleReader.CorruptException e) {
+      shared.indexes().forget(key); // the operator may restore the object
+      throw new ArchiveException(Kind.CORRUPT, e.getMessage(), e);
+    } catch (IOException e) {
+      if (reader.first().isClosed()) {
+        return Optional.empty(); // nobody is listening, and the store has not failed
+      }
+      throw e;
+    }
+  }
+
+  @Override
+  public CompletionStage<Done> delete(String key) {
+    checkKey(key);
+    return run(
+        requests,
+        Operation.DELETE,
+        key,
+        () -> {
+          store.delete(key);
+          shared.indexes().forget(key);
+          return Done.getInstance();
+        });
+  }
+
+  @Override
+  public Source<Listed, NotUsed> list(String prefix) {
+    checkKey(prefix.isEmpty() || prefix.endsWith("/") ? prefix + "any" : "");
+    return Source.<Optional<Page>, List<Listed>>unfoldAsync(
+            Optional.empty(),
+            last ->
+                last.isPresent() && last.get().next().isEmpty()
+                    ? CompletableFuture.completedFuture(Optional.empty())
+                    : run(requests, Operation.LIST, prefix, () -> nextPage(prefix, last)))
+        .mapConcat(objects -> objects);
+  }
+
+  private Optional<Pair<Optional<Page>, List<Listed>>> nextPage(String prefix, Optional<Page> last)
+      throws IOException {
+    Page page = store.list(prefix, last.flatMap(Page::next));
+    return Optional.of(Pair.create(Optional.of(page), page.objects()));
+  }
+
+  @Override
+  public StoreHealth health() {
+    return health.current();
+  }
+
+  private <T> CompletionStage<T> run(
+      Workers workers, Operation operation, String key, Blocking<T> work) {
+    return reported(operation, key, workers.submit(work));
+  }
+
+  /** Updates the health, and turns any failure into an exception that names the object. */
+  private <T> CompletionStage<T> reported(
+      Operation operation, String key, CompletableFuture<T> outcome) {
+    var result = new CompletableFuture<T>();
+    boolean isUpload = operation == Operation.UPLOAD;
+    var unused =
+        outcome.whenComplete(
+            (value, failure) -> {
+              if (failure == null) {
+                health.succeeded(isUpload);
+                result.complete(value);
+                return;
+              }
+              Throwable cause = unwrap(failure);
+              Kind kind = cause instanceof ArchiveException known ? known.kind() : Kind.UNAVAILABLE;
+              String message =
+                  "cannot %s %s/%s: %s"
+                      .formatted(operation.verb, location, key, FileErrors.describe(cause));
+              if (kind == Kind.UNAVAILABLE || (isUpload && kind != Kind.LOCAL)) {
+                health.failed(isUpload, message);
+              }
+              result.completeExceptionally(new ArchiveException(kind, message, cause));
+            });
+    return result;
+  }
+
+  private static Throwable unwrap(Throwable failure) {
+    return failure instanceof CompletionException && failure.getCause() != null
+        ? failure.getCause()
+        : failure;
+  }
+
+  private void close() {
+    Stream.of(uploads, reads, requests, shared.ahead()).forEach(Workers::close);
+    store.close();
+    shared.indexes().clear();
+  }
+}

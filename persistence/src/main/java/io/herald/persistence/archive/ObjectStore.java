@@ -1,0 +1,101 @@
+package io.herald.persistence.archive;
+
+import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.SegmentArchive.Listed;
+import java.io.IOException;
+import java.io.InputStream;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Base64;
+import java.util.List;
+import java.util.Optional;
+import java.util.zip.CRC32C;
+
+/**
+ * Stores immutable objects by key. All methods block, so they run on {@link Workers}. Any exception
+ * other than an {@link ArchiveException} means that the store is unavailable. Thread-safe.
+ */
+interface ObjectStore {
+  /** The maximum number of objects in a {@link Page}. */
+  int PAGE_OBJECTS = 1000;
+
+  /** Stores an object atomically and durably, and verifies it against the digest. */
+  void put(String key, Content content, Digest digest) throws IOException;
+
+  /**
+   * Reads a range of an object.
+   *
+   * @param objectBytes the expected size; an object of another size is corrupt
+   */
+  byte[] get(String key, long objectBytes, long position, int bytes) throws IOException;
+
+  /** Deletes an object if it exists. */
+  void delete(String key) throws IOException;
+
+  /**
+   * Lists some of the objects under a prefix.
+   *
+   * @param token empty for the first page, and then {@link Page#next}
+   */
+  Page list(String prefix, Optional<String> token) throws IOException;
+
+  /** Releases the connections and threads of the store. */
+  default void close() {}
+
+  /** The exception for an object that does not exist. */
+  static ArchiveException missing() {
+    return new ArchiveException(Kind.MISSING, "the object does not exist");
+  }
+
+  /** Fails unless an object has the expected size. */
+  static void checkSize(long actual, long expected) throws ArchiveException {
+    if (actual != expected) {
+      throw new ArchiveException(
+          Kind.CORRUPT, "the object has %d bytes instead of %d".formatted(actual, expected));
+    }
+  }
+
+  /** The bytes of an object. Each stream returns the same bytes, from the start. */
+  interface Content {
+    InputStream open() throws IOException;
+  }
+
+  /**
+   * Part of a listing.
+   *
+   * @param next the token for the next page; empty on the last page
+   */
+  record Page(List<Listed> objects, Optional<String> next) {}
+
+  /**
+   * The size and checksums of an object.
+   *
+   * @param md5 in Base64, as in the Content-MD5 header
+   */
+  record Digest(long bytes, int crc32c, String md5) {
+    static Digest of(Content content) throws IOException {
+      var crc = new CRC32C();
+      MessageDigest md5 = newMd5();
+      long bytes = 0;
+      var buffer = new byte[64 << 10];
+      try (InputStream in = content.open()) {
+        for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+          crc.update(buffer, 0, count);
+          md5.update(buffer, 0, count);
+          bytes += count;
+          Workers.progress();
+        }
+      }
+      return new Digest(
+          bytes, (int) crc.getValue(), Base64.getEncoder().encodeToString(md5.digest()));
+    }
+
+    private static MessageDigest newMd5() throws IOException {
+      try {
+        return MessageDigest.getInstance("MD5");
+      } catch (NoSuchAlgorithmException e) {
+        throw new IOException("this Java runtime has no MD5, which verifies uploads", e);
+      }
+    }
+  }
+}

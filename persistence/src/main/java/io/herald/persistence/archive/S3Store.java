@@ -1,0 +1,254 @@
+package io.herald.persistence.archive;
+
+import io.herald.config.ArchiveSettings.Bucket;
+import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import java.io.EOFException;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.net.URI;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
+import software.amazon.awssdk.core.ResponseInputStream;
+import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
+import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
+import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.regions.providers.AwsProfileRegionProvider;
+import software.amazon.awssdk.regions.providers.AwsRegionProviderChain;
+import software.amazon.awssdk.regions.providers.SystemSettingsRegionProvider;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.S3ClientBuilder;
+import software.amazon.awssdk.services.s3.model.GetObjectRequest;
+import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
+import software.amazon.awssdk.services.s3.model.PutObjectRequest;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.S3Object;
+
+/**
+ * Objects in an S3 bucket. This is the only class that uses the AWS SDK, so a node without a bucket
+ * does not load it.
+ */
+final class S3Store implements ObjectStore {
+  private static final int RANGE_NOT_SATISFIABLE = 416;
+
+  private final Bucket bucket;
+  private final Optional<String> endpoint;
+  private final Duration timeout;
+  private volatile S3Client client;
+
+  private S3Store(Bucket bucket, String endpoint, Duration timeout) {
+    this.bucket = bucket;
+    this.endpoint =
+        Stream.of(endpoint, System.getenv("AWS_ENDPOINT_URL_S3"), System.getenv("AWS_ENDPOINT_URL"))
+            .filter(url -> url != null && !url.isEmpty())
+            .findFirst();
+    this.timeout = timeout;
+  }
+
+  /**
+   * Creates the store without contacting it.
+   *
+   * @param endpoint the URL of another vendor's server, or empty
+   */
+  static ObjectStore of(Bucket bucket, String endpoint, Duration timeout) {
+    return new S3Store(bucket, endpoint, timeout);
+  }
+
+  /** Built on first use, because finding the region can block or fail. */
+  private synchronized S3Client client() throws IOException {
+    if (client == null) {
+      S3ClientBuilder builder =
+          S3Client.builder()
+              .httpClient(UrlConnectionHttpClient.create(new AbortableConnections(timeout)::open))
+              .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
+              .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED);
+      endpoint.ifPresent(
+          url -> builder.endpointOverride(URI.create(url)).forcePathStyle(true).region(region()));
+      client = builder.build();
+      Workers.progress();
+    }
+    return client;
+  }
+
+  /** Other vendors need a region only for the signature, and most accept any. */
+  private static Region region() {
+    return new AwsRegionProviderChain(
+            new SystemSettingsRegionProvider(),
+            new AwsProfileRegionProvider(),
+            () -> Region.US_EAST_1)
+        .getRegion();
+  }
+
+  @Override
+  public void put(String key, Content content, Digest digest) throws IOException {
+    String name = bucket.prefix() + key;
+    PutObjectRequest request =
+        PutObjectRequest.builder().bucket(bucket.name()).key(name).contentMD5(digest.md5()).build();
+    RequestBody body =
+        RequestBody.fromContentProvider(
+            () -> open(content), digest.bytes(), "application/octet-stream");
+    call(() -> client().putObject(request, body));
+    Workers.progress();
+    long stored =
+        call(() -> client().headObject(head -> head.bucket(bucket.name()).key(name)))
+            .contentLength();
+    ObjectStore.checkSize(stored, digest.bytes());
+  }
+
+  private static InputStream open(Content content) {
+    try {
+      return reportingProgress(content.open());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static InputStream reportingProgress(InputStream stream) {
+    return new FilterInputStream(stream) {
+      @Override
+      public int read(byte[] target, int offset, int length) throws IOException {
+        Workers.progress();
+        return in.read(target, offset, length);
+      }
+    };
+  }
+
+  @Override
+  public byte[] get(String key, long objectBytes, long position, int bytes) throws IOException {
+    String range = position + "-" + (position + bytes - 1);
+    GetObjectRequest request =
+        GetObjectRequest.builder()
+            .bucket(bucket.name())
+            .key(bucket.prefix() + key)
+            .range("bytes=" + range)
+            .build();
+    try (ResponseInputStream<GetObjectResponse> body = call(() -> client().getObject(request))) {
+      try {
+        checkRange(body.response(), range, objectBytes, bytes);
+      } catch (IOException e) {
+        body.abort();
+        throw e;
+      }
+      var content = new byte[bytes];
+      if (reportingProgress(body).readNBytes(content, 0, bytes) < bytes) {
+        throw new EOFException("the connection was closed during the response");
+      }
+      return content;
+    }
+  }
+
+  private static void checkRange(
+      GetObjectResponse response, String range, long objectBytes, int bytes) throws IOException {
+    String actual = response.contentRange();
+    if (actual == null && bytes == objectBytes && response.contentLength() != null) {
+      ObjectStore.checkSize(response.contentLength(), objectBytes);
+      return;
+    }
+    if (actual != null && actual.matches(".*/[0-9]{1,18}")) {
+      ObjectStore.checkSize(Long.parseLong(actual.substring(actual.indexOf('/') + 1)), objectBytes);
+    }
+    if (actual == null || !actual.startsWith("bytes " + range + "/")) {
+      throw new IOException("the server did not return the requested range " + range);
+    }
+  }
+
+  @Override
+  public void delete(String key) throws IOException {
+    String name = bucket.prefix() + key;
+    try {
+      call(() -> client().deleteObject(request -> request.bucket(bucket.name()).key(name)));
+    } catch (ArchiveException e) {
+      if (e.kind() != Kind.MISSING) { // unlike Amazon, some vendors report a missing object
+        throw e;
+      }
+    }
+  }
+
+  @Override
+  public Page list(String prefix, Optional<String> token) throws IOException {
+    ListObjectsV2Request request =
+        ListObjectsV2Request.builder()
+            .bucket(bucket.name())
+            .prefix(bucket.prefix() + prefix)
+            .maxKeys(PAGE_OBJECTS)
+            .continuationToken(token.orElse(null))
+            .build();
+    ListObjectsV2Response page = call(() -> client().listObjectsV2(request));
+    List<Listed> objects =
+        page.contents().stream()
+            .map(this::listed)
+            .filter(object -> ObjectArchive.isKey(object.key()))
+            .toList();
+    return new Page(
+        objects, Optional.ofNullable(page.nextContinuationToken()).filter(next -> !next.isEmpty()));
+  }
+
+  private Listed listed(S3Object object) {
+    return new Listed(
+        object.key().substring(bucket.prefix().length()),
+        object.size(),
+        object.lastModified().toEpochMilli());
+  }
+
+  private static <T> T call(Blocking<T> request) throws IOException {
+    try {
+      return request.run();
+    } catch (S3Exception e) {
+      throw translate(e);
+    } catch (SdkException | UncheckedIOException e) {
+      throw translateCause(e);
+    }
+  }
+
+  private static IOException translate(S3Exception error) {
+    Optional<AwsErrorDetails> details = Optional.ofNullable(error.awsErrorDetails());
+    String code = details.map(AwsErrorDetails::errorCode).orElse("");
+    if (code.equals("NoSuchKey")) {
+      return ObjectStore.missing();
+    }
+    if (error.statusCode() == RANGE_NOT_SATISFIABLE) {
+      return new ArchiveException(Kind.CORRUPT, "the object is truncated", error);
+    }
+    String reason =
+        details
+            .map(AwsErrorDetails::errorMessage)
+            .map(message -> code + ": " + message)
+            .orElse("check the bucket, the region, the credentials and their permissions");
+    return new IOException("HTTP %d, %s".formatted(error.statusCode(), reason), error);
+  }
+
+  /** The SDK wraps both network errors and failures to read the content. */
+  private static IOException translateCause(RuntimeException error) {
+    for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+      if (cause instanceof ArchiveException local) {
+        return local;
+      }
+    }
+    String message = String.valueOf(error.getMessage());
+    if (message.startsWith("Unable to load credentials")) {
+      message = "no credentials found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a role";
+    } else if (message.startsWith("Unable to load region")) {
+      message = "no region found; set AWS_REGION, or --archive-endpoint for another vendor";
+    }
+    return new IOException(message, error);
+  }
+
+  @Override
+  public void close() {
+    S3Client built = client;
+    if (built != null) {
+      built.close();
+    }
+  }
+}

@@ -1,0 +1,179 @@
+package io.herald.persistence.archive;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import io.herald.config.DaemonThread;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.protocol.text.GoDuration;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Threads for blocking calls to an object store. A running call fails when it has made no {@link
+ * #progress} for the timeout, so a large upload may take any time while it advances. A queued call
+ * fails when no running call has.
+ *
+ * <p>A thread is never interrupted, because that would close the file that it is reading, which the
+ * store may share.
+ */
+final class Workers {
+  private static final ThreadLocal<Call<?>> CURRENT = new ThreadLocal<>();
+  private static final ScheduledThreadPoolExecutor TIMER = timer();
+
+  /** Closing a connection can block, so the timer does not do it. */
+  private static final Executor ABORTS = new DaemonThread("herald-archive-abort").pool(4);
+
+  private final ThreadPoolExecutor pool;
+  private final Duration timeout;
+  private volatile long progressNanos = System.nanoTime();
+  private volatile boolean isClosed;
+
+  Workers(String name, int threads, Duration timeout) {
+    this.timeout = timeout;
+    this.pool =
+        new ThreadPoolExecutor(
+            threads,
+            threads,
+            30,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            new DaemonThread(name));
+    pool.allowCoreThreadTimeOut(true);
+  }
+
+  private static ScheduledThreadPoolExecutor timer() {
+    var timer = new ScheduledThreadPoolExecutor(1, new DaemonThread("herald-archive-timer"));
+    timer.setRemoveOnCancelPolicy(true);
+    timer.setKeepAliveTime(1, TimeUnit.MINUTES);
+    timer.allowCoreThreadTimeOut(true);
+    return timer;
+  }
+
+  /** Queues a call. If the returned future is canceled first, the call does not start. */
+  <T> CompletableFuture<T> submit(Blocking<T> work) {
+    var call = new Call<>(work);
+    call.watch();
+    var unused = call.result.whenComplete((value, failure) -> call.finish());
+    pool.execute(call);
+    return call.result;
+  }
+
+  /** Waits for another call, and counts its completion as progress. */
+  static <T> T await(CompletableFuture<T> call) throws IOException {
+    try {
+      T value = call.join();
+      progress();
+      return value;
+    } catch (CancellationException e) {
+      throw new IOException("the request was canceled", e);
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof IOException failure ? failure : new IOException(e.getCause());
+    }
+  }
+
+  /** Makes queued calls fail, and running calls when they next report progress. */
+  void close() {
+    isClosed = true;
+  }
+
+  /**
+   * Restarts the timeout of this thread's call.
+   *
+   * @throws IOException if the call has timed out or been canceled
+   */
+  static void progress() throws IOException {
+    Call<?> call = CURRENT.get();
+    if (call != null) {
+      call.advance();
+    }
+  }
+
+  /**
+   * Sets the action that unblocks this thread if its call times out.
+   *
+   * @throws IOException if the call has timed out or been canceled
+   */
+  static void onTimeout(Runnable abort) throws IOException {
+    Call<?> call = CURRENT.get();
+    if (call != null) {
+      call.abort = abort;
+      call.checkIsWanted();
+    }
+  }
+
+  private final class Call<T> implements Runnable {
+    private final Blocking<T> work;
+    private final CompletableFuture<T> result = new CompletableFuture<>();
+    private volatile long ownProgressNanos = System.nanoTime();
+    private volatile boolean isStarted;
+    private volatile Runnable abort = () -> {};
+    private volatile Future<?> check;
+
+    Call(Blocking<T> work) {
+      this.work = work;
+    }
+
+    @Override
+    public void run() {
+      CURRENT.set(this);
+      try {
+        checkIsWanted();
+        ownProgressNanos = System.nanoTime();
+        isStarted = true;
+        T value = work.run();
+        progressNanos = System.nanoTime();
+        CURRENT.remove();
+        result.complete(value);
+      } catch (Throwable failure) {
+        CURRENT.remove();
+        result.completeExceptionally(failure);
+      }
+    }
+
+    void advance() throws IOException {
+      checkIsWanted();
+      ownProgressNanos = System.nanoTime();
+      progressNanos = ownProgressNanos;
+    }
+
+    void checkIsWanted() throws IOException {
+      if (result.isDone() || isClosed) {
+        throw new IOException("the request was canceled");
+      }
+    }
+
+    void watch() {
+      long now = System.nanoTime();
+      long idle = now - ownProgressNanos;
+      long left = timeout.toNanos() - (isStarted ? idle : Math.min(idle, now - progressNanos));
+      if (result.isDone()) {
+        return;
+      }
+      if (left > 0) {
+        check = TIMER.schedule(this::watch, left, NANOSECONDS);
+      } else if (result.completeExceptionally(
+          new IOException("no response for " + GoDuration.format(timeout)))) {
+        ABORTS.execute(abort);
+      }
+    }
+
+    void finish() {
+      Future<?> scheduled = check;
+      if (scheduled != null) {
+        scheduled.cancel(false);
+      }
+      if (!isStarted) {
+        pool.remove(this);
+      }
+    }
+  }
+}

@@ -1,0 +1,201 @@
+package io.herald.persistence.journal;
+
+import static io.herald.persistence.journal.LogBundle.ENTRY_BYTES;
+import static io.herald.persistence.journal.LogBundle.TRAILER_BYTES;
+
+import akka.actor.ClassicActorSystemProvider;
+import akka.actor.ExtendedActorSystem;
+import akka.persistence.query.EventEnvelope;
+import akka.persistence.query.Offset;
+import io.herald.persistence.journal.CompressedFileWriter.DamagedException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Reads the events of a {@link LogBundle} in order, one chunk per call. It never skips damage.
+ * Blocking; successive calls may come from different threads.
+ */
+public final class LogBundleReader {
+  /** How far before its last read the reader may read again, in bytes: one frame. */
+  public static final int REREAD_BYTES = FrameCodec.STORED_BYTES_MAX;
+
+  private static final int CHUNK_BYTES = 192 * 1024;
+
+  /** A bundle of a 1 GiB segment has 17 parts. */
+  private static final int PARTS_MAX = 1 << 16;
+
+  private final LogRecord.Converter converter;
+  private final Bytes source;
+  private final String persistenceId;
+  private final long fromSequenceNr;
+  private ByteBuffer table; // the entries of the parts not opened yet; null at first
+  private long nextPartAt;
+  private StrictRecords records; // null between parts
+
+  /** The bytes of a bundle. Reads fill their target completely. */
+  public interface Bytes {
+    long size();
+
+    /** Reads a part of an index, which other readers will also need. */
+    void readIndex(ByteBuffer target, long position) throws IOException;
+
+    /** Reads events; successive reads are mostly sequential. */
+    void read(ByteBuffer target, long position) throws IOException;
+  }
+
+  /** Thrown if a bundle is damaged or belongs to another log. */
+  public static final class CorruptException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    CorruptException(String message, Throwable cause) {
+      super(message, cause);
+    }
+  }
+
+  /** Creates a reader without reading anything. */
+  public LogBundleReader(
+      ClassicActorSystemProvider system, Bytes source, String persistenceId, long fromSequenceNr) {
+    this.converter = new LogRecord.Converter((ExtendedActorSystem) system.classicSystem());
+    this.source = source;
+    this.persistenceId = persistenceId;
+    this.fromSequenceNr = fromSequenceNr;
+  }
+
+  /** The next events; empty only at the end of the bundle. */
+  public List<EventEnvelope> next() throws IOException {
+    if (table == null) {
+      table = readTable();
+    }
+    List<EventEnvelope> events = new ArrayList<>();
+    while (events.isEmpty() && (records != null || table.hasRemaining())) {
+      if (records == null) {
+        openNextPart();
+      } else {
+        readChunk(events);
+      }
+    }
+    return events;
+  }
+
+  private ByteBuffer readTable() throws IOException {
+    ByteBuffer trailer = readEnd(TRAILER_BYTES);
+    int parts = trailer.getInt(0);
+    if (trailer.getLong(8) != LogBundle.MAGIC || parts < 0 || parts > PARTS_MAX) {
+      throw corruptIndex();
+    }
+    ByteBuffer entries = readEnd(parts * ENTRY_BYTES + TRAILER_BYTES);
+    int checked = entries.capacity() - Integer.BYTES;
+    if (entries.getInt(checked) != LogRecord.crc32c(entries.slice(0, checked))) {
+      throw corruptIndex();
+    }
+    if (trailer.getInt(4) != LogBundle.VERSION) {
+      throw new CorruptException("the object was written by a later release of Herald", null);
+    }
+    return entries.limit(parts * ENTRY_BYTES);
+  }
+
+  private ByteBuffer readEnd(int bytes) throws IOException {
+    if (bytes > source.size()) {
+      throw corruptIndex();
+    }
+    var end = ByteBuffer.allocate(bytes);
+    source.readIndex(end, source.size() - bytes);
+    return end.flip();
+  }
+
+  private static CorruptException corruptIndex() {
+    return new CorruptException("the index of the object is damaged", null);
+  }
+
+  private void openNextPart() throws IOException {
+    var part = new Part(source, nextPartAt, table.getLong());
+    long lastSequenceNr = table.getLong();
+    nextPartAt += part.bytes();
+    if (lastSequenceNr >= fromSequenceNr) {
+      CompressedFile file = CompressedFile.open(part).orElseThrow(LogBundleReader::corruptIndex);
+      long start = file.floor(fromSequenceNr).position();
+      part.isIndexLoaded = true;
+      long salt = LogFile.salt(persistenceId, file.summary().firstSequenceNr());
+      records = new StrictRecords(file, salt, start, file.bytes());
+    }
+  }
+
+  private void readChunk(List<EventEnvelope> events) throws IOException {
+    LogRecord.Converter.Decoder decoder = converter.decoder();
+    try {
+      for (long bytes = 0; bytes < CHUNK_BYTES; ) {
+        LogRecord.Header header = records.next();
+        if (header == null) {
+          records = null;
+          return;
+        }
+        if (header.sequenceNr() >= fromSequenceNr && !header.isFiller()) {
+          bytes += header.recordBytes();
+          events.add(
+              new EventEnvelope(
+                  Offset.sequence(header.sequenceNr()),
+                  persistenceId,
+                  header.sequenceNr(),
+                  decoder.payload(header, records.body()),
+                  header.timestamp(),
+                  decoder.metadata()));
+        }
+      }
+    } catch (DamagedException e) {
+      throw new CorruptException("the object is damaged or belongs to another segment", e);
+    }
+  }
+
+  /** One part of a bundle as a read-only file. */
+  private static final class Part implements Storage.File {
+    private final Bytes source;
+    private final long start;
+    private final long bytes;
+    private boolean isIndexLoaded;
+
+    Part(Bytes source, long start, long bytes) {
+      this.source = source;
+      this.start = start;
+      this.bytes = bytes;
+    }
+
+    @Override
+    public int read(ByteBuffer target, long position) throws IOException {
+      if (position >= bytes) {
+        return -1;
+      }
+      int count = (int) Math.min(target.remaining(), bytes - position);
+      ByteBuffer range = target.slice(target.position(), count);
+      if (isIndexLoaded) {
+        source.read(range, start + position);
+      } else {
+        source.readIndex(range, start + position);
+      }
+      target.position(target.position() + count);
+      return count;
+    }
+
+    @Override
+    public long bytes() {
+      return bytes;
+    }
+
+    @Override
+    public int write(ByteBuffer content, long position) throws IOException {
+      throw new IOException("a bundle cannot be written");
+    }
+
+    @Override
+    public void truncate(long length) throws IOException {
+      throw new IOException("a bundle cannot be truncated");
+    }
+
+    @Override
+    public void force() {}
+
+    @Override
+    public void close() {}
+  }
+}
