@@ -62,7 +62,6 @@
                     <exclude>bc*.jar</exclude>
                     <exclude>kafka-clients-*.jar</exclude>
                     <exclude>lz4-java-*.jar</exclude>
-                    <exclude>zstd-jni-*.jar</exclude>
                   </excludes>
                 </resource>
               </resources>

@@ -120,6 +120,7 @@ abstract class RetentionScenario {
   void spaceIsReclaimedWhenTheAgeIsChangedAndMessagesAreFinished() throws Exception {
     done("/topic/create?topic=" + topic);
     done("/channel/create?topic=" + topic + "&channel=c");
+    done("/topic/config?topic=" + topic + "&compression=none"); // only deletion may free space
     long others = size(dataPath);
     publish(0, 5000);
     long full = size(dataPath);

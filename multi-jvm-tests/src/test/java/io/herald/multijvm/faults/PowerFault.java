@@ -11,6 +11,8 @@ import io.herald.persistence.MissingSegments;
 import io.herald.persistence.journal.StoreCheck;
 import io.herald.testkit.Await;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
@@ -38,13 +40,22 @@ record PowerFault(String name, Harm harm) implements Fault {
           new PowerFault("full disk, power cut", PowerFault::fill),
           new PowerFault("slow disk, power cut", PowerFault::slowDown),
           new PowerFault("kill -9, power cut", PowerFault::kill),
-          new PowerFault("read-only disk, power cut", PowerFault::forbidWrites));
+          new PowerFault("read-only disk, power cut", PowerFault::forbidWrites),
+          new PowerFault("power cut while compressing", PowerFault::cutCompression));
 
   private static final List<String> CUT_MODES = List.of("drop", "prefix", "random");
 
   /** The operations at which the power is cut; an empty string matches any. */
   private static final List<String> CHANGES =
       List.of("", "write", "fsync", "fsyncdir", "create", "rename", "mkdir", "unlink", "truncate");
+
+  private static final List<String> COMPRESSION_STEPS =
+      List.of(
+          "write /data/trash/compress",
+          "fsync /data/trash/compress",
+          "rename /data/journal/segment",
+          "unlink /data/journal/segment",
+          "fsyncdir /data/trash");
 
   /** The paths whose fsyncs or writes fail; an empty string matches all. */
   private static final List<String> FILES =
@@ -59,6 +70,7 @@ record PowerFault(String name, Harm harm) implements Fault {
           "journal/topic",
           "commit",
           "snapshots",
+          "trash/compress",
           "deleted");
 
   private static final List<Integer> FAILURES = List.of(1, 1, 3, 3, 10, 1_000_000);
@@ -97,6 +109,9 @@ record PowerFault(String name, Harm harm) implements Fault {
   public void strike(Stage stage) throws Exception {
     PowerDisk disk = node(stage).disk();
     try (ChannelChanges changes = ChannelChanges.begin(stage)) {
+      Path format = node(stage).dataPath().resolve("format");
+      Await.until(
+          "a segment is compressed", END_LIMIT, () -> Files.readString(format), "2\n"::equals);
       stage.go(200, 1500);
       stage.during(
           name,
@@ -163,6 +178,13 @@ record PowerFault(String name, Harm harm) implements Fault {
   private static void cutAtAnyChange(Stage stage) throws Exception {
     armCut(stage, 100);
     awaitCut(stage);
+  }
+
+  /** Cuts the power while the temporary file is written, or just before or after its rename. */
+  private static void cutCompression(Stage stage) throws Exception {
+    String step = any(COMPRESSION_STEPS, stage);
+    order(stage, "cutat 1 " + cutMode(stage) + " " + step);
+    Await.isMetWithin(HARM_LIMIT, () -> !node(stage).disk().isOn());
   }
 
   private static void failFsyncs(Stage stage) throws Exception {

@@ -200,7 +200,7 @@ herald.embedded-store.durability = process
   }
 
   /** Fails unless the machine leads the group of the persistence ID. */
-  CompletableFuture<?> write(String id, long sequenceNr, String event) {
+  CompletableFuture<?> write(String id, long sequenceNr, Object event) {
     return writer.write(id, sequenceNr, event);
   }
 

@@ -249,7 +249,7 @@ abstract class ThreeMachines {
   }
 
   /** An attempt that failed during an election may have been committed nevertheless. */
-  void store(String id, long sequenceNr, String event) {
+  void store(String id, long sequenceNr, Object event) {
     onLeader(
         id,
         leader ->

@@ -44,9 +44,23 @@ public record StampedMessage(long id, long dueAt, String topic) {
 
   /** The bytes to publish, with at most {@code paddingMax} bytes of padding. */
   public byte[] body(Random random, int paddingMax) {
-    byte[] name = topic.getBytes(US_ASCII);
     byte[] padding = new byte[random.nextInt(paddingMax + 1)];
     random.nextBytes(padding);
+    return body(padding);
+  }
+
+  /** Like {@link #body(Random, int)}, but segments of such messages are compressed. */
+  public byte[] compressibleBody(Random random, int paddingMax) {
+    byte[] padding = new byte[random.nextInt(paddingMax + 1)];
+    random.nextBytes(padding);
+    for (int i = 0; i < padding.length; i++) {
+      padding[i] = (byte) (padding[i] & 0x0F);
+    }
+    return body(padding);
+  }
+
+  private byte[] body(byte[] padding) {
+    byte[] name = topic.getBytes(US_ASCII);
     byte[] body = new byte[FIXED_BYTES + name.length + padding.length];
     ByteBuffer.wrap(body)
         .position(CRC_BYTES)

@@ -95,6 +95,6 @@ public final class Composer {
   }
 
   private byte[] body(long id, long dueAt) {
-    return new StampedMessage(id, dueAt, topic).body(random, paddingMax);
+    return new StampedMessage(id, dueAt, topic).compressibleBody(random, paddingMax);
   }
 }
