@@ -138,6 +138,7 @@ class OpenApiTest {
             "GET /channel/config" + CHANNEL,
             "GET /topic/config?topic=t",
             "GET /topic/describe?topic=t",
+            "GET /topic/publishers?topic=t",
             "GET /stats?format=json",
             "GET /stats/history?topic=t&points=2",
             "GET /verify",

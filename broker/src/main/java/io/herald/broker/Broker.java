@@ -57,6 +57,19 @@ public interface Broker {
       TopicName topic, int partition, List<byte[]> bodies, PublishMetadata metadata);
 
   /**
+   * Publishes a later part of a request that is too large to be stored at once. It counts against
+   * the topic's publish limit but is not rejected by it, or such a request could never complete.
+   *
+   * @param partition as for {@link #publishTo}; if negative, the key applies as in {@link #publish}
+   */
+  default CompletionStage<Published> publishRest(
+      TopicName topic, String key, int partition, List<byte[]> bodies, long deferMillis, PublishMetadata metadata) {
+    return partition < 0
+        ? publish(topic, key, bodies, deferMillis, metadata)
+        : publishTo(topic, partition, bodies, metadata);
+  }
+
+  /**
    * Creates the topic unless it exists.
    *
    * @param partitions number of partitions; 0 = the default-partitions setting

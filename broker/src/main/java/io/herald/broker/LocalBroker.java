@@ -1,5 +1,6 @@
 package io.herald.broker;
 
+import io.herald.broker.limit.TopicTraffic.Waiting;
 import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -456,9 +457,22 @@ public final class LocalBroker implements Broker {
     return publish(publisher, topic, "", partition, Publisher.layOut(bodies, 0, metadata));
   }
 
+  @Override
+  public CompletionStage<Published> publishRest(
+      TopicName topic, String key, int partition, List<byte[]> bodies, long deferMillis, PublishMetadata metadata) {
+    PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
+    Publisher.Layout layout = Publisher.layOut(bodies, deferMillis, keyed);
+    return publish(publisher, topic, key, partition, layout, Waiting.TOO_LATE);
+  }
+
   private CompletionStage<Published> publish(
       Publisher through, TopicName topic, String key, int partition, Publisher.Layout layout) {
-    Verdict verdict = admit(topic, layout);
+    return publish(through, topic, key, partition, layout, Waiting.IMPOSSIBLE);
+  }
+
+  private CompletionStage<Published> publish(
+      Publisher through, TopicName topic, String key, int partition, Publisher.Layout layout, Waiting waiting) {
+    Verdict verdict = admit(topic, layout, waiting);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
       return CompletableFuture.failedFuture(new PublishLimitException(verdict));
     }
@@ -473,7 +487,7 @@ public final class LocalBroker implements Broker {
   }
 
   /** Applies the topic's publish limit. Redriven messages have no publisher, and are exempt. */
-  private Verdict admit(TopicName name, Publisher.Layout layout) {
+  private Verdict admit(TopicName name, Publisher.Layout layout, Waiting waiting) {
     TopicTraffic topic = stats.traffic().find(name);
     String client = layout.metadata().publisherName();
     if (topic == null || client.isEmpty()) {
@@ -482,7 +496,7 @@ public final class LocalBroker implements Broker {
     String address = layout.metadata().publisherAddress();
     Verdict verdict =
         topic.hasLimit()
-            ? topic.admit(layout.demand(), address, TopicTraffic.Waiting.IMPOSSIBLE)
+            ? topic.admit(layout.demand(), address, waiting)
             : Verdict.ADMIT;
     if (verdict.kind() != Verdict.Kind.REFUSE) {
       topic.published(client, address, layout.count(), layout.bodyBytes());

@@ -33,6 +33,7 @@ public final class AllNodes {
   private static final String ONE = "node";
   private static final String STATS = "stats";
   private static final String REPLICAS = "verify/replicas";
+  private static final String PUBLISHERS = "topic/publishers";
   private static final String NSQD = "it is an nsqd, which offers only statistics";
 
   private final Nodes nodes;
@@ -154,12 +155,17 @@ public final class AllNodes {
     }
     return query
         .find("topic")
-        .map(nodes::of)
+        .map(path.equals(PUBLISHERS) ? this::receivers : nodes::of)
         .orElseGet(
             () ->
                 nodes.all().stream()
                     .filter(node -> node.isSelf() || (node.isHerald() && nodes.haveOwnTopics()))
                     .toList());
+  }
+
+  private List<Node> receivers(String topic) {
+    List<Node> heralds = nodes.receivers(topic);
+    return heralds.isEmpty() ? nodes.of(topic) : heralds; // nsqds respond with the reason
   }
 
   private HttpResponse answer(Outcome outcome) {

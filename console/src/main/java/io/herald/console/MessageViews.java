@@ -1,5 +1,6 @@
 package io.herald.console;
 
+import io.herald.http.response.TopicPublishers;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -129,11 +130,25 @@ record MessageViews(Nodes nodes) {
    *     {@code published} for this topic
    * @param others how many of the newest messages are from other connections, by host: HTTP
    *     publishers and clients that have disconnected
+   * @param traffic the loudest publishers on all nodes; empty if only nsqds have the topic
    */
   record Publishers(
-      List<JsonNode> connected, Map<String, Integer> others, List<Problem> problems) {}
+      Optional<TopicPublishers> traffic, List<JsonNode> connected, Map<String, Integer> others, List<Problem> problems) {}
 
   CompletionStage<Publishers> publishers(ConsoleUser user, String topic) {
+    String target = "/topic/publishers?topic=" + Paths.encode(topic);
+    return nodes
+        .get(nodes.receivers(topic), user, target)
+        .thenApply(
+            gathered ->
+                gathered.answers().values().stream()
+                    .map(answer -> HeraldJson.MAPPER.convertValue(answer, TopicPublishers.class))
+                    .reduce(TopicPublishers::plus))
+        .thenCompose(traffic -> publishers(user, topic, traffic));
+  }
+
+  private CompletionStage<Publishers> publishers(
+      ConsoleUser user, String topic, Optional<TopicPublishers> traffic) {
     String stats = "/stats?format=json&include_mem=false&topic=" + Paths.encode(topic);
     return nodes
         .get(nodes.all(), user, stats)
@@ -151,7 +166,7 @@ record MessageViews(Nodes nodes) {
                   .map(message -> message.path("published_by").asText())
                   .filter(address -> address.contains(":") && !addresses.contains(address))
                   .forEach(address -> others.merge(host(address), 1, Integer::sum));
-              return new Publishers(connected, others, gathered.problems());
+              return new Publishers(traffic, connected, others, gathered.problems());
             });
   }
 

@@ -367,6 +367,11 @@ final class Nodes {
     return of(topic).stream().filter(Node::isHerald).toList();
   }
 
+  /** The Herald nodes that can receive publishes for a topic. */
+  List<Node> receivers(String topic) {
+    return haveOwnTopics() ? heralds(topic) : heralds();
+  }
+
   /**
    * The names of all known topics, including topics on nodes that are unresponsive or have left.
    */

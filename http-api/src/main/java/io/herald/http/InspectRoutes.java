@@ -5,6 +5,9 @@ import static io.herald.http.route.Access.SEARCH_NODE;
 import static io.herald.http.route.Access.SEARCH_TOPIC;
 import static java.util.stream.Collectors.joining;
 
+import io.herald.http.response.TopicPublishers;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.limit.PublishTraffic;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import io.herald.broker.Broker;
@@ -96,6 +99,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
         it -> new InspectRoutes(brokers.apply(it), runtime, hasIndependentNodes);
     routes
         .addOwn("GET", "/topic/describe", READ_TOPIC, it -> of.apply(it).describe(it))
+        .addOwn("GET", "/topic/publishers", READ_TOPIC, it -> of.apply(it).publishers(it))
         .addOwn("GET", "/verify", SEARCH_TOPIC, it -> of.apply(it).verify(it))
         .addOwn("GET", "/verify/replicas", SEARCH_NODE, it -> of.apply(it).verifyReplicas(it))
         .addOwn("GET", "/message/trace", SEARCH_TOPIC, it -> of.apply(it).trace(it))
@@ -138,6 +142,17 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
         hasIndependentNodes.getAsBoolean(),
         first.settings(),
         answers.rows(PartitionDescription.class, PartitionDescription::contents));
+  }
+
+  /** Asks the topic only if this node has not opened it, to find out whether it exists. */
+  private CompletionStage<TopicPublishers> publishers(Exchange exchange) {
+    TopicName topic = exchange.topic();
+    PublishTraffic traffic = broker.stats().traffic();
+    CompletionStage<?> exists =
+        traffic.find(topic) == null
+            ? ask(topic, new ShowConfig())
+            : CompletableFuture.completedFuture(null);
+    return exists.thenApply(found -> TopicPublishers.of(topic, traffic.find(topic)));
   }
 
   /** Runs the consistency check for the requested topic, or for all topics. */

@@ -1,5 +1,8 @@
 package io.herald.http;
 
+import io.herald.protocol.name.TopicName;
+import java.util.function.Predicate;
+import io.herald.broker.limit.TopicTraffic;
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpResponse;
@@ -55,13 +58,18 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
     QueryParameters query = exchange.query();
     StatsView view = StatsView.of(broker.stats(), query, Caller.ANONYMOUS);
     Detail detail = detail(query);
-    Collection<TopicStats> topics = topics(view, query);
+    Predicate<TopicName> isWanted = filter(query);
+    List<TopicStats> topics =
+        view.topics().orElse(List.of()).stream().filter(it -> isWanted.test(it.name())).toList();
+    List<TopicTraffic> limited =
+        view.limited().stream().filter(it -> isWanted.test(it.name())).toList();
     long bytes = MetricsPage.heapBytes(detail, topics);
     String accept = exchange.request().getHeader("accept").map(each -> each.value()).orElse("");
     return exchange.holding(
         bytes > SMALL_PAGE_BYTES ? bytes : 0,
         () -> {
           MetricsPage page = new MetricsPage(accept, detail, topics, view.channel(), node);
+          page.addLimits(limited);
           exchange.chargeStream(bytes);
           exchange.onDisconnect(
               page::discard); // releases the memory immediately; the stream ends later
@@ -86,15 +94,14 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
     return format.isPresent() ? Detail.NSQ_EXPORTER : isEach ? Detail.EACH : Detail.TOTALS;
   }
 
-  private static Collection<TopicStats> topics(StatsView view, QueryParameters query) {
-    Collection<TopicStats> topics = view.topics().orElse(List.of());
+  private static Predicate<TopicName> filter(QueryParameters query) {
     Optional<String> names = query.find("topics");
     if (names.isEmpty()) {
-      return topics;
+      return topic -> true;
     }
     try {
       Pattern pattern = new RegexSet(RegexSet.FROM_CLIENT).compile(names.get());
-      return topics.stream().filter(topic -> pattern.matches(topic.name().value())).toList();
+      return topic -> pattern.matches(topic.value());
     } catch (PatternSyntaxException failure) {
       throw HttpError.invalid("topics: invalid regular expression: " + failure.getDescription());
     }

@@ -110,6 +110,11 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
               .ask(topic, new AwaitPartition(partition)) // fails if it does not exist
               .thenCompose(exists -> broker.publishTo(topic, partition, bodies, ofAll));
     }
+
+    CompletionStage<Published> publishRest(Broker broker, TopicName topic, List<byte[]> bodies) {
+      PublishMetadata ofAll = metadata.with(Headers.ofAll(headers, bodies.size()));
+      return broker.publishRest(topic, key, partition, bodies, deferMillis, ofAll);
+    }
   }
 
   /**
@@ -370,8 +375,11 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     }
 
     private CompletionStage<Done> publish(List<byte[]> messages) {
-      return options
-          .publish(broker, topic, messages)
+      CompletionStage<Published> outcome =
+          published == 0
+              ? options.publish(broker, topic, messages)
+              : options.publishRest(broker, topic, messages);
+      return outcome
           .handleAsync(
               (stored, failure) -> {
                 if (failure == null) {

@@ -4,6 +4,7 @@ import static io.herald.broker.stats.Count.*;
 import static io.herald.broker.stats.Count.GAVE_UP;
 import static io.herald.broker.stats.Count.GAVE_UP_AT;
 
+import io.herald.broker.limit.TopicTraffic;
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
@@ -115,6 +116,14 @@ record StatsView(
         .toList();
   }
 
+  /** The selected topics that have a publish limit, even if their partitions run elsewhere. */
+  List<TopicTraffic> limited() {
+    return stats.traffic().withCounts().stream()
+        .filter(each -> topic.isEmpty() || each.name().value().equals(topic))
+        .filter(each -> caller.mayUse(each.name().value()))
+        .toList();
+  }
+
   private Optional<TopicStats> find(String name) {
     return TopicName.isValid(name) && caller.mayUse(name)
         ? Optional.ofNullable(stats.topics().get(new TopicName(name)))
@@ -150,7 +159,19 @@ record StatsView(
       writeArray("producers", unlessEmpty(view.producers()), this::writeClient);
       writeConnections(view.stats().connectionCounters());
       writeDisk(view.stats().disk());
+      List<TopicTraffic> limited = view.limited();
+      if (!limited.isEmpty()) {
+        writeArray("publish_limits", Optional.of(limited), this::writeLimit);
+      }
       json.writeEndObject();
+    }
+
+    private void writeLimit(TopicTraffic topic) throws IOException {
+      TopicTraffic.Counts counts = topic.counts();
+      json.writeStringField("topic_name", topic.name().value());
+      json.writeNumberField("delayed_count", counts.delayedCount());
+      json.writeNumberField("rejected_count", counts.rejectedCount());
+      json.writeNumberField("overflowed_count", counts.overflowedCount());
     }
 
     /** Adds the connection counters, which nsqd does not have, after all of nsqd's fields. */

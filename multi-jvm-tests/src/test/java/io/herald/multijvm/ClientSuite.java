@@ -49,6 +49,10 @@ abstract class ClientSuite {
   class TopicLimits extends TopicLimitsScenario {}
 
   @Nested
+  @HeraldOnly("has no publish limits")
+  class PublishLimits extends PublishLimitsScenario {}
+
+  @Nested
   @HeraldOnly("has no partitions")
   class Youzan extends YouzanScenario {}
 

@@ -58,6 +58,9 @@ final class NodeClient {
 
   private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
 
+  /** A publish is retried at least this often, because the topic's limit may have been raised. */
+  private static final long LIMIT_RETRY_SECONDS_MAX = 5;
+
   static {
     // By default the JDK retries a POST on a broken connection, which could publish a duplicate.
     System.setProperty("sun.net.http.retryPost", "false");
@@ -68,6 +71,7 @@ final class NodeClient {
   private final Optional<String> token;
   private int current; // the index of the node that was reached last
   private boolean hasConnected;
+  private boolean hasWaitedForLimit;
 
   /** Creates a client; {@code tls} must be present if any node uses HTTPS. */
   NodeClient(List<Server> nodes, Optional<SSLContext> tls, Optional<String> token) {
@@ -136,7 +140,8 @@ final class NodeClient {
 
   /**
    * Publishes, and retries for {@link #RETRY_TIMEOUT} as long as that cannot store the messages
-   * twice. Fails immediately if no node has ever been reachable.
+   * twice. Fails immediately if no node has ever been reachable. Waits for the topic's publish
+   * limit for as long as that takes.
    *
    * @param hasKey whether the target has an idempotency key
    */
@@ -147,6 +152,11 @@ final class NodeClient {
       try {
         return attemptPublish(target, body);
       } catch (NodeException failure) {
+        if (failure.rateLimitedSeconds() > 0) {
+          awaitLimit(failure);
+          started = System.nanoTime();
+          continue;
+        }
         Throwable cause = failure.getCause();
         boolean isNotStored = failure.isUnavailable() || isUnreachable(cause);
         boolean isUnknown =
@@ -166,6 +176,18 @@ final class NodeClient {
         }
         LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
       }
+    }
+  }
+
+  private void awaitLimit(NodeException limited) throws NodeException {
+    if (!hasWaitedForLimit) {
+      hasWaitedForLimit = true;
+      System.err.println("herald: slowing down to the topic's publish limit");
+    }
+    long seconds = Math.min(limited.rateLimitedSeconds(), LIMIT_RETRY_SECONDS_MAX);
+    LockSupport.parkNanos(Duration.ofSeconds(seconds).toNanos());
+    if (Thread.currentThread().isInterrupted()) {
+      throw limited;
     }
   }
 
@@ -217,7 +239,8 @@ final class NodeClient {
     }
     if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
       NodeException refusal =
-          Rejection.of(node(), target, status, answer(request.getErrorStream()));
+          Rejection.of(node(), target, status, answer(request.getErrorStream()))
+              .retryAfter(request.getHeaderFieldLong("Retry-After", 0));
       String stored = request.getHeaderField("Herald-Published"); // of a very large batch
       throw stored == null
           ? refusal

@@ -14,6 +14,7 @@ public final class NodeException extends Exception {
   private final int exitCode;
   private int status; // of the response; 0 if there was none
   private String code = "";
+  private long retryAfterSeconds; // 0 = the response did not say
 
   NodeException(String problem) {
     this(problem, null);
@@ -42,6 +43,17 @@ public final class NodeException extends Exception {
     rejection.status = status;
     rejection.code = code;
     return rejection;
+  }
+
+  /** Adds the value of the response's Retry-After header; 0 = none. */
+  NodeException retryAfter(long seconds) {
+    retryAfterSeconds = seconds;
+    return this;
+  }
+
+  /** The seconds to wait if a publish has exceeded its topic's limit; otherwise 0. */
+  long rateLimitedSeconds() {
+    return status == 429 ? retryAfterSeconds : 0;
   }
 
   /** Whether the topic or channel does not exist. */

@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import io.herald.http.response.TopicPublishers;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.inspect.DescribePartition.AppliedSettings;
@@ -256,6 +257,12 @@ public final class TopicCommand extends CommandGroup {
   void describe(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
     NodeResponses described = node.ask(topic.subject().at("/topic/describe"));
     node.print(out, described, TopicDescription.class, TopicDescription::plus, TopicCommand::lines);
+  }
+
+  @Command(name = "publishers", description = "Show a topic's loudest publishers.")
+  void publishers(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
+    NodeResponses found = node.ask(topic.subject().at("/topic/publishers"));
+    node.print(out, found, TopicPublishers.class, TopicPublishers::plus, PublisherTable::lines);
   }
 
   @Command(name = "config", description = "Show or change a topic's settings.")

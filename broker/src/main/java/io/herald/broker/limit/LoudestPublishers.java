@@ -34,7 +34,21 @@ public final class LoudestPublishers {
       String address,
       double messagesPerSecond,
       double bytesPerSecond,
-      boolean limited) {}
+      boolean limited) {
+    /** The highest message rate first. */
+    public static final Comparator<Loud> ORDER =
+        Comparator.comparingDouble(Loud::messagesPerSecond).reversed().thenComparing(Loud::publisher);
+
+    /** Adds what the same publisher sends to another node. */
+    public Loud plus(Loud other) {
+      return new Loud(
+          publisher,
+          address,
+          messagesPerSecond + other.messagesPerSecond,
+          bytesPerSecond + other.bytesPerSecond,
+          limited || other.limited);
+    }
+  }
 
   /** The counts of one publisher: of the current window, and of both windows together. */
   private static final class Entry {
@@ -141,10 +155,7 @@ public final class LoudestPublishers {
     double seconds = Math.max(1, (now - sinceMillis) / 1000.0);
     return entries.entrySet().stream()
         .map(each -> loud(each.getKey(), each.getValue(), seconds))
-        .sorted(
-            Comparator.comparingDouble(Loud::messagesPerSecond)
-                .reversed()
-                .thenComparing(Loud::publisher))
+        .sorted(Loud.ORDER)
         .toList();
   }
 

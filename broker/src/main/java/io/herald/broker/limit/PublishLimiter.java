@@ -81,15 +81,19 @@ final class PublishLimiter {
     return rule;
   }
 
-  /** Counts the publish and returns 0 if it is allowed; otherwise, the milliseconds to wait. */
-  long tryUse(Demand demand, long now) {
+  /**
+   * Counts the publish and returns 0 if it is allowed; otherwise, the milliseconds to wait.
+   *
+   * @param isForced whether it is allowed even above the limit
+   */
+  long tryUse(Demand demand, boolean isForced, long now) {
     if (!shares.isEmpty() && now - sharesMillis > USAGE_VALID_MILLIS) {
       shares = Map.of();
     }
-    return rule.by().equals(LimitBy.TOPIC) ? tryTopic(demand, now) : tryGroups(demand, now);
+    return rule.by().equals(LimitBy.TOPIC) ? tryTopic(demand, isForced, now) : tryGroups(demand, isForced, now);
   }
 
-  private long tryTopic(Demand demand, long now) {
+  private long tryTopic(Demand demand, boolean isForced, long now) {
     FairShare.Turn turn = null;
     double level = 0;
     if (rule.whenLimited() == WhenLimited.WAIT) {
@@ -99,6 +103,7 @@ final class PublishLimiter {
       level = fairShare.levelFor(turn, isEstablished, now);
     }
     long wait = millisUntil(wholeTopic, level, now);
+    wait = isForced ? 0 : wait;
     if (wait == 0) {
       wholeTopic.use(demand.messages(), demand.bytes());
     }
@@ -110,7 +115,7 @@ final class PublishLimiter {
     return wait;
   }
 
-  private long tryGroups(Demand demand, long now) {
+  private long tryGroups(Demand demand, boolean isForced, long now) {
     List<Part> parts = demand.parts(rule.by());
     Group[] groups = new Group[parts.size()];
     long wait = 0;
@@ -123,6 +128,7 @@ final class PublishLimiter {
         wait = Math.max(wait, Math.min(forNewNames, untilEstablished));
       }
     }
+    wait = isForced ? 0 : wait;
     for (int n = 0; n < groups.length && wait == 0; n++) {
       use(groups[n], parts.get(n), now);
     }

@@ -1,5 +1,6 @@
 package io.herald.broker.limit;
 
+import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.broker.limit.LoudestPublishers.Loud;
 import io.herald.broker.limit.PublishLimiter.Rule;
 import io.herald.broker.limit.Verdict.Kind;
@@ -33,11 +34,20 @@ public final class TopicTraffic {
     /** It has held the publish, which is already counted as delayed. */
     BEGUN,
     /** It must reject the publish. */
-    IMPOSSIBLE
+    IMPOSSIBLE,
+    /** It can neither hold nor reject the publish, because an earlier part of it is stored. */
+    TOO_LATE
   }
 
   /** The messages above the limit since this node started, by what happened to them. */
-  public record Counts(long delayed, long rejected, long overflowed) {}
+  public record Counts(long delayedCount, long rejectedCount, long overflowedCount) {
+    public Counts plus(Counts other) {
+      return new Counts(
+          delayedCount + other.delayedCount,
+          rejectedCount + other.rejectedCount,
+          overflowedCount + other.overflowedCount);
+    }
+  }
 
   private final TopicName name;
   private final HeapBudget budget;
@@ -85,7 +95,9 @@ public final class TopicTraffic {
    */
   public synchronized Verdict admit(Demand demand, String address, Waiting waiting) {
     long now = millis.getAsLong();
-    long wait = limiter == null ? 0 : limiter.tryUse(demand, now);
+    boolean isForced =
+        waiting == Waiting.TOO_LATE && limiter != null && limiter.rule().whenLimited() != WhenLimited.OVERFLOW;
+    long wait = limiter == null ? 0 : limiter.tryUse(demand, isForced, now);
     if (wait == 0) {
       return Verdict.ADMIT;
     }

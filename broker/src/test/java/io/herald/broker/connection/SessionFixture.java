@@ -2,6 +2,8 @@ package io.herald.broker.connection;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.config.HeapBudget;
+import io.herald.broker.limit.PublishTraffic;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
@@ -43,6 +45,8 @@ final class SessionFixture {
   final TestProbe<Topics.Command> topics;
   final TestProbe<TopicPartition.Command> partition;
   final ClientMemory memory = new ClientMemory(1 << 20);
+  long millis; // the clock of the publish limits
+  final PublishTraffic traffic = new PublishTraffic(new HeapBudget("publishers", 1 << 20), () -> millis);
   final List<ActorRef<?>> watched = new ArrayList<>();
   final List<Long> heartbeatIntervals = new ArrayList<>();
   private final TestProbe<ConnectionMessage> self;
@@ -64,7 +68,7 @@ final class SessionFixture {
             "1.3.0",
             directory,
             topics.ref(),
-            new BrokerStats(Instant.EPOCH, 10_000),
+            new BrokerStats(Instant.EPOCH, 10_000, traffic),
             new Connections(memory),
             false,
             Optional.empty(),

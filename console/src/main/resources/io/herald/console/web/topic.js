@@ -6,6 +6,7 @@ import {NSQD_ONLY, ask, call, change, recoveryNote, consumers, entry, charts, he
 import {settings} from './settings.js';
 
 const KEPT = 200;
+const LOUDEST = 10;
 const TABS = {'': 'Messages', search: 'Search', publishers: 'Publishers', partitions: 'Nodes', settings: 'Settings'};
 
 export const title = page => page.names[0];
@@ -157,9 +158,10 @@ function publishers(page, data) {
     }, () => {});
   }
   if (!state.publishers) return nothing;
-  const {connected, others} = state.publishers;
+  const {traffic, connected, others} = state.publishers;
   const rest = Object.entries(others);
   return html`
+    ${traffic ? loudest(traffic) : nothing}
     ${connected.length ? html`<div class="scroll"><table>
       <thead><tr><th>Client</th><th>Address</th><th class="wide">Node</th><th class="n">Published</th><th class="n wide">Connected</th></tr></thead>
       <tbody>${connected.map(client => html`<tr>
@@ -171,6 +173,26 @@ function publishers(page, data) {
       : html`<p class="soft">No connected client has published to this topic.</p>`}
     ${rest.length ? html`<p>Of the newest messages, ${rest.map(([host, n]) => `${count(n)} came from ${host}`).join(', ')},
       over HTTP or from a client that has since disconnected.</p>` : nothing}`;
+}
+
+/** The publishers with the highest rates, and what the topic's publish limit has done. */
+function loudest(traffic) {
+  const total = traffic.publishers.reduce((sum, each) => sum + each.messages_per_second, 0);
+  const limited = ['delayed', 'rejected', 'overflowed'].filter(what => traffic[`${what}_count`])
+    .map(what => `${count(traffic[`${what}_count`])} ${what}`);
+  return html`
+    <h2>Loudest in the last 20 seconds</h2>
+    ${traffic.publishers.length ? html`<div class="scroll"><table aria-label="Loudest publishers">
+      <thead><tr><th>Publisher</th><th class="wide">Address</th><th class="n">Messages</th><th class="n">Bytes</th><th class="n wide">Share</th></tr></thead>
+      <tbody>${traffic.publishers.slice(0, LOUDEST).map(each => html`<tr>
+        <td class="name">${each.publisher}${each.limited ? html`<span class="mark urgent">over the limit</span>` : nothing}</td>
+        <td class="wide">${each.address}</td>
+        <td class="n">${rate(each.messages_per_second)}</td>
+        <td class="n">${bytes(each.bytes_per_second)}/s</td>
+        <td class="n wide">${total ? Math.round(100 * each.messages_per_second / total) : 0}%</td></tr>`)}</tbody></table></div>`
+      : html`<p class="soft">Nothing has been published.</p>`}
+    ${limited.length ? html`<p>Messages over the publish limit since the nodes started: ${limited.join(', ')}.</p>` : nothing}
+    <h2>Connections</h2>`;
 }
 
 const ownParts = data => parts(data.parts, ['Published', part => rate(part.published_per_second)]);

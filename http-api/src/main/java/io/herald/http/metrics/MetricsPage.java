@@ -4,6 +4,7 @@ import static io.herald.broker.stats.Count.*;
 import static io.herald.broker.stats.Count.GAVE_UP;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.LatencyWindow;
@@ -72,6 +73,22 @@ public final class MetricsPage implements Iterator<byte[]> {
         line -> line.topic.partitionCount()),
     gauge("herald_topic_paused", "1 if the topic is paused.", line -> line.topic.paused() ? 1 : 0),
   };
+
+  /** Topic metrics that are reported only for topics with a publish limit. */
+  private static final List<LimitMetric> OF_LIMITS =
+      List.of(
+          LimitMetric.counter(
+              "herald_topic_limit_delayed_messages",
+              "Messages that were held because they exceeded the publish limit.",
+              TopicTraffic.Counts::delayedCount),
+          LimitMetric.counter(
+              "herald_topic_limit_rejected_messages",
+              "Messages rejected because they exceeded the publish limit, including HTTP 429.",
+              TopicTraffic.Counts::rejectedCount),
+          LimitMetric.counter(
+              "herald_topic_limit_overflowed_messages",
+              "Messages sent to the overflow because they exceeded the publish limit.",
+              TopicTraffic.Counts::overflowedCount));
 
   private static final Metric[] OF_CHANNELS_FIRST = {
     gauge(
@@ -246,6 +263,12 @@ public final class MetricsPage implements Iterator<byte[]> {
     }
   }
 
+  private record LimitMetric(String name, String help, ToDoubleFunction<TopicTraffic.Counts> value) {
+    static LimitMetric counter(String name, String help, ToDoubleFunction<TopicTraffic.Counts> value) {
+      return new LimitMetric(name, help, value);
+    }
+  }
+
   /** A metric with all its lines, which must be contiguous. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Section(Metric metric, List<byte[]> labels, double[] values) {}
@@ -322,6 +345,20 @@ public final class MetricsPage implements Iterator<byte[]> {
         ofChannels.stream().filter(line -> line.channel.orderBy().isSet()).toList());
     if (ofChannels.stream().anyMatch(Line::isCountedByProximity)) {
       read(OF_CHANNELS_BY_PROXIMITY, ofChannels);
+    }
+  }
+
+  /** Adds the counters of publish limits, which are kept by the node that receives a publish. */
+  public void addLimits(List<TopicTraffic> topics) {
+    if (topics.isEmpty() || detail == Detail.NSQ_EXPORTER) {
+      return;
+    }
+    List<byte[]> labels =
+        topics.stream().map(it -> ("{topic=\"" + it.name() + "\"} ").getBytes(ISO_8859_1)).toList();
+    for (LimitMetric each : OF_LIMITS) {
+      double[] values = topics.stream().map(TopicTraffic::counts).mapToDouble(each.value).toArray();
+      Metric metric = new Metric(each.name, Kind.COUNTER, each.help, line -> 0);
+      sections.add(new Section(metric, labels, values));
     }
   }
 

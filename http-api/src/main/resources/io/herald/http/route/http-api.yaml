@@ -154,10 +154,13 @@ nsqd:
     returnsHeaders: &published
       Herald-Message-Id?: MessageId The ID of the message, or of the first one in a batch.
       Herald-Duplicate?: enum(true) Present if the deduplication key was already known.
+    errorHeaders:
+      Retry-After?: integer With status 429, the seconds until the publish limit may allow a retry.
     errors:
       400: MISSING_ARG_TOPIC INVALID_TOPIC MSG_EMPTY INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING
       413: MSG_TOO_BIG BODY_TOO_BIG
       415: UNSUPPORTED_ENCODING
+      429: RATE_LIMITED
   POST /mpub:
     id: publishBatch
     tag: Publishing
@@ -178,10 +181,12 @@ nsqd:
     returnsHeaders: *published
     errorHeaders:
       Herald-Published?: int64 The number of messages that were stored before the error.
+      Retry-After?: integer With status 429, the seconds until the publish limit may allow a retry.
     errors:
       400: MISSING_ARG_TOPIC INVALID_TOPIC INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING
       413: MSG_TOO_BIG BODY_TOO_BIG BAD_BODY BAD_MESSAGE
       415: UNSUPPORTED_ENCODING
+      429: RATE_LIMITED
   POST /pub_ext:
     <<: *pub
     id: publishExt
@@ -278,6 +283,16 @@ nsqd:
     summary: Describe a topic's partitions and the lag of its channels
     query: *topic
     returns: TopicDescription
+    errors: *noTopic
+  GET /topic/publishers:
+    id: listPublishers
+    tag: Topics
+    role: read
+    cluster: true
+    summary: List a topic's loudest publishers
+    description: Covers the publishes that this node receives, wherever they are stored.
+    query: *topic
+    returns: TopicPublishers
     errors: *noTopic
   GET /topic/config:
     id: getTopicSettings
@@ -989,6 +1004,21 @@ schemas:
       effective: string The value that applies, for display.
       source: enum(channel,topic,node,default) Where the effective value comes from.
       description: string
+  TopicPublishers:
+    fields:
+      topic: TopicName
+      <<: &limitCounts
+        delayed_count: int64 Messages that were held because they exceeded the publish limit, since the node started.
+        rejected_count: int64 Messages that were rejected because of it, including with status 429.
+        overflowed_count: int64 Messages that were sent to the overflow because of it.
+      publishers: LoudPublisher[] At most 32, with the highest message rate first.
+  LoudPublisher:
+    fields:
+      publisher: string Its client ID or, if it has none, its IP address.
+      address: string The address of its latest connection.
+      messages_per_second: number The rate over the last 10 to 20 seconds, including rejected messages.
+      bytes_per_second: number The same for the size of the bodies.
+      limited: boolean Whether it has exceeded the publish limit in that time.
   TopicDescription:
     fields:
       topic: TopicName
@@ -1120,6 +1150,11 @@ schemas:
       producers: ClientStats[]|null Connections that have published.
       connections: ConnectionStats
       disk?: DiskStats
+      publish_limits?: PublishLimitStats[] The topics that have a publish limit, as far as this node's clients use them.
+  PublishLimitStats:
+    fields:
+      topic_name: TopicName
+      <<: *limitCounts
   ConnectionStats:
     fields:
       open: int64
