@@ -44,6 +44,7 @@ nav:
       - docs/guide/replay.md
       - docs/guide/dead-letters.md
       - docs/guide/retention.md
+      - docs/guide/publish-limits.md
       - docs/guide/tiered-storage.md
       - docs/guide/order.md
       - docs/guide/delay.md

@@ -63,7 +63,12 @@ public interface Broker {
    * @param partition as for {@link #publishTo}; if negative, the key applies as in {@link #publish}
    */
   default CompletionStage<Published> publishRest(
-      TopicName topic, String key, int partition, List<byte[]> bodies, long deferMillis, PublishMetadata metadata) {
+      TopicName topic,
+      String key,
+      int partition,
+      List<byte[]> bodies,
+      long deferMillis,
+      PublishMetadata metadata) {
     return partition < 0
         ? publish(topic, key, bodies, deferMillis, metadata)
         : publishTo(topic, partition, bodies, metadata);

@@ -1,6 +1,5 @@
 package io.herald.broker;
 
-import io.herald.broker.limit.TopicTraffic.Waiting;
 import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -26,6 +25,7 @@ import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.limit.PublishLimitException;
 import io.herald.broker.limit.TopicTraffic;
+import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
@@ -459,7 +459,12 @@ public final class LocalBroker implements Broker {
 
   @Override
   public CompletionStage<Published> publishRest(
-      TopicName topic, String key, int partition, List<byte[]> bodies, long deferMillis, PublishMetadata metadata) {
+      TopicName topic,
+      String key,
+      int partition,
+      List<byte[]> bodies,
+      long deferMillis,
+      PublishMetadata metadata) {
     PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
     Publisher.Layout layout = Publisher.layOut(bodies, deferMillis, keyed);
     return publish(publisher, topic, key, partition, layout, Waiting.TOO_LATE);
@@ -471,7 +476,12 @@ public final class LocalBroker implements Broker {
   }
 
   private CompletionStage<Published> publish(
-      Publisher through, TopicName topic, String key, int partition, Publisher.Layout layout, Waiting waiting) {
+      Publisher through,
+      TopicName topic,
+      String key,
+      int partition,
+      Publisher.Layout layout,
+      Waiting waiting) {
     Verdict verdict = admit(topic, layout, waiting);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
       return CompletableFuture.failedFuture(new PublishLimitException(verdict));
@@ -495,9 +505,7 @@ public final class LocalBroker implements Broker {
     }
     String address = layout.metadata().publisherAddress();
     Verdict verdict =
-        topic.hasLimit()
-            ? topic.admit(layout.demand(), address, waiting)
-            : Verdict.ADMIT;
+        topic.hasLimit() ? topic.admit(layout.demand(), address, waiting) : Verdict.ADMIT;
     if (verdict.kind() != Verdict.Kind.REFUSE) {
       topic.published(client, address, layout.count(), layout.bodyBytes());
     }

@@ -1,6 +1,5 @@
 package io.herald.console;
 
-import io.herald.http.response.TopicPublishers;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -11,6 +10,7 @@ import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.ChannelKeys;
 import io.herald.http.response.ResponseBodies.DeadLetterReasons;
+import io.herald.http.response.TopicPublishers;
 import io.herald.http.route.QueryParameters;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -133,7 +133,10 @@ record MessageViews(Nodes nodes) {
    * @param traffic the loudest publishers on all nodes; empty if only nsqds have the topic
    */
   record Publishers(
-      Optional<TopicPublishers> traffic, List<JsonNode> connected, Map<String, Integer> others, List<Problem> problems) {}
+      Optional<TopicPublishers> traffic,
+      List<JsonNode> connected,
+      Map<String, Integer> others,
+      List<Problem> problems) {}
 
   CompletionStage<Publishers> publishers(ConsoleUser user, String topic) {
     String target = "/topic/publishers?topic=" + Paths.encode(topic);

@@ -1,8 +1,5 @@
 package io.herald.http;
 
-import io.herald.protocol.name.TopicName;
-import java.util.function.Predicate;
-import io.herald.broker.limit.TopicTraffic;
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpResponse;
@@ -11,6 +8,7 @@ import akka.util.ByteString;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.herald.broker.Broker;
+import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.stats.TopicStats;
 import io.herald.http.access.Caller;
 import io.herald.http.metrics.MetricsPage;
@@ -20,12 +18,13 @@ import io.herald.http.response.HttpError;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpRuntime;
+import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.RegexSet;
-import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 
 /**
  * {@code GET /metrics}, see {@link io.herald.http.metrics}. Parameters:

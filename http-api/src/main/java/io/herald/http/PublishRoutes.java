@@ -379,18 +379,17 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           published == 0
               ? options.publish(broker, topic, messages)
               : options.publishRest(broker, topic, messages);
-      return outcome
-          .handleAsync(
-              (stored, failure) -> {
-                if (failure == null) {
-                  first = first == null ? stored : first;
-                  published += messages.size();
-                } else {
-                  refusal = HttpError.of(failure);
-                }
-                return Done.getInstance();
-              },
-              runtime.executor());
+      return outcome.handleAsync(
+          (stored, failure) -> {
+            if (failure == null) {
+              first = first == null ? stored : first;
+              published += messages.size();
+            } else {
+              refusal = HttpError.of(failure);
+            }
+            return Done.getInstance();
+          },
+          runtime.executor());
     }
   }
 }

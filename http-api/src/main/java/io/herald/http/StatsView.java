@@ -4,8 +4,8 @@ import static io.herald.broker.stats.Count.*;
 import static io.herald.broker.stats.Count.GAVE_UP;
 import static io.herald.broker.stats.Count.GAVE_UP_AT;
 
-import io.herald.broker.limit.TopicTraffic;
 import com.fasterxml.jackson.core.JsonGenerator;
+import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.ClientAuth;

@@ -4,14 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.util.List;
-import java.nio.ByteBuffer;
-import org.junit.jupiter.api.Tag;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Await;
+import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
+import java.nio.ByteBuffer;
 import java.util.Collections;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -102,7 +102,8 @@ abstract class PublishLimitsScenario extends ClientScenario {
         NsqConnection quiet = connect("{\"client_id\":\"quiet\"}")) {
       send(loud);
       assertThat(loud.reply().text())
-          .startsWith("E_PUB_FAILED topic " + topic + " is over its publish limit (publish-rate=1,");
+          .startsWith(
+              "E_PUB_FAILED topic " + topic + " is over its publish limit (publish-rate=1,");
       quiet.pub(topic, "fine");
     }
     assertThat(broker.http().post("/pub?topic=" + topic, "fine").status()).isEqualTo(200);

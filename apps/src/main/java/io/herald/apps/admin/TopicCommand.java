@@ -1,6 +1,5 @@
 package io.herald.apps.admin;
 
-import io.herald.http.response.TopicPublishers;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.inspect.DescribePartition.AppliedSettings;
@@ -12,6 +11,7 @@ import io.herald.config.TopicSettings.WhenFull;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.Declared;
 import io.herald.http.response.ResponseBodies.TopicDescription;
+import io.herald.http.response.TopicPublishers;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;

@@ -37,7 +37,9 @@ public final class LoudestPublishers {
       boolean limited) {
     /** The highest message rate first. */
     public static final Comparator<Loud> ORDER =
-        Comparator.comparingDouble(Loud::messagesPerSecond).reversed().thenComparing(Loud::publisher);
+        Comparator.comparingDouble(Loud::messagesPerSecond)
+            .reversed()
+            .thenComparing(Loud::publisher);
 
     /** Adds what the same publisher sends to another node. */
     public Loud plus(Loud other) {

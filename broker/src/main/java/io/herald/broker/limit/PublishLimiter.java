@@ -90,7 +90,9 @@ final class PublishLimiter {
     if (!shares.isEmpty() && now - sharesMillis > USAGE_VALID_MILLIS) {
       shares = Map.of();
     }
-    return rule.by().equals(LimitBy.TOPIC) ? tryTopic(demand, isForced, now) : tryGroups(demand, isForced, now);
+    return rule.by().equals(LimitBy.TOPIC)
+        ? tryTopic(demand, isForced, now)
+        : tryGroups(demand, isForced, now);
   }
 
   private long tryTopic(Demand demand, boolean isForced, long now) {

@@ -1,6 +1,5 @@
 package io.herald.broker.limit;
 
-import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.broker.limit.LoudestPublishers.Loud;
 import io.herald.broker.limit.PublishLimiter.Rule;
 import io.herald.broker.limit.Verdict.Kind;
@@ -8,6 +7,7 @@ import io.herald.cluster.membership.PublishUsage;
 import io.herald.config.HeapBudget;
 import io.herald.config.LogLimit;
 import io.herald.config.TopicSettings;
+import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.Printable;
 import java.time.Duration;
@@ -96,7 +96,9 @@ public final class TopicTraffic {
   public synchronized Verdict admit(Demand demand, String address, Waiting waiting) {
     long now = millis.getAsLong();
     boolean isForced =
-        waiting == Waiting.TOO_LATE && limiter != null && limiter.rule().whenLimited() != WhenLimited.OVERFLOW;
+        waiting == Waiting.TOO_LATE
+            && limiter != null
+            && limiter.rule().whenLimited() != WhenLimited.OVERFLOW;
     long wait = limiter == null ? 0 : limiter.tryUse(demand, isForced, now);
     if (wait == 0) {
       return Verdict.ADMIT;

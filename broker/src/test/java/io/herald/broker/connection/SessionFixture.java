@@ -2,13 +2,12 @@ package io.herald.broker.connection;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.config.HeapBudget;
-import io.herald.broker.limit.PublishTraffic;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.auth.AuthServers;
 import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
+import io.herald.broker.limit.PublishTraffic;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.stats.BrokerStats;
@@ -19,6 +18,7 @@ import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.TopicFixtures;
 import io.herald.broker.topic.Topics;
 import io.herald.config.ClientMemory;
+import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
@@ -46,7 +46,8 @@ final class SessionFixture {
   final TestProbe<TopicPartition.Command> partition;
   final ClientMemory memory = new ClientMemory(1 << 20);
   long millis; // the clock of the publish limits
-  final PublishTraffic traffic = new PublishTraffic(new HeapBudget("publishers", 1 << 20), () -> millis);
+  final PublishTraffic traffic =
+      new PublishTraffic(new HeapBudget("publishers", 1 << 20), () -> millis);
   final List<ActorRef<?>> watched = new ArrayList<>();
   final List<Long> heartbeatIntervals = new ArrayList<>();
   private final TestProbe<ConnectionMessage> self;

@@ -184,7 +184,7 @@ class PublishTrafficTest {
   void manyWaitingPublishersUseTheWholeLimit() {
     TopicTraffic topic = limit(node, "publish-rate=5000");
     IntStream.range(0, 100).forEach(n -> new Client(topic, "client-" + n, 1 + n % 20, 0));
-    run(3);
+    run(100); // until the others have caught up with those that got the burst
     run(20);
     assertThat(stored()).isCloseTo(100_000, withinPercentage(5));
     assertThat(clients).allSatisfy(client -> assertThat(client.stored).isBetween(800L, 1200L));

@@ -263,8 +263,10 @@ public final class MetricsPage implements Iterator<byte[]> {
     }
   }
 
-  private record LimitMetric(String name, String help, ToDoubleFunction<TopicTraffic.Counts> value) {
-    static LimitMetric counter(String name, String help, ToDoubleFunction<TopicTraffic.Counts> value) {
+  private record LimitMetric(
+      String name, String help, ToDoubleFunction<TopicTraffic.Counts> value) {
+    static LimitMetric counter(
+        String name, String help, ToDoubleFunction<TopicTraffic.Counts> value) {
       return new LimitMetric(name, help, value);
     }
   }
