@@ -273,6 +273,7 @@ record ClusterCounters(
       long waiting,
       long connections,
       Disk disk,
+      String archiveError,
       double publishedPerSecond,
       double finishedPerSecond) {
     private static NodeRow of(Node node, Observation seen, List<TopicRow> topics) {
@@ -289,6 +290,7 @@ record ClusterCounters(
           sum(topics, TopicRow::waiting),
           nodeCounters.connections().open(),
           nodeCounters.disk(),
+          nodeCounters.archiveError(),
           isKnown ? topics.stream().mapToDouble(TopicRow::publishedPerSecond).sum() : UNKNOWN,
           isKnown ? topics.stream().mapToDouble(TopicRow::finishedPerSecond).sum() : UNKNOWN);
     }

@@ -224,6 +224,9 @@ final class HealthAlerts {
       String reason = node.health().replace("NOK - ", "");
       found.add(urgent(path, "Node %s is unhealthy: %s.", name, reason));
     }
+    if (!node.archiveError().isEmpty()) {
+      found.add(urgent(path, "Node %s cannot use its archive: %s.", name, node.archiveError()));
+    }
     long free = node.disk().freeBytes();
     long min = node.disk().minFreeBytes();
     if (free < DISK_FACTOR * min) {

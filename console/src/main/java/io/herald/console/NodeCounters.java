@@ -22,6 +22,7 @@ import java.util.function.Function;
  * nsqd.
  *
  * @param startTime when the node started, in Unix seconds
+ * @param archiveError why requests to the archive are failing; empty if they are not
  */
 record NodeCounters(
     String version,
@@ -29,9 +30,11 @@ record NodeCounters(
     long startTime,
     List<TopicCounters> topics,
     Connections connections,
-    Disk disk) {
+    Disk disk,
+    String archiveError) {
   NodeCounters {
     version = version == null ? "" : version;
+    archiveError = archiveError == null ? "" : archiveError;
     health = health == null ? "OK" : health;
     topics = named(topics, TopicCounters::topicName);
     connections = connections == null ? new Connections(0) : connections;
@@ -132,6 +135,7 @@ record NodeCounters(
         stats.startedAt().getEpochSecond(),
         stats.topics().values().stream().map(TopicCounters::of).toList(),
         new Connections(stats.connectionCounters().open()),
-        new Disk(disk.freeBytes(), disk.minFreeBytes()));
+        new Disk(disk.freeBytes(), disk.minFreeBytes()),
+        stats.archive().error().orElse(""));
   }
 }

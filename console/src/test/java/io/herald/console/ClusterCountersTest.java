@@ -57,7 +57,8 @@ class ClusterCountersTest {
   }
 
   private static NodeCounters node(TopicCounters... topics) {
-    return new NodeCounters("1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0));
+    return new NodeCounters(
+        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "");
   }
 
   private static ClusterCounters snapshot(Map<Node, Observation> seen, Problem... problems) {
@@ -217,7 +218,9 @@ class ClusterCountersTest {
 
   @Test
   void anUnhealthyNodeIsNamedWithItsReason() {
-    assertThat(concerns(new NodeCounters("", "NOK - the disk is full", 0, null, null, null)).text())
+    assertThat(
+            concerns(new NodeCounters("", "NOK - the disk is full", 0, null, null, null, ""))
+                .text())
         .isEqualTo("Node one:4151 is unhealthy: the disk is full.");
   }
 
@@ -276,12 +279,21 @@ class ClusterCountersTest {
   @Test
   void lowDiskSpaceIsUrgentOnceMessagesAreDeletedEarly() {
     NodeCounters low =
-        new NodeCounters("", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20));
+        new NodeCounters(
+            "", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20), "");
     NodeCounters full =
-        new NodeCounters("", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20));
+        new NodeCounters(
+            "", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20), "");
     assertThat(concerns(low).isUrgent()).isFalse();
     assertThat(concerns(full).isUrgent()).isTrue();
     assertThat(concerns(full).text()).isEqualTo("Node one:4151 has only 1 MiB of disk space left.");
+  }
+
+  @Test
+  void aFailingArchiveIsUrgent() {
+    Alert alert = concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied"));
+    assertThat(alert.isUrgent()).isTrue();
+    assertThat(alert.text()).isEqualTo("Node one:4151 cannot use its archive: access denied.");
   }
 
   private static Alert concerns(NodeCounters node) {

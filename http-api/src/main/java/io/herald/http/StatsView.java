@@ -163,6 +163,10 @@ record StatsView(
       if (!limited.isEmpty()) {
         writeArray("publish_limits", Optional.of(limited), this::writeLimit);
       }
+      Optional<String> archiveError = view.stats().archive().error();
+      if (archiveError.isPresent()) {
+        json.writeStringField("archive_error", archiveError.get());
+      }
       json.writeEndObject();
     }
 

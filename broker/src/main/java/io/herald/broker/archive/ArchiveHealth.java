@@ -35,7 +35,7 @@ final class ArchiveHealth {
   }
 
   synchronized void succeeded() {
-    stats.count(operation, true);
+    stats.succeeded(operation);
     outage = null;
     if (isOutageLogged) {
       isOutageLogged = false;
@@ -50,7 +50,7 @@ final class ArchiveHealth {
    * @param advice what to do if only this segment is affected
    */
   synchronized void failed(Object subject, ArchiveException failure, String advice) {
-    stats.count(operation, false);
+    stats.failed(operation, failure.getMessage());
     boolean isOutage = failure.kind() == Kind.UNAVAILABLE;
     outage = isOutage ? failure : outage;
     String suffix = (isOutage ? outageLines : segmentLines).suffix(System.nanoTime());

@@ -1,8 +1,12 @@
 package io.herald.broker.stats;
 
+import java.time.Duration;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.stream.IntStream;
 
 /** Statistics for this node's use of the archive since it started. Thread-safe. */
 public final class ArchiveStats {
@@ -18,13 +22,35 @@ public final class ArchiveStats {
     }
   }
 
+  private record Failure(String reason, long nanos) {}
+
+  /** Longer than the pauses between retries. A failed read for a request is never retried. */
+  private static final long ERROR_NANOS = Duration.ofMinutes(3).toNanos();
+
+  private final AtomicReferenceArray<Failure> lastFailures =
+      new AtomicReferenceArray<>(Operation.values().length);
   private final AtomicLongArray successes = new AtomicLongArray(Operation.values().length);
   private final AtomicLongArray failures = new AtomicLongArray(Operation.values().length);
   private final AtomicLong uploadedBytes = new AtomicLong();
   private final AtomicLong pendingBytes = new AtomicLong();
 
-  public void count(Operation operation, boolean isSuccess) {
-    (isSuccess ? successes : failures).incrementAndGet(operation.ordinal());
+  public void succeeded(Operation operation) {
+    successes.incrementAndGet(operation.ordinal());
+    lastFailures.set(operation.ordinal(), null);
+  }
+
+  public void failed(Operation operation, String reason) {
+    failures.incrementAndGet(operation.ordinal());
+    lastFailures.set(operation.ordinal(), new Failure(reason, System.nanoTime()));
+  }
+
+  /** Why the latest operation of some kind has failed recently; empty if none has. */
+  public Optional<String> error() {
+    return IntStream.range(0, lastFailures.length())
+        .mapToObj(lastFailures::get)
+        .filter(last -> last != null && System.nanoTime() - last.nanos() < ERROR_NANOS)
+        .map(Failure::reason)
+        .findFirst();
   }
 
   /** The number of objects that were uploaded, opened for reading, or deleted. */

@@ -1150,6 +1150,7 @@ schemas:
       producers: ClientStats[]|null Connections that have published.
       connections: ConnectionStats
       disk?: DiskStats
+      archive_error?: string Why requests to the archive are failing, if they are.
       publish_limits?: PublishLimitStats[] The topics that have a publish limit, as far as this node's clients use them.
   PublishLimitStats:
     fields:

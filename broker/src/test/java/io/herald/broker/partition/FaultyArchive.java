@@ -1,0 +1,78 @@
+package io.herald.broker.partition;
+
+import akka.Done;
+import akka.NotUsed;
+import akka.persistence.query.EventEnvelope;
+import akka.stream.javadsl.Source;
+import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.journal.StoreHealth;
+import io.herald.persistence.partition.Segment;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** A real archive with injectable outages and delays. */
+final class FaultyArchive implements SegmentArchive {
+  private static final CompletableFuture<Done> NOW =
+      CompletableFuture.completedFuture(Done.getInstance());
+
+  private final SegmentArchive real;
+
+  volatile boolean isDown;
+
+  /** An upload is reported only when this completes, although its object exists. */
+  volatile CompletableFuture<Done> uploadsEnd = NOW;
+
+  /** A listing starts only when this completes. */
+  volatile CompletableFuture<Done> listsStart = NOW;
+
+  final AtomicInteger uploads = new AtomicInteger();
+  final AtomicInteger lists = new AtomicInteger();
+
+  FaultyArchive(SegmentArchive real) {
+    this.real = real;
+  }
+
+  private static ArchiveException outage() {
+    return new ArchiveException(ArchiveException.Kind.UNAVAILABLE, "access denied");
+  }
+
+  @Override
+  public String location() {
+    return real.location();
+  }
+
+  @Override
+  public CompletionStage<Uploaded> upload(String persistenceId, Segment segment, String key) {
+    CompletableFuture<Done> end = uploadsEnd;
+    return isDown
+        ? CompletableFuture.failedStage(outage())
+        : real.upload(persistenceId, segment, key)
+            .whenComplete((uploaded, failure) -> uploads.incrementAndGet())
+            .thenCombine(end, (uploaded, done) -> uploaded);
+  }
+
+  @Override
+  public Source<EventEnvelope, NotUsed> read(String key, long bytes, String log, long from) {
+    return isDown ? Source.failed(outage()) : real.read(key, bytes, log, from);
+  }
+
+  @Override
+  public CompletionStage<Done> delete(String key) {
+    return isDown ? CompletableFuture.failedStage(outage()) : real.delete(key);
+  }
+
+  @Override
+  public Source<Listed, NotUsed> list(String prefix) {
+    lists.incrementAndGet();
+    return isDown
+        ? Source.failed(outage())
+        : Source.completionStage(listsStart).flatMapConcat(go -> real.list(prefix));
+  }
+
+  @Override
+  public StoreHealth health() {
+    return real.health();
+  }
+}

@@ -1,0 +1,359 @@
+package io.herald.broker.partition;
+
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
+import static io.herald.broker.stats.ArchiveStats.Operation.DELETE;
+import static io.herald.broker.stats.ArchiveStats.Operation.READ;
+import static io.herald.broker.stats.ArchiveStats.Operation.UPLOAD;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.Done;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.stream.Materializer;
+import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.archive.Tombstones;
+import io.herald.broker.inspect.DescribePartition;
+import io.herald.broker.inspect.ReadHistory;
+import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Change.ApplyConfig;
+import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.seek.FindPosition;
+import io.herald.broker.seek.SeekChannel;
+import io.herald.broker.seek.SeekTarget;
+import io.herald.broker.stats.ArchiveStats;
+import io.herald.config.ArchiveSettings;
+import io.herald.persistence.archive.ObjectArchive;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.TopicConfig;
+import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Await;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** One partition with the embedded store, and an archive in a directory. */
+class TieringTest {
+  private static final long LONG = 600_000;
+  private static final String BODY = "x".repeat(200);
+  private static final int SEGMENT_MESSAGES = 20;
+  private static final int SEALED = 4;
+  private static final int MESSAGES = SEALED * SEGMENT_MESSAGES + 10;
+  private static final Map<String, String> AT_ONCE = Map.of("local-retention-age", "0");
+  private static final Limits SMALL = new Limits(4_000, 1, Duration.ofDays(1), 0);
+
+  @TempDir private Path data;
+  @TempDir private Path bucket;
+  private PartitionWorld world;
+  private FaultyArchive archive;
+  private ArchiveStats stats;
+
+  @BeforeEach
+  void start() {
+    open(1);
+    world.start(false, "c");
+  }
+
+  private void open(long owner) {
+    world = PartitionWorld.embedded(data, "orders", SMALL);
+    var settings = new ArchiveSettings(bucket.toString(), "");
+    archive = new FaultyArchive(ObjectArchive.open(world.kit.system(), settings).orElseThrow());
+    stats = new ArchiveStats();
+    Materializer streams = Materializer.matFromSystem(world.kit.system());
+    world.archiveIn(new NodeArchive(archive, () -> owner, streams, stats));
+  }
+
+  private void restartAs(long owner) {
+    world.close();
+    open(owner);
+    world.start(false, "c");
+  }
+
+  @AfterEach
+  void close() {
+    world.close();
+  }
+
+  private void configure(Map<String, String> values) {
+    world.apply(new ApplyConfig(Set.of(), new TopicConfig(SettingValues.of(values), Map.of())));
+  }
+
+  private static List<String> bodies(int from, int to) {
+    return IntStream.range(from, to).mapToObj(n -> n + BODY).toList();
+  }
+
+  private void publish() {
+    for (int n = 0; n < MESSAGES; n += 10) {
+      world.expectAppended(world.append(0, bodies(n, n + 10)));
+    }
+  }
+
+  private void publishAndEvict() throws Exception {
+    configure(AT_ONCE);
+    publish();
+    awaitLocal(0);
+  }
+
+  private long first() {
+    return FirstOffset.of(world.id.incarnation());
+  }
+
+  /** The objects in the order of their offsets. */
+  private List<Path> objects() throws IOException {
+    while (true) {
+      try (Stream<Path> files = Files.walk(bucket)) {
+        return files
+            .filter(file -> file.getFileName().toString().matches("\\d+-[0-9a-f]{16}"))
+            .sorted()
+            .toList();
+      } catch (UncheckedIOException deletedMeanwhile) {
+        assertThat(bucket).exists();
+      }
+    }
+  }
+
+  private void awaitObjects(int count) throws IOException {
+    Await.until(count + " objects", TIMEOUT, this::objects, all -> all.size() == count);
+  }
+
+  /** Waits for the number of sealed segments on the disk. */
+  private void awaitLocal(int count) throws Exception {
+    Await.until(
+        count + " sealed segments are local",
+        TIMEOUT,
+        () -> world.storedLogs().stream().filter(id -> id.startsWith("segment|")).toList(),
+        logs -> logs.size() == count + 1);
+  }
+
+  private void awaitRecorded() {
+    Await.until("all are recorded", () -> stats.successes(UPLOAD) >= SEALED);
+    Await.until("all are recorded", () -> stats.pendingBytes() == 0);
+  }
+
+  private void assertDeliversAll() {
+    assertThat(world.subscribe("c", LONG).ready(7).consume(MESSAGES))
+        .isEqualTo(bodies(0, MESSAGES));
+  }
+
+  private PartitionReply read() {
+    return world.ask(new ReadHistory(0, SeekTarget.BEGINNING, false));
+  }
+
+  @Test
+  void anUnconsumedBacklogLeavesTheDiskAndIsDeliveredAfterARestart() throws Exception {
+    publishAndEvict();
+    restartAs(1);
+    assertDeliversAll();
+    assertThat(objects()).hasSize(SEALED);
+    configure(Map.of("retention-age", "1ms"));
+    awaitObjects(0);
+  }
+
+  @Test
+  void localRetentionKeepsTheNewestSegments() throws Exception {
+    configure(Map.of("archive", "false", "local-retention-age", "0"));
+    publish();
+    world.housekeep();
+    assertThat(stats.pendingBytes()).isZero();
+    assertThat(objects()).isEmpty();
+    configure(Map.of("local-retention-bytes", "12000"));
+    awaitRecorded();
+    awaitLocal(2);
+  }
+
+  @Test
+  void aCrashBeforeAnUploadIsRecordedLeavesAnOrphanThatASweepDeletes() throws Exception {
+    archive.uploadsEnd = new CompletableFuture<>();
+    publish();
+    Await.until("both uploads are stored", () -> archive.uploads.get() == 2);
+    List<Path> orphans = objects();
+    assertThat(orphans).hasSize(2);
+    restartAs(1);
+    awaitRecorded();
+    Await.until("the sweep", () -> orphans.stream().noneMatch(Files::exists));
+    configure(AT_ONCE);
+    awaitLocal(0);
+    assertDeliversAll();
+  }
+
+  @Test
+  void aSweepSparesUploadsThatAreAboutToBeRecorded() throws Exception {
+    archive.uploadsEnd = new CompletableFuture<>();
+    archive.listsStart = new CompletableFuture<>();
+    publish();
+    Await.until("both uploads are stored", () -> archive.uploads.get() == 2);
+    Path orphan = Files.createFile(objects().get(0).resolveSibling("1-0123456789abcdef"));
+    archive.listsStart.complete(Done.getInstance());
+    Await.until("the sweep", () -> Files.notExists(orphan));
+    archive.uploadsEnd.complete(Done.getInstance());
+    configure(AT_ONCE);
+    awaitLocal(0);
+    assertDeliversAll();
+  }
+
+  @Test
+  @Tag("long")
+  void aCrashBeforeOrAfterThePurgeIsCompletedAfterTheRestart() throws Exception {
+    publish();
+    awaitRecorded();
+    world.shared.purge().purge(world.id.segmentPersistenceId(2)).toCompletableFuture().join();
+    restartAs(1);
+    assertDeliversAll();
+    assertThat(stats.successes(READ)).isPositive();
+    assertThat(stats.successes(UPLOAD)).isZero();
+    configure(AT_ONCE);
+    awaitLocal(0);
+  }
+
+  @Test
+  void aLocalCopyThatEndsEarlyOrHasAGapIsContinuedFromTheArchive() throws Exception {
+    publish();
+    awaitRecorded();
+    world.isLost = offset -> offset == first() + 10 || offset == first() + 20;
+    assertDeliversAll();
+  }
+
+  @Test
+  void duringAnOutageReadersWaitAndPublishingContinues() throws Exception {
+    publishAndEvict();
+    archive.isDown = true;
+    TestConsumer consumer = world.subscribe("c", LONG).ready(7);
+    publish();
+    Await.until("failures", () -> stats.failures(READ) > 1 && stats.failures(UPLOAD) > 0);
+    BrokerException refusal = ((PartitionReply.Refused) read()).reason();
+    assertThat(refusal.reason()).isEqualTo(BrokerException.Reason.NOT_AVAILABLE);
+    assertThat(refusal).hasMessage("partition 0 cannot read from the archive: access denied");
+    assertThat(world.ask(new DescribePartition())).isInstanceOf(PartitionReply.Answered.class);
+    assertThat(stats.pendingBytes()).isPositive();
+    consumer.expectNothing();
+
+    archive.isDown = false;
+    assertThat(consumer.consume(MESSAGES)).isEqualTo(bodies(0, MESSAGES));
+    assertThat(consumer.consume(MESSAGES)).isEqualTo(bodies(0, MESSAGES));
+    assertThat(read()).isInstanceOf(PartitionReply.Answered.class);
+    Await.until("the uploads catch up", () -> stats.pendingBytes() == 0);
+  }
+
+  @Test
+  @Tag("long")
+  void redeliveriesAndDeferredMessagesWaitForANodeWithoutItsArchive() throws Exception {
+    configure(AT_ONCE);
+    world.expectAppended(world.append(1, List.of("deferred")));
+    publish();
+    TestConsumer before = world.subscribe("c", LONG).ready(5);
+    before.next();
+    awaitLocal(0);
+    world.drain();
+    world.close();
+    world = PartitionWorld.embedded(data, "orders", SMALL);
+    world.start(false, "c");
+    TestConsumer waiting = world.subscribe("c", LONG).ready(5);
+    Await.until("failures", () -> world.shared.archive().stats().failures(READ) > 3);
+    waiting.expectNothing();
+    assertThat(((PartitionReply.Refused) read()).reason()).hasMessageContaining("no --archive");
+    world.drain();
+
+    restartAs(1);
+    assertThat(world.subscribe("c", LONG).ready(7).consume(MESSAGES + 1))
+        .containsAll(bodies(0, MESSAGES))
+        .contains("deferred");
+  }
+
+  @Test
+  @Tag("long")
+  void aChannelWaitsForAMissingObjectUntilItIsMovedPastIt() throws Exception {
+    publishAndEvict();
+    Files.delete(objects().get(0));
+    TestConsumer consumer = world.subscribe("c", LONG).ready(7);
+    Await.until("failures", () -> stats.failures(READ) > 1);
+    consumer.expectNothing();
+    long next = first() + SEGMENT_MESSAGES;
+    var seek =
+        new SeekChannel(new ChannelName("c"), 0, List.of(new PartitionOffset(0, next)), false);
+    assertThat(world.ask(new FindPosition(SeekTarget.offset(next), 0)))
+        .isInstanceOf(PartitionReply.Answered.class);
+    assertThat(world.ask(seek)).isInstanceOf(PartitionReply.Answered.class);
+    assertThat(consumer.consume(MESSAGES - SEGMENT_MESSAGES))
+        .isEqualTo(bodies(SEGMENT_MESSAGES, MESSAGES));
+  }
+
+  @Test
+  @Tag("long")
+  void compactionReadsFromTheArchiveAndReplacesTheObjects() throws Exception {
+    publishAndEvict();
+    List<Path> originals = objects();
+    TestConsumer consumer = world.subscribe("c", LONG).ready(7);
+    Received unfinished = consumer.next();
+    consumer.consume(MESSAGES - 1);
+    configure(Map.of("local-retention-age", "0", "retention-age", "1ms"));
+    Await.until("the compaction", () -> originals.stream().noneMatch(Files::exists));
+    awaitObjects(1);
+    Await.until(
+        "the compacted segment is evicted",
+        () -> world.storedLogs().stream().noneMatch(id -> id.contains("|-")));
+    consumer.requeue(unfinished, 0);
+    assertThat(consumer.consume(1)).containsExactly(unfinished.body());
+    awaitObjects(0);
+  }
+
+  @Test
+  @Tag("long")
+  void objectsThatWereDroppedDuringAnOutageAreDeletedAfterIt() throws Exception {
+    publishAndEvict();
+    archive.isDown = true;
+    configure(Map.of("limit-bytes", "10000", "when-full", "drop-oldest"));
+    Await.until("failures", () -> stats.failures(DELETE) > 0);
+    assertThat(objects()).hasSize(SEALED);
+    archive.isDown = false;
+    awaitObjects(1);
+  }
+
+  @Test
+  void aPartitionIsDeletedDuringAnOutageAndItsObjectsAfterIt() throws Exception {
+    publishAndEvict();
+    archive.isDown = true;
+    TestProbe<Done> deleted = world.kit.createTestProbe();
+    world.tell(new TopicPartition.Delete(deleted.ref()));
+    deleted.expectMessage(TIMEOUT, Done.getInstance());
+    Await.until("the first attempt", () -> stats.failures(DELETE) > 0);
+    assertThat(objects()).hasSize(SEALED);
+    assertThat(world.storedLogs()).singleElement().matches(PartitionId::isTombstone);
+
+    archive.isDown = false;
+    Tombstones tombstones = new Tombstones(world.shared.archive(), world.shared.purge());
+    tombstones.sweep(world.storedLogs()).toCompletableFuture().join();
+    assertThat(objects()).isEmpty();
+    assertThat(world.storedLogs()).hasSize(1);
+    tombstones.sweep(world.storedLogs()).toCompletableFuture().join();
+    assertThat(world.storedLogs()).isEmpty();
+  }
+
+  @Test
+  void aRestoredPartitionReadsButNeverDeletesTheObjectsOfTheOriginal() throws Exception {
+    configure(Map.of("local-retention-bytes", "12000"));
+    publish();
+    awaitRecorded();
+    awaitLocal(2);
+    List<Path> originals = objects();
+    restartAs(2);
+    awaitObjects(SEALED + 2); // its own copies of the local segments
+    assertDeliversAll();
+    configure(Map.of("retention-age", "1ms"));
+    Await.until("only the originals remain", TIMEOUT, this::objects, originals::equals);
+  }
+}

@@ -1,0 +1,356 @@
+package io.herald.multijvm;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.herald.testkit.Await;
+import io.herald.testkit.FreePort;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.ReceivedMessage;
+import io.herald.testkit.S3Server;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Tests nodes with an archive. {@code -Dherald.tiering.mebibytes=5000} and {@code
+ * -Dherald.tiering.disk-mebibytes=500} enlarge the test with a small disk.
+ */
+@HeraldOnly("nsqd has no archive")
+@Timeout(3600)
+@Tag("long")
+class TieredStorageTest {
+  private static final int MEBIBYTES = Integer.getInteger("herald.tiering.mebibytes", 400);
+  private static final int DISK_MEBIBYTES =
+      Integer.getInteger("herald.tiering.disk-mebibytes", 100);
+  private static final int LINE_BYTES = 512;
+  private static final int BATCH = 1024;
+  private static final Duration LIMIT = Duration.ofMinutes(3);
+  private static final String READ = "/message/read?topic=logs&partition=0&from=beginning";
+
+  private final List<AutoCloseable> running = new CopyOnWriteArrayList<>();
+  private Path files;
+  private int published; // lines
+
+  @BeforeEach
+  void createDirectory() throws IOException {
+    files = WorkDirectory.create();
+    Files.createDirectory(files.resolve("archive"));
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    for (AutoCloseable each : running) {
+      each.close();
+    }
+    WorkDirectory.delete(files);
+  }
+
+  private BrokerProcess start(LaunchOptions options) throws Exception {
+    BrokerProcess node = BrokerProcess.start(options);
+    running.add(node);
+    return node;
+  }
+
+  /** A line that compresses only to about half, so that the disk fills up regardless. */
+  private static String line(int number) {
+    SplittableRandom random = new SplittableRandom(number);
+    StringBuilder line = new StringBuilder(LINE_BYTES + 16).append(number).append(' ');
+    while (line.length() < LINE_BYTES) {
+      line.append(Long.toHexString(random.nextLong()));
+    }
+    return line.substring(0, LINE_BYTES - 1);
+  }
+
+  private HttpProbe.Response publishBatch(BrokerProcess node) throws Exception {
+    String lines =
+        IntStream.range(published, published + BATCH)
+            .mapToObj(TieredStorageTest::line)
+            .collect(Collectors.joining("\n"));
+    HttpProbe.Response answer =
+        new HttpProbe(node.http()).post("/mpub?topic=logs", lines.getBytes(US_ASCII));
+    published += answer.status() == 200 ? BATCH : 0;
+    return answer;
+  }
+
+  /** Retries like a log shipper, because a slow machine may reject publishes for a moment. */
+  private void publish(BrokerProcess node, int mebibytes) throws Exception {
+    for (long bytes = 0; bytes < (long) mebibytes << 20; bytes += (long) BATCH * LINE_BYTES) {
+      Await.until(node::logTail, LIMIT, () -> publishBatch(node).status() == 200);
+    }
+  }
+
+  private static double metric(BrokerProcess node, String name) throws Exception {
+    return new HttpProbe(node.http())
+        .get("/metrics")
+        .text()
+        .lines()
+        .filter(line -> line.startsWith(name + " "))
+        .mapToDouble(line -> Double.parseDouble(line.substring(name.length() + 1)))
+        .sum();
+  }
+
+  private static void awaitFailure(BrokerProcess node, String operation) throws Exception {
+    String name = "herald_archive_failures_total{operation=\"" + operation + "\"}";
+    Await.until(node::logTail, LIMIT, () -> metric(node, name) > 0);
+  }
+
+  private static void createChannel(BrokerProcess node) throws Exception {
+    HttpProbe http = new HttpProbe(node.http());
+    http.change("/topic/create?topic=logs");
+    http.change("/channel/create?topic=logs&channel=c");
+  }
+
+  /** Consumes until {@code count} different lines have arrived, each of them intact. */
+  private static void consume(NsqConnection consumer, BitSet seen, int count) throws IOException {
+    for (int missing = count - seen.cardinality(); missing > 0; ) {
+      ReceivedMessage message = consumer.delivery(Await.scaled(LIMIT)).orElseThrow();
+      String text = message.text();
+      int number = Integer.parseInt(text, 0, text.indexOf(' '), 10);
+      assertThat(text).isEqualTo(line(number));
+      missing -= seen.get(number) ? 0 : 1;
+      seen.set(number);
+      consumer.fin(message.id());
+    }
+  }
+
+  /** Mounts a disk that outlives a node, and returns the wrapper that runs a node on it. */
+  private List<String> smallDisk(Path mount) throws IOException {
+    String script = "mount -t tmpfs -o size=%dm none \"$0\" && echo mounted && exec cat";
+    Process holder =
+        new ProcessBuilder(
+                "unshare", "-rm", "sh", "-c", script.formatted(DISK_MEBIBYTES), mount.toString())
+            .start();
+    running.add(holder::destroyForcibly);
+    try (BufferedReader output = holder.inputReader()) {
+      assumeTrue(output.readLine() != null, "this machine forbids user namespaces");
+    }
+    String directory = Path.of("").toAbsolutePath().toString();
+    return List.of(
+        "nsenter",
+        "-U",
+        "-m",
+        "--preserve-credentials",
+        "--wd=" + directory,
+        "-t",
+        "" + holder.pid());
+  }
+
+  @Test
+  void aBacklogLargerThanTheDiskSurvivesACrashAndOutages() throws Exception {
+    assumeTrue(S3Server.isInstalled(), S3Server.MISSING);
+    Path mount = Files.createDirectory(files.resolve("disk"));
+    List<String> wrapper = new ArrayList<>(List.of("env"));
+    S3Server.CREDENTIALS.forEach((name, value) -> wrapper.add(name + "=" + value));
+    wrapper.addAll(smallDisk(mount));
+    S3Server s3 = new S3Server(files.resolve("s3"));
+    running.add(s3);
+    LaunchOptions options =
+        LaunchOptions.defaults()
+            .withWrapper(wrapper)
+            .withDataPath(mount)
+            .withHerald("--archive", "s3://" + S3Server.BUCKET + "/storm")
+            .withHerald("--archive-endpoint", s3.endpoint());
+    BrokerProcess first = start(options);
+    createChannel(first);
+    new HttpProbe(first.http()).change("/channel/pause?topic=logs&channel=c");
+    publish(first, MEBIBYTES / 4);
+    first.kill9();
+
+    BrokerProcess node = start(options);
+    publish(node, MEBIBYTES / 4);
+    s3.stop();
+    fillDisk(node);
+    s3.start();
+    publish(node, MEBIBYTES / 2);
+    drainThroughOutage(node, s3);
+    assertThat(node.loggedFailures()).isEmpty();
+    assertThat(node.logged("skipp", "are lost")).isEmpty();
+  }
+
+  private void fillDisk(BrokerProcess node) throws Exception {
+    HttpProbe.Response answer = publishBatch(node);
+    while (answer.status() == 200) {
+      answer = publishBatch(node);
+    }
+    assertThat(answer.text()).contains("the disk is full");
+    awaitFailure(node, "upload");
+    Await.until(node::logTail, LIMIT, () -> !node.logged("cannot upload to the archive").isEmpty());
+  }
+
+  private void drainThroughOutage(BrokerProcess node, S3Server s3) throws Exception {
+    HttpProbe http = new HttpProbe(node.http());
+    BitSet seen = new BitSet();
+    s3.stop();
+    http.change("/channel/unpause?topic=logs&channel=c");
+    try (NsqConnection consumer = NsqConnection.open(node.tcp())) {
+      consumer.identify("{\"heartbeat_interval\":-1}");
+      consumer.sub("logs", "c");
+      consumer.rdy(2500);
+      awaitFailure(node, "read");
+      HttpProbe.Response refused = http.get(READ);
+      assertThat(refused.status()).as(refused.text()).isEqualTo(503);
+      s3.start();
+      consume(consumer, seen, published);
+    }
+    assertThat(seen.nextClearBit(0)).isEqualTo(published);
+  }
+
+  private LaunchOptions archiving(String name) {
+    return LaunchOptions.defaults()
+        .withDataPath(files.resolve(name))
+        .withHerald("--archive", files.resolve("archive").toString())
+        .withHerald("--segment-bytes", "1MiB")
+        .withHerald("--local-retention-age", "0")
+        .withHerald("--retention-check-interval", "200ms");
+  }
+
+  private LaunchOptions replica(List<String> seeds, int index) {
+    LaunchOptions options =
+        archiving("node" + index)
+            .withHerald("--store", "replicated")
+            .withHerald("--cluster-address", seeds.get(index));
+    for (String seed : seeds) {
+      options = options.withHerald("--cluster-seed", seed);
+    }
+    return options;
+  }
+
+  private List<BrokerProcess> startCluster(List<String> seeds) throws Exception {
+    List<FutureTask<BrokerProcess>> starts = new ArrayList<>();
+    for (int index = 0; index < seeds.size(); index++) {
+      LaunchOptions options = replica(seeds, index);
+      starts.add(new FutureTask<>(() -> start(options))); // a single node never becomes ready
+      new Thread(starts.get(index)).start();
+    }
+    List<BrokerProcess> nodes = new ArrayList<>();
+    for (FutureTask<BrokerProcess> start : starts) {
+      nodes.add(start.get());
+    }
+    return nodes;
+  }
+
+  /** The keys of the objects in the archive's directory. */
+  private Set<Path> objects() throws IOException {
+    Path archive = files.resolve("archive");
+    while (true) {
+      try (Stream<Path> all = Files.walk(archive)) {
+        return all.filter(file -> file.getFileName().toString().matches("\\d+-[0-9a-f]{16}"))
+            .map(archive::relativize)
+            .collect(Collectors.toSet());
+      } catch (UncheckedIOException deletedMeanwhile) {
+        assertThat(archive).exists();
+      }
+    }
+  }
+
+  private Set<Path> owners() throws IOException {
+    return objects().stream().map(key -> key.getName(0)).collect(Collectors.toSet());
+  }
+
+  /** Waits until the node has at most the newest segment. */
+  private static void awaitEvicted(BrokerProcess node) throws Exception {
+    Await.until(
+        "all sealed segments are evicted",
+        LIMIT,
+        () -> List.of(node.dataPath().resolve("journal").toFile().list()),
+        logs -> logs.stream().filter(log -> log.startsWith("segment")).count() <= 1);
+  }
+
+  private void assertDeliversAll(BrokerProcess node) throws Exception {
+    Set<String> lines =
+        IntStream.range(0, published).mapToObj(TieredStorageTest::line).collect(Collectors.toSet());
+    try (ClusterConsumer consumer = new ClusterConsumer(node, "logs", "c", 1000)) {
+      assertThat(consumer.finishUntil(lines, ReceivedMessage::text).equals(lines)).isTrue();
+    }
+  }
+
+  private static void assertSucceeds(String... command) throws Exception {
+    HeraldTool.Result result = HeraldTool.result(command);
+    assertThat(result.exitCode()).as(result.output()).isZero();
+  }
+
+  @Test
+  void aNewLeaderContinuesAndANewReplicaDoesNotCopyTheArchive() throws Exception {
+    List<String> seeds =
+        Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort()).limit(3).toList();
+    List<BrokerProcess> nodes = startCluster(seeds);
+    createChannel(nodes.get(0));
+    publish(nodes.get(0), 4);
+    int leader = Await.until("a leader", LIMIT, () -> leaderOf(nodes), index -> index >= 0);
+    BrokerProcess survivor = nodes.get((leader + 1) % 3);
+    nodes.get(leader).kill9();
+    WorkDirectory.delete(nodes.get(leader).dataPath());
+    publish(survivor, 4);
+    awaitEvicted(survivor);
+
+    BrokerProcess fresh = start(replica(seeds, leader));
+    Await.until(fresh::logTail, LIMIT, () -> metric(survivor, "herald_in_sync_replicas") == 3);
+    awaitEvicted(fresh);
+    assertThat(owners()).hasSize(1);
+    survivor.kill9();
+    assertSucceeds("verify", "--data-path", survivor.dataPath().toString());
+    assertDeliversAll(fresh);
+    Await.until(fresh::logTail, LIMIT, () -> isDeleted(fresh));
+    Await.until("the objects are deleted", LIMIT, this::objects, Set::isEmpty);
+  }
+
+  private static boolean isDeleted(BrokerProcess node) throws Exception {
+    int status = new HttpProbe(node.http()).post("/topic/delete?topic=logs").status();
+    return status == 200 || status == 404;
+  }
+
+  private static int leaderOf(List<BrokerProcess> nodes) throws Exception {
+    for (int index = 0; index < nodes.size(); index++) {
+      HttpProbe http = new HttpProbe(nodes.get(index).http());
+      if (!http.get("/stats?format=json&local=true").json().path("topics").isEmpty()) {
+        return index;
+      }
+    }
+    return -1;
+  }
+
+  @Test
+  void aRestoredNodeReadsButNeverDeletesTheObjectsOfTheOriginal() throws Exception {
+    BrokerProcess original = start(archiving("original"));
+    createChannel(original);
+    publish(original, 4);
+    awaitEvicted(original);
+    Set<Path> originals = objects();
+    assertThat(originals).isNotEmpty();
+    String backup = files.resolve("backup").toString();
+    assertSucceeds("backup", backup, "--server=127.0.0.1:" + original.http().getPort());
+    assertSucceeds("restore", backup, "--data-path=" + files.resolve("restored"));
+
+    BrokerProcess restored = start(archiving("restored"));
+    int before = published;
+    publish(restored, 2);
+    assertDeliversAll(restored);
+    Await.until("it has its own objects", LIMIT, this::owners, all -> all.size() == 2);
+    assertThat(isDeleted(restored)).isTrue();
+    Await.until("its own objects are deleted", LIMIT, this::owners, all -> all.size() == 1);
+    assertThat(objects()).containsAll(originals);
+    published = before;
+    assertDeliversAll(original);
+    assertThat(restored.loggedFailures()).isEmpty();
+  }
+}
