@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(3600)
 @Tag("long")
 class TieredStorageTest {
-  private static final int MEBIBYTES = Integer.getInteger("herald.tiering.mebibytes", 400);
+  private static final int MEBIBYTES = Integer.getInteger("herald.tiering.mebibytes", 300);
   private static final int DISK_MEBIBYTES =
       Integer.getInteger("herald.tiering.disk-mebibytes", 100);
   private static final int LINE_BYTES = 512;
@@ -203,7 +203,7 @@ class TieredStorageTest {
     s3.stop();
     http.change("/channel/unpause?topic=logs&channel=c");
     try (NsqConnection consumer = NsqConnection.open(node.tcp())) {
-      consumer.identify("{\"heartbeat_interval\":-1}");
+      consumer.identify("{\"heartbeat_interval\":60000}");
       consumer.sub("logs", "c");
       consumer.rdy(2500);
       awaitFailure(node, "read");

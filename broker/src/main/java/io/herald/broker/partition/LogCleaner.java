@@ -194,7 +194,7 @@ final class LogCleaner {
         ? List.of()
         : manifest.state().segments().stream()
             .takeWhile(each -> !each.isOpen() && each.endOffset() <= finishedTo)
-            .filter(each -> !isBeingDeleted(each) && !each.isArchived())
+            .filter(each -> !isBeingDeleted(each) && !log.tiering().isOffloaded(each))
             .toList();
   }
 
@@ -238,7 +238,7 @@ final class LogCleaner {
 
   /** Like {@link #unfinished}, up to the first archived segment, which eviction handles better. */
   List<Segment> unfinishedOnDisk(long finishedTo) {
-    return unfinished(finishedTo).stream().takeWhile(each -> !each.isArchived()).toList();
+    return unfinished(finishedTo).stream().takeWhile(each -> !log.tiering().isOffloaded(each)).toList();
   }
 
   private List<Segment> unfinished(List<Segment> segments, long finishedTo) {

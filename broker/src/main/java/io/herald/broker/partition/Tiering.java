@@ -230,6 +230,15 @@ final class Tiering {
         Duration.ofMillis(millis), log.context.getSelf(), new TopicPartition.Resumed(next));
   }
 
+  /** Whether a segment is evicted or can be, so that deleting it would free nothing more. */
+  boolean isOffloaded(Segment segment) {
+    return segment.isEvicted()
+        || (segment.isArchived()
+            && isRunning
+            && retention.isArchiving()
+            && segment.archived().owner() == archive.owner());
+  }
+
   /** The oldest archived segments that still have a local copy, whether finished or not. */
   List<Segment> evictable() {
     return local().evictable().stream().limit(EVICTIONS_MAX).toList();
