@@ -73,6 +73,7 @@ class ReferenceTest {
           "gauge", "gauge",
           "highest", "gauge",
           "bybudget", "gauge",
+          "byoperation", "counter",
           "show", "gauge",
           "histogram", "histogram",
           "info", "info");
@@ -249,7 +250,8 @@ class ReferenceTest {
           call.group(3) != null
               ? call.group(3)
               : first("\"([^\"]*)\"", before.substring(before.lastIndexOf("String help =")));
-      String label = call.group(1).equals("byBudget") ? "budget" : "";
+      String label =
+          Map.of("byBudget", "budget", "byOperation", "operation").getOrDefault(call.group(1), "");
       addMetric(rows, prefix + call.group(2), call.group(1), label, help);
     }
     for (Matcher builder = METRIC_BUILDER.matcher(source); builder.find(); ) {

@@ -26,7 +26,7 @@ public final class Tombstones {
     this.purge = purge;
   }
 
-  /** Records that a partition is deleted for good. Can be repeated after a failure. */
+  /** Records that a partition is permanently deleted. Can be repeated after a failure. */
   public static CompletionStage<Done> write(
       PartitionId id, EventWriter writer, PersistenceIdPurge purge) {
     String tombstone = id.tombstonePersistenceId();

@@ -238,7 +238,9 @@ final class LogCleaner {
 
   /** Like {@link #unfinished}, up to the first archived segment, which eviction handles better. */
   List<Segment> unfinishedOnDisk(long finishedTo) {
-    return unfinished(finishedTo).stream().takeWhile(each -> !log.tiering().isOffloaded(each)).toList();
+    return unfinished(finishedTo).stream()
+        .takeWhile(each -> !log.tiering().isOffloaded(each))
+        .toList();
   }
 
   private List<Segment> unfinished(List<Segment> segments, long finishedTo) {
