@@ -51,11 +51,11 @@ record PowerFault(String name, Harm harm) implements Fault {
 
   private static final List<String> COMPRESSION_STEPS =
       List.of(
-          "write /data/trash/compress",
-          "fsync /data/trash/compress",
-          "rename /data/journal/segment",
-          "unlink /data/journal/segment",
-          "fsyncdir /data/trash");
+          "write /srv/herald/trash/compress",
+          "fsync /srv/herald/trash/compress",
+          "rename /srv/herald/journal/segment",
+          "unlink /srv/herald/journal/segment",
+          "fsyncdir /srv/herald/trash");
 
   /** The paths whose fsyncs or writes fail; an empty string matches all. */
   private static final List<String> FILES =
