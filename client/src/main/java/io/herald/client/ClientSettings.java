@@ -180,6 +180,13 @@ public final class ClientSettings {
   public static final Setting<Integer> MAX_IN_FLIGHT =
       whole("max_in_flight", 16, 0, Integer.MAX_VALUE);
 
+  /**
+   * Herald extension: the size of the message bodies that may wait for a consumer's handler. Above
+   * it, the consumer stops reading from its connections.
+   */
+  public static final Setting<Integer> MAX_BUFFERED_BYTES =
+      whole("max_buffered_bytes", Integer.MAX_VALUE, 1, Integer.MAX_VALUE);
+
   /** The time after which an unacknowledged message is redelivered; 0 = the broker's default. */
   public static final Setting<Duration> MSG_TIMEOUT = duration("msg_timeout", "0", "0", "24h");
 

@@ -116,6 +116,7 @@ final class Connection implements AutoCloseable {
   private int readyCountMax = READY_COUNT_UNKNOWN;
   private long messageTimeoutMillis;
   private boolean supportsHeaders;
+  private boolean supportsTimestamps;
   private volatile Thread writer;
   private volatile Thread restingReader; // the run thread, while other threads may read
   private volatile boolean hasOtherRead; // since that thread last checked
@@ -159,6 +160,15 @@ final class Connection implements AutoCloseable {
     return supportsHeaders;
   }
 
+  /** Whether a publish may have the option {@code timestamps}. */
+  boolean supportsTimestamps() {
+    return supportsTimestamps;
+  }
+
+  boolean isClosed() {
+    return isClosed;
+  }
+
   /**
    * Whether the broker is a Herald node, which supports dead letters and the extended REQ options.
    */
@@ -183,6 +193,7 @@ final class Connection implements AutoCloseable {
     readyCountMax = granted.path("max_rdy_count").asInt(READY_COUNT_UNKNOWN);
     messageTimeoutMillis = granted.path("msg_timeout").asLong();
     supportsHeaders = granted.path("headers").asBoolean();
+    supportsTimestamps = granted.path("timestamps").asBoolean();
     encrypt(granted);
     compress(granted);
     authenticate(granted);
@@ -195,6 +206,9 @@ final class Connection implements AutoCloseable {
     if (!filter.isEmpty()) {
       identity.set("ext_filter", filter(filter));
     }
+    if (settings.value(MAX_IN_FLIGHT) > READY_COUNT_UNKNOWN) {
+      identity.put("max_rdy_count", settings.value(MAX_IN_FLIGHT));
+    }
     return identity
         .put("client_id", settings.value(CLIENT_ID))
         .put("hostname", settings.value(HOSTNAME))
@@ -203,6 +217,7 @@ final class Connection implements AutoCloseable {
         .put("headers", true)
         .put("partition_keys", true)
         .put("message_ids", true)
+        .put("timestamps", true)
         .put("heartbeat_interval", settings.value(HEARTBEAT_INTERVAL).toMillis())
         .put("sample_rate", settings.value(SAMPLE_RATE))
         .put("tls_v1", settings.value(TLS_V1))

@@ -2,6 +2,8 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
+import java.util.HashSet;
+import java.util.concurrent.atomic.AtomicLong;
 import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.name.ChannelName;
@@ -93,8 +95,8 @@ public final class Consumer implements AutoCloseable {
   private volatile boolean hasFailedBatch; // redelivered messages are handled one by one
   private volatile Throwable lastFailure; // its stack trace has already been logged
 
-  /** Messages waiting for a handler. Guarded by its own monitor. */
-  private final ArrayDeque<Message> waiting = new ArrayDeque<>();
+  private final Inbox waiting;
+  private final AtomicLong sessionNumbers = new AtomicLong();
 
   private volatile boolean isClosed; // stops the handler threads
 
@@ -103,6 +105,7 @@ public final class Consumer implements AutoCloseable {
     this.channel = builder.channel;
     this.settings = builder.settings.checked();
     this.listener = builder.listener;
+    this.waiting = new Inbox(settings.value(MAX_BUFFERED_BYTES));
     this.handler = handler;
     this.batchHandler = batchHandler;
     this.deadLetters = new DeadLetters(settings);
@@ -320,9 +323,7 @@ public final class Consumer implements AutoCloseable {
           sessions.remove(session);
           Consumer.this.notifyAll();
         }
-        synchronized (waiting) {
-          waiting.removeIf(message -> !message.isAwaited());
-        }
+        waiting.dropLost();
         session = null;
         redistribute();
       }
@@ -359,10 +360,18 @@ public final class Consumer implements AutoCloseable {
     }
   }
 
+  /** The 16 bytes of a message ID. */
+  private record Id(long head, long tail) {
+    static Id of(Message message) {
+      return new Id(message.idHead, message.idTail);
+    }
+  }
+
   /** A subscribed connection and its in-flight messages. */
   final class Session implements Connection.Handler, Message.Holder {
     private final Connection connection;
     private final String address;
+    private final long number = sessionNumbers.incrementAndGet();
     private final boolean isTopicOrdered;
     private final ReadyCounts.Share share;
     private final long touchAfterNanos;
@@ -400,6 +409,11 @@ public final class Consumer implements AutoCloseable {
     @Override
     public String address() {
       return address;
+    }
+
+    @Override
+    public long number() {
+      return number;
     }
 
     @Override
@@ -451,7 +465,7 @@ public final class Consumer implements AutoCloseable {
       long now = System.nanoTime();
       share.received(now);
       synchronized (this) {
-        arrived.removeIf(message -> message.attempts() > 1 && isHeld(message, now));
+        dropHeld(now);
         for (Message message : arrived) {
           message.touchedAt = now;
           append(message);
@@ -459,28 +473,35 @@ public final class Consumer implements AutoCloseable {
         inFlight += arrived.size();
       }
       received.add(arrived.size());
-      synchronized (waiting) {
-        waiting.addAll(arrived);
-        waiting.notifyAll();
-      }
+      waiting.add(arrived);
       arrived = new ArrayList<>();
+      while (!waiting.awaitRoom(TICK_MILLIS) && !connection.isClosed()) {
+        send("NOP\n"); // the broker's heartbeats are behind the unread messages
+      }
     }
 
     /**
-     * Whether this is a redelivery of a message that the consumer still holds, which happens
-     * because TOUCH only works up to the broker's max-msg-timeout. Acknowledging the first delivery
-     * also settles this one.
+     * Drops redeliveries of messages that the consumer still holds, which happen because TOUCH only
+     * works up to the broker's max-msg-timeout. Acknowledging the first delivery settles both.
      */
-    private boolean isHeld(Message message, long now) {
+    private void dropHeld(long now) {
+      Set<Id> repeated = new HashSet<>();
+      arrived.stream().filter(each -> each.attempts() > 1).map(Id::of).forEach(repeated::add);
+      if (repeated.isEmpty()) {
+        return;
+      }
+      Map<Id, Message> held = new HashMap<>();
       for (Message each = oldest; each != null; each = each.newer) {
-        if (each.idTail == message.idTail && each.idHead == message.idHead) {
-          remove(each);
-          each.touchedAt = now;
-          append(each);
-          return true;
+        if (repeated.contains(Id.of(each))) {
+          held.put(Id.of(each), each);
         }
       }
-      return false;
+      for (Message each : held.values()) {
+        remove(each);
+        each.touchedAt = now;
+        append(each);
+      }
+      arrived.removeIf(each -> each.attempts() > 1 && held.containsKey(Id.of(each)));
     }
 
     private void append(Message message) {
@@ -675,7 +696,8 @@ public final class Consumer implements AutoCloseable {
 
   private void handle() {
     List<Message> taken = new ArrayList<>();
-    while (take(taken)) {
+    boolean isShared = batchHandler == null && executor.isEmpty() && settings.value(HANDLER_THREADS) > 1;
+    while (waiting.take(taken, isShared)) {
       try {
         handleAll(taken);
       } catch (RuntimeException
@@ -743,31 +765,7 @@ public final class Consumer implements AutoCloseable {
   }
 
   private boolean isWanted(Message message) {
-    return !isClosed && message.isAwaited() && !deadLetterIfExhausted(message);
-  }
-
-  /** Waits for messages and moves them to {@code taken}; returns false on shutdown. */
-  private boolean take(List<Message> taken) {
-    taken.clear();
-    synchronized (waiting) {
-      while (waiting.isEmpty() && !isClosed) {
-        try {
-          waiting.wait();
-        } catch (InterruptedException e) {
-          LOG.debug("{}/{}: interrupted while idle", topic, channel);
-        }
-      }
-      if (isClosed) {
-        return false;
-      }
-      if (batchHandler == null && handlers.size() > 1) {
-        taken.add(waiting.remove()); // leave the rest to the other threads
-      } else {
-        taken.addAll(waiting);
-        waiting.clear();
-      }
-    }
-    return true;
+    return !isClosed && !message.isConnectionLost() && !deadLetterIfExhausted(message);
   }
 
   /** Dead-letters messages that used up their attempts by timing out. */
@@ -963,11 +961,8 @@ public final class Consumer implements AutoCloseable {
   }
 
   private void endHandlers() {
-    synchronized (waiting) {
-      isClosed = true;
-      waiting.clear();
-      waiting.notifyAll();
-    }
+    isClosed = true;
+    waiting.close();
     for (Thread thread : handlers) {
       if (thread != Thread.currentThread()) {
         thread.interrupt(); // the close timeout has expired for any running handler

@@ -46,6 +46,8 @@ public final class Message {
 
     String address();
 
+    long number();
+
     boolean isTopicOrdered();
 
     boolean hasEnded();
@@ -121,6 +123,11 @@ public final class Message {
     @Override
     public String address() {
       return "127.0.0.1:0";
+    }
+
+    @Override
+    public long number() {
+      return 0;
     }
 
     @Override
@@ -239,6 +246,16 @@ public final class Message {
     return session.address();
   }
 
+  /** Identifies the connection that delivered it. A consumer's later connections have higher numbers. */
+  public long connectionNumber() {
+    return session.number();
+  }
+
+  /** Whether its connection has closed, so that it can no longer be finished or requeued. */
+  public boolean isConnectionLost() {
+    return session.hasEnded();
+  }
+
   /**
    * Finishes the message (FIN), so that the channel does not deliver it again.
    *
@@ -333,11 +350,6 @@ public final class Message {
             }
           }
         });
-  }
-
-  /** Whether an acknowledgment can still reach the broker. */
-  boolean isAwaited() {
-    return !session.hasEnded();
   }
 
   boolean isFinishedLater() {

@@ -69,21 +69,6 @@ import org.slf4j.LoggerFactory;
 public final class Producer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Producer.class);
 
-  /** The approximate memory overhead per message, excluding the body. */
-  private static final int OVERHEAD_BYTES = 100;
-
-  /**
-   * The limit on unconfirmed batches per topic. Beyond it, messages wait until they fill a batch.
-   */
-  private static final int UNANSWERED_MAX = 2;
-
-  /**
-   * The number of threads waiting for one batch's OK at which later senders also wait for it. They
-   * then resume together and their next messages fit into one batch, which reduces the work of both
-   * client and broker by a third.
-   */
-  private static final int TOGETHER = 8;
-
   private static final long DISCONNECT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private static final int WRITE_BYTES = 256 << 10;
@@ -144,7 +129,7 @@ public final class Producer implements AutoCloseable {
   private final Map<Lookup, Map<String, Set<String>>> named = new ConcurrentHashMap<>();
 
   /** The newest unconfirmed message of each partition key. */
-  private final Map<TopicKey, Pending> newest = new ConcurrentHashMap<>();
+  private final Map<Pending.TopicKey, Pending> newest = new ConcurrentHashMap<>();
 
   private final LongAdder confirmed = new LongAdder();
   private final LongAdder failed = new LongAdder();
@@ -254,53 +239,6 @@ public final class Producer implements AutoCloseable {
 
   // Publishing
 
-  private record TopicKey(String topic, String partitionKey) {}
-
-  /** An unconfirmed message, and the future that its sender holds. */
-  private static final class Pending extends CompletableFuture<PublishResult> {
-    private final Publication publication;
-    private final long deadline;
-    private final boolean isAwaited; // the sender is blocked on it, and the future is not shared
-    private final byte[] headers; // as JSON; empty = none
-    private final TopicKey key; // null without a partition key
-    private Broker broker; // null while stranded; guarded by the lock
-
-    Pending(Publication publication, long deadline, boolean isAwaited) {
-      this.publication = publication;
-      this.deadline = deadline;
-      this.isAwaited = isAwaited;
-      this.headers = Headers.encode(publication.headers());
-      this.key =
-          publication.partitionKey().isEmpty()
-              ? null
-              : new TopicKey(publication.topic(), publication.partitionKey());
-    }
-
-    int bytes() {
-      return publication.body().length + headers.length + OVERHEAD_BYTES;
-    }
-
-    int writtenBytes(boolean isExtended) {
-      int body = publication.body().length;
-      return isExtended ? Short.BYTES + headers.length + body : body;
-    }
-
-    /** Writes the body. In an extended command, the headers and their length come first. */
-    void write(CommandBuffer out, boolean isExtended) {
-      out.int32(writtenBytes(isExtended));
-      if (isExtended) {
-        out.int16(headers.length);
-        out.bytes(headers);
-      }
-      out.bytes(publication.body());
-    }
-
-    /** Whether it must be sent in a separate command. */
-    boolean isAlone() {
-      return !publication.delay().isZero() || !publication.dedupKey().isEmpty();
-    }
-  }
-
   /**
    * The result of a successful publish.
    *
@@ -409,6 +347,26 @@ public final class Producer implements AutoCloseable {
    */
   public CompletableFuture<PublishResult> send(Publication publication) {
     return tracing.send(publication, message -> accept(message, false));
+  }
+
+  /**
+   * Sends the queued messages without waiting for the OKs of earlier batches, and returns
+   * immediately. Over a long link, this saves the last messages of a burst one round trip.
+   */
+  public void sendQueued() {
+    lock.lock();
+    try {
+      for (Broker broker : brokers) {
+        for (TopicQueue queue : broker.queues.values()) {
+          queue.release();
+          if (broker.offer(queue)) {
+            broker.wake();
+          }
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
   }
 
   private CompletableFuture<PublishResult> accept(Publication publication, boolean isAwaited) {
@@ -579,27 +537,6 @@ public final class Producer implements AutoCloseable {
     broker.start();
   }
 
-  /** The messages of one topic that are queued for a broker. */
-  private static final class TopicQueue {
-    private final String topic;
-    private final ArrayDeque<Pending> waiting = new ArrayDeque<>();
-    private int bytes;
-    private int unanswered;
-    private int newestSize; // messages in the most recent batch
-    private boolean isReady;
-    private String lastKey = ""; // the partition key of the message that was added last
-
-    /**
-     * The last waiting message whose partition key differs from its predecessor's, or null. The
-     * batches before it cannot grow, so nothing is gained by holding them back.
-     */
-    private Pending keyChange;
-
-    TopicQueue(String topic) {
-      this.topic = topic;
-    }
-  }
-
   /** An unresponsive partition and the batches that must wait for it. */
   private record Avoided(PartitionUnavailable partition, long endNanos, List<Batch> waiting) {
     boolean concerns(Batch batch) {
@@ -607,59 +544,8 @@ public final class Producer implements AutoCloseable {
     }
   }
 
-  /**
-   * Messages sent in one command. A retry is byte-identical, so that the broker can deduplicate it.
-   */
-  private static final class Batch {
-    private final List<Pending> messages = new ArrayList<>();
-    private String options;
-    private String key = ""; // set if it determines the partition
-    private boolean keepsKey; // set by the user, or the messages may already be stored
-    private TopicQueue queue;
-    private int bytes;
-
-    Batch(TopicQueue queue) {
-      this.queue = queue;
-    }
-
-    private Pending last() {
-      return messages.get(messages.size() - 1);
-    }
-
-    private void write(CommandBuffer out, boolean takesHeaders) {
-      boolean isExtended = takesHeaders && hasHeaders();
-      String target = (isExtended ? "_EXT " : " ") + queue.topic;
-      Duration delay = messages.get(0).publication.delay();
-      if (!delay.isZero()) {
-        out.line("DPUB" + target + " " + delay.toMillis() + options);
-      } else if (messages.size() == 1) {
-        out.line("PUB" + target + options);
-      } else {
-        int size = Integer.BYTES;
-        for (Pending message : messages) {
-          size += Integer.BYTES + message.writtenBytes(isExtended);
-        }
-        out.line("MPUB" + target + options);
-        out.int32(size);
-        out.int32(messages.size());
-      }
-      for (Pending message : messages) {
-        message.write(out, isExtended);
-      }
-    }
-
-    private boolean hasHeaders() {
-      for (Pending message : messages) {
-        if (message.headers.length > 0) {
-          return true;
-        }
-      }
-      return false;
-    }
-  }
-
   /** A broker and the messages assigned to it. Its fields are guarded by the lock. */
-  private final class Broker extends Link implements Connection.Handler {
+  final class Broker extends Link implements Connection.Handler {
     private final boolean isFixed;
     private final Map<String, TopicQueue> queues = new HashMap<>();
     private final ArrayDeque<TopicQueue> ready = new ArrayDeque<>();
@@ -742,12 +628,7 @@ public final class Producer implements AutoCloseable {
     private boolean add(Pending message) {
       TopicQueue queue = queue(message.publication.topic());
       message.broker = this;
-      if (!message.publication.partitionKey().equals(queue.lastKey)) {
-        queue.lastKey = message.publication.partitionKey();
-        queue.keyChange = message;
-      }
-      queue.waiting.add(message);
-      queue.bytes += message.bytes();
+      queue.add(message);
       bytes += message.bytes();
       return offer(queue);
     }
@@ -757,23 +638,11 @@ public final class Producer implements AutoCloseable {
     }
 
     private boolean offer(TopicQueue queue) {
-      if (!queue.isReady && maySend(queue)) {
+      if (!queue.isReady && queue.maySend(batchBytesMax)) {
         queue.isReady = true;
         ready.add(queue);
       }
       return queue.isReady;
-    }
-
-    private boolean maySend(TopicQueue queue) {
-      Pending first = queue.waiting.peek();
-      if (first == null) {
-        return false;
-      }
-      int most = first.isAwaited && queue.newestSize >= TOGETHER ? 1 : UNANSWERED_MAX;
-      return queue.unanswered < most
-          || queue.bytes >= batchBytesMax
-          || first.isAlone()
-          || queue.keyChange != null;
     }
 
     @Override
@@ -910,27 +779,12 @@ public final class Producer implements AutoCloseable {
       }
       Connection open = connection;
       boolean takesHeaders = open != null && open.supportsHeaders();
-      next.forEach(batch -> batch.write(out, takesHeaders));
+      boolean takesTimestamps = open != null && open.supportsTimestamps();
+      next.forEach(batch -> batch.write(out, takesHeaders, takesTimestamps));
     }
 
     private Batch gather(TopicQueue queue) {
-      Pending first = queue.waiting.element();
-      String partitionKey = first.publication.partitionKey();
-      Batch batch = new Batch(queue);
-      Pending message = first;
-      do {
-        batch.messages.add(queue.waiting.remove());
-        batch.bytes += message.bytes();
-        message = queue.waiting.peek();
-      } while (!first.isAlone()
-          && message != null
-          && !message.isAlone()
-          && message.publication.partitionKey().equals(partitionKey)
-          && batch.bytes + message.bytes() <= batchBytesMax);
-      queue.bytes -= batch.bytes;
-      queue.keyChange = queue.keyChange == first ? null : queue.keyChange;
-      queue.newestSize = batch.messages.size();
-      queue.unanswered++;
+      Batch batch = queue.nextBatch(batchBytesMax);
       queue.isReady = false;
       offer(queue);
       addOptions(batch);
@@ -953,8 +807,7 @@ public final class Producer implements AutoCloseable {
       }
       batch.options =
           (isAnywhere ? "" : " key=" + URLEncoder.encode(first.partitionKey(), UTF_8))
-              + (once.isEmpty() ? "" : " once=" + URLEncoder.encode(once, UTF_8))
-              + "\n";
+              + (once.isEmpty() ? "" : " once=" + URLEncoder.encode(once, UTF_8));
     }
 
     /**
@@ -1129,10 +982,7 @@ public final class Producer implements AutoCloseable {
       }
       for (TopicQueue queue : new ArrayList<>(queues.values())) {
         int gone = removeOld(queue.waiting, now, expired);
-        if (queue.keyChange != null && now - queue.keyChange.deadline > 0) {
-          queue.keyChange = null;
-        }
-        queue.bytes -= gone;
+        queue.expired(gone, now);
         bytes -= gone;
         if (queue.waiting.isEmpty()) {
           if (queue.isReady) {

@@ -24,6 +24,8 @@ import java.util.Objects;
  * @param dedupKey the deduplication key. Herald stores only the first message with a given key. If
  *     empty, only this producer's retries are deduplicated
  * @param headers key-value pairs sent with the body; not sent to nsqd
+ * @param timestampNanos the timestamp that consumers receive, in nanoseconds since the Unix epoch; 0
+ *     = the time at which the broker stores the message
  */
 @SuppressWarnings("ArrayRecordComponent") // publications are never compared
 public record Publication(
@@ -32,7 +34,8 @@ public record Publication(
     Duration delay,
     String partitionKey,
     String dedupKey,
-    Map<String, String> headers) {
+    Map<String, String> headers,
+    long timestampNanos) {
 
   /**
    * Validates the message as a broker would.
@@ -48,6 +51,9 @@ public record Publication(
     }
     if (delay.isNegative()) {
       throw new IllegalArgumentException("a delay cannot be negative: " + delay);
+    }
+    if (timestampNanos < 0) {
+      throw new IllegalArgumentException("a timestamp cannot be negative: " + timestampNanos);
     }
     checkKey(partitionKey);
     checkKey(dedupKey);
@@ -73,17 +79,17 @@ public record Publication(
 
   /** Creates a message without options. */
   public static Publication of(String topic, byte[] body) {
-    return new Publication(topic, body, Duration.ZERO, "", "", Map.of());
+    return new Publication(topic, body, Duration.ZERO, "", "", Map.of(), 0);
   }
 
   /** Delays delivery by up to one hour with nsqd, or up to 30 days with Herald. */
   public Publication after(Duration longer) {
-    return new Publication(topic, body, longer, partitionKey, dedupKey, headers);
+    return new Publication(topic, body, longer, partitionKey, dedupKey, headers, timestampNanos);
   }
 
   /** Sets the partition key, which keeps messages with the same key in order. */
   public Publication withPartitionKey(String key) {
-    return new Publication(topic, body, delay, key, dedupKey, headers);
+    return new Publication(topic, body, delay, key, dedupKey, headers, timestampNanos);
   }
 
   /**
@@ -91,7 +97,16 @@ public record Publication(
    * run publishes it again.
    */
   public Publication withDedupKey(String key) {
-    return new Publication(topic, body, delay, partitionKey, key, headers);
+    return new Publication(topic, body, delay, partitionKey, key, headers, timestampNanos);
+  }
+
+  /**
+   * Sets the timestamp that consumers receive, in nanoseconds since the Unix epoch, such as that of
+   * a message being copied. Seeks, expiry and retention still use the time at which the broker
+   * stores the message. It is not sent to nsqd.
+   */
+  public Publication withTimestampNanos(long nanos) {
+    return new Publication(topic, body, delay, partitionKey, dedupKey, headers, nanos);
   }
 
   /** Adds a header. Herald accepts up to 4 KiB of headers by default (--max-header-size). */
@@ -107,6 +122,6 @@ public record Publication(
     }
     Map<String, String> all = new LinkedHashMap<>(headers);
     all.putAll(more);
-    return new Publication(topic, body, delay, partitionKey, dedupKey, all);
+    return new Publication(topic, body, delay, partitionKey, dedupKey, all, timestampNanos);
   }
 }

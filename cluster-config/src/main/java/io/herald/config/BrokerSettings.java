@@ -31,6 +31,7 @@ public record BrokerSettings(
     Duration maxReqTimeout,
     Duration maxHeartbeatInterval,
     int maxRdyCount,
+    int maxNegotiatedRdyCount,
     int maxOutputBufferSize,
     Duration maxOutputBufferTimeout,
     Duration minOutputBufferTimeout,
@@ -146,6 +147,13 @@ public record BrokerSettings(
       Setting.ofNsqd("max-rdy-count", COUNT, 2500)
           .within(1, Integer.MAX_VALUE)
           .describedAs("Maximum ready count (RDY) per client.");
+
+  static final Setting<Integer> MAX_NEGOTIATED_RDY_COUNT =
+      Setting.of("max-negotiated-rdy-count", COUNT, 65_536)
+          .within(0, Integer.MAX_VALUE)
+          .describedAs(
+              "Maximum ready count for clients that request more than --max-rdy-count in IDENTIFY,"
+                  + " as herald pipe does to fill a long link; 0 = grant no more.");
 
   static final Setting<Integer> MAX_OUTPUT_BUFFER_SIZE =
       Setting.ofNsqd("max-output-buffer-size", SMALL_SIZE, 64 << 10)

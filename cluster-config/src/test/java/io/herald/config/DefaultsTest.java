@@ -82,6 +82,7 @@ class DefaultsTest {
     BrokerSettings broker = settings.broker();
     assertThat(broker.maxHeartbeatInterval()).isEqualTo(Duration.ofSeconds(60));
     assertThat(broker.maxRdyCount()).isEqualTo(2500);
+    assertThat(broker.maxNegotiatedRdyCount()).isEqualTo(65_536);
     assertThat(broker.maxOutputBufferSize()).isEqualTo(65_536);
     assertThat(broker.maxOutputBufferTimeout()).isEqualTo(Duration.ofSeconds(30));
     assertThat(broker.minOutputBufferTimeout()).isEqualTo(Duration.ofMillis(25));

@@ -27,6 +27,7 @@ final class Samples {
       max-req-timeout     2h
       max-heartbeat-interval 30s
       max-rdy-count       99
+      max-negotiated-rdy-count 9999
       max-output-buffer-size 32KiB
       max-output-buffer-timeout 31s
       min-output-buffer-timeout 26ms

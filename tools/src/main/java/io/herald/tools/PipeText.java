@@ -56,12 +56,9 @@ record PipeText(Input input, List<Step> steps, Output output) {
   private static final int HELP_WIDTH = 80;
   private static final Set<String> SEPARATORS = Set.of("from", "then", "to");
 
-  /** The most that nsqd allows per connection; outputs that write large batches need this many. */
-  private static final int PIPE_IN_FLIGHT = 2500;
-
   static final List<Supplier<Input>> INPUTS =
       List.of(
-          () -> new TopicInput().maxInFlight(PIPE_IN_FLIGHT),
+          TopicInput::new,
           FilesInput::new,
           StdinInput::new,
           SyslogInput::new);

@@ -149,7 +149,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
                 spec.partition().topic().value(),
                 spec.name().value(),
                 MessageFrame.id(frames, position),
-                MessageFrame.timestampNanos(frames, position),
+                batch.deliveredNanos(offset, position),
                 deadLetters.attempts(offset),
                 deadLetters.why(offset),
                 Instant.ofEpochMilli(NodeClock.millis()),

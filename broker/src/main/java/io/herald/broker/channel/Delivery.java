@@ -646,7 +646,8 @@ final class Delivery {
     messagesPerSecond.used(slice.count());
     bytesPerSecond.used(slice.sizeBytes());
     Headers headers = batch.metadata().headers();
-    FrameSlice sent = envelope == null ? slice : slice.wrapped(firstOffset, headers, envelope);
+    FrameSlice stamped = slice.withTimestamps(firstOffset, headers);
+    FrameSlice sent = envelope == null ? stamped : stamped.wrapped(firstOffset, headers, envelope);
     outbox.add(sent.withHeaders(firstOffset, headers, outbox.headers));
     toSend.add(outbox);
   }

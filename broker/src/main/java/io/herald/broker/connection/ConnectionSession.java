@@ -487,6 +487,7 @@ final class ConnectionSession {
     memory.require(Part.IDENTITY, identityBytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     stats.identity(client.identity());
     publishing.identified(client);
+    decoder.readyCountMax(client.readyCountMax());
     isHeartbeatStale = true;
     if (client.featureNegotiation()) {
       upgrade(client.features()); // may throw, in which case no reply is sent

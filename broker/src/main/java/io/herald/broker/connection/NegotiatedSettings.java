@@ -28,6 +28,8 @@ import java.util.List;
  * @param messageTimeoutMillis how long the client may hold a message
  * @param outputBufferMillis how long the server may buffer output; 0 = no buffering
  * @param messageIds whether an OK contains the message ID
+ * @param timestamps whether the client asked if it may publish with timestamps
+ * @param readyCountMax the largest RDY that the client may send
  */
 record NegotiatedSettings(
     ClientIdentity identity,
@@ -38,6 +40,8 @@ record NegotiatedSettings(
     long outputBufferMillis,
     Headers.Layout headers,
     boolean messageIds,
+    boolean timestamps,
+    int readyCountMax,
     HeaderFilter filter,
     Features features) {
 
@@ -81,6 +85,8 @@ record NegotiatedSettings(
         broker.outputBufferTimeout().toMillis(),
         Headers.Layout.NONE,
         false,
+        false,
+        broker.maxRdyCount(),
         HeaderFilter.NONE,
         Features.NONE);
   }
@@ -117,7 +123,7 @@ record NegotiatedSettings(
     ObjectNode reply =
         JsonNodeFactory.instance
             .objectNode()
-            .put("max_rdy_count", broker.maxRdyCount())
+            .put("max_rdy_count", readyCountMax)
             .put("version", version)
             .put("max_msg_timeout", broker.maxMsgTimeout().toMillis())
             .put("msg_timeout", messageTimeoutMillis)
@@ -140,6 +146,9 @@ record NegotiatedSettings(
     }
     if (messageIds) {
       reply.put("message_ids", true);
+    }
+    if (timestamps) {
+      reply.put("timestamps", true);
     }
     return reply.toString();
   }
@@ -168,6 +177,8 @@ record NegotiatedSettings(
       @JsonProperty("headers") boolean headers,
       @JsonProperty("partition_keys") boolean partitionKeys,
       @JsonProperty("message_ids") boolean messageIds,
+      @JsonProperty("timestamps") boolean timestamps,
+      @JsonProperty("max_rdy_count") long maxRdyCount,
       @JsonProperty("desired_tag") String desiredTag,
       @JsonProperty("ext_filter") ExtFilter extFilter) {
 
@@ -226,8 +237,16 @@ record NegotiatedSettings(
           bufferMillis,
           headerLayout(),
           messageIds,
+          timestamps,
+          readyCountMax(broker),
           filter(),
           features(broker, tlsOffered));
+    }
+
+    /** A request can only raise the limit, and one that is too high gets the most allowed. */
+    private int readyCountMax(BrokerSettings broker) {
+      long granted = Math.min(maxRdyCount, broker.maxNegotiatedRdyCount());
+      return (int) Math.max(broker.maxRdyCount(), granted);
     }
 
     /** The requested value, or the current one if the client sent 0 or omitted it. */

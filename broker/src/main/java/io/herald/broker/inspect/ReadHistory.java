@@ -80,8 +80,9 @@ public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
         next = batch.endOffset();
         return true;
       }
+      Headers headers = batch.metadata().headers();
       FrameSlice slice =
-          head(batch).withHeaders(batch.baseOffset(), batch.metadata().headers(), layout);
+          head(batch).withTimestamps(batch.baseOffset(), headers).withHeaders(batch.baseOffset(), headers, layout);
       slices.add(slice);
       bytes += slice.sizeBytes();
       next = batch.baseOffset() + slice.count();

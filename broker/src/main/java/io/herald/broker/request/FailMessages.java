@@ -63,7 +63,7 @@ public record FailMessages(
         partition.read(offset),
         replyTo,
         batch -> {
-          if (batch.filter(found -> timestampOf(found, offset) == timestampNanos).isPresent()) {
+          if (batch.filter(found -> hasTimestamp(found, offset)).isPresent()) {
             partition.ask(this, replyTo);
           } else {
             replyTo.answer(new Settled(ids));
@@ -76,8 +76,11 @@ public record FailMessages(
     access.fail(this, offsets -> replyTo.answer(settled(Set.copyOf(offsets))), replyTo::refuse);
   }
 
-  private static long timestampOf(MessageBatch batch, long offset) {
-    return MessageFrame.timestampNanos(batch.bytes(), batch.position(offset));
+  /** Consumers see the publisher's timestamp, if there is one, and a peek shows the broker's. */
+  private boolean hasTimestamp(MessageBatch batch, long offset) {
+    int position = batch.position(offset);
+    return batch.deliveredNanos(offset, position) == timestampNanos
+        || MessageFrame.timestampNanos(batch.bytes(), position) == timestampNanos;
   }
 
   private Settled settled(Set<Long> offsets) {

@@ -1,5 +1,6 @@
 package io.herald.broker.shard;
 
+import io.herald.protocol.message.Timestamps;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
@@ -39,6 +40,7 @@ final class StreamLayouts {
   private static final int HAS_DEDUP_KEY = 1;
 
   private static final int HAS_PARTITION_KEYS = 2;
+  private static final int HAS_TIMESTAMPS = 4;
 
   /**
    * The layout of one message.
@@ -147,9 +149,10 @@ final class StreamLayouts {
   private static void write(PublishMetadata metadata, WireWriter out) {
     out.text(metadata.publisher());
     PartitionKeys keys = metadata.headers().keys();
+    Timestamps timestamps = metadata.headers().timestamps();
     out.unsigned(
         (metadata.key().isPresent() ? HAS_DEDUP_KEY : 0)
-            | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS));
+            | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS) | (timestamps.isEmpty() ? 0 : HAS_TIMESTAMPS));
     metadata.key().ifPresent(key -> write(key, out));
     out.text(metadata.audience().map(ChannelName::value).orElse(""));
     out.unsigned(metadata.headers().jsonByOffset().size());
@@ -164,6 +167,9 @@ final class StreamLayouts {
     if (!keys.isEmpty()) {
       PackedMessages.writeKeys(keys, 0, out);
     }
+    if (!timestamps.isEmpty()) {
+      PackedMessages.writeTimestamps(timestamps, 0, out);
+    }
   }
 
   private static void write(DedupKey key, WireWriter out) {
@@ -174,7 +180,7 @@ final class StreamLayouts {
   private static PublishMetadata metadata(WireReader in, int messages) {
     String publisher = in.text();
     int parts = in.unsignedInt();
-    if (parts > (HAS_DEDUP_KEY | HAS_PARTITION_KEYS)) {
+    if (parts > (HAS_DEDUP_KEY | HAS_PARTITION_KEYS | HAS_TIMESTAMPS)) {
       throw new IllegalArgumentException("unknown parts of an append: " + parts);
     }
     Optional<DedupKey> key =
@@ -186,7 +192,7 @@ final class StreamLayouts {
         publisher,
         key,
         audience.isEmpty() ? Optional.empty() : Optional.of(new ChannelName(audience)),
-        headers(in, messages, (parts & HAS_PARTITION_KEYS) != 0));
+        headers(in, messages, (parts & HAS_PARTITION_KEYS) != 0).with((parts & HAS_TIMESTAMPS) != 0 ? PackedMessages.readTimestamps(in, 0, messages) : Timestamps.NONE));
   }
 
   private static Headers headers(WireReader in, int messages, boolean hasKeys) {

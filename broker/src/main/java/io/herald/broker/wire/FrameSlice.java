@@ -26,10 +26,20 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
     return new FrameSlice(Arrays.copyOfRange(array, from, to), 0, sizeBytes(), count);
   }
 
+  /** The frames with the timestamps that their publishers supplied; usually this slice itself. */
+  public FrameSlice withTimestamps(long firstOffset, Headers headers) {
+    if (!headers.timestamps().isAnyWithin(firstOffset, firstOffset + count)) {
+      return this;
+    }
+    FrameSlice copy = copied();
+    headers.timestamps().applyTo(copy.array, firstOffset);
+    return copy;
+  }
+
   /** The frames in the layout that a consumer requested; usually this slice itself. */
   public FrameSlice withHeaders(long firstOffset, Headers headers, Headers.Layout layout) {
     if (layout == Headers.Layout.NONE
-        || (layout == Headers.Layout.WITH_KEY && headers.isEmpty())
+        || (layout == Headers.Layout.WITH_KEY && headers.jsonByOffset().isEmpty() && headers.keys().isEmpty())
         || (layout == Headers.Layout.IF_ANY && headers.jsonByOffset().isEmpty())) {
       return this;
     }

@@ -83,6 +83,8 @@ class NegotiatedSettingsTest {
             250,
             Headers.Layout.NONE,
             false,
+            false,
+            2500,
             HeaderFilter.NONE,
             Features.NONE);
     assertThat(BEFORE).isEqualTo(expected);
@@ -105,6 +107,7 @@ class NegotiatedSettingsTest {
                     + "\"sample_rate\":99,\"msg_timeout\":900000,"
                     + "\"topology_zone\":\"z\",\"topology_region\":\"r\","
                     + "\"extend_support\":true,\"message_ids\":true,\"desired_tag\":\"blue\","
+                    + "\"timestamps\":true,\"max_rdy_count\":3000,"
                     + "\"ext_filter\":{\"type\":4,"
                     + "\"inverse\":true,\"filter_ext_key\":\"any\",\"filter_data_list\":["
                     + "{\"filter_ext_key\":\"a\",\"filter_data\":\"1\"}]}}"))
@@ -118,8 +121,16 @@ class NegotiatedSettingsTest {
                 25,
                 Headers.Layout.ALWAYS,
                 true,
+                true,
+                3000,
                 new HeaderFilter("blue", List.of(new Condition(Kind.EQUAL, "a", "1")), true, true),
                 Features.NONE));
+  }
+
+  @Test
+  void aRequestedReadyCountLimitStaysBetweenTheTwoSettings() throws ProtocolException {
+    assertThat(identify("{\"max_rdy_count\":10}").readyCountMax()).isEqualTo(2500);
+    assertThat(identify("{\"max_rdy_count\":9000000000}").readyCountMax()).isEqualTo(65_536);
   }
 
   @Test

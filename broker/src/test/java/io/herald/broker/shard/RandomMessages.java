@@ -1,5 +1,6 @@
 package io.herald.broker.shard;
 
+import io.herald.protocol.message.Timestamps;
 import akka.actor.typed.ActorRef;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
@@ -231,7 +232,11 @@ final class RandomMessages {
       metadata = metadata.once(new DedupKey(random.nextLong(), random.nextLong()));
     }
     Headers headers = Headers.ofFirst(random.nextBoolean() ? "" : "{}");
-    metadata = metadata.with(headers.withKey(random.nextBoolean() ? "" : "José", 1));
+    Timestamps.Builder timestamps = new Timestamps.Builder();
+    if (random.nextBoolean()) {
+      timestamps.add(0, 1, random.nextLong(1, Long.MAX_VALUE));
+    }
+    metadata = metadata.with(headers.withKey(random.nextBoolean() ? "" : "José", 1).with(timestamps.build()));
     return random.nextInt(3) == 0 ? metadata.to(new ChannelName("dead")) : metadata;
   }
 

@@ -96,6 +96,7 @@ public record SegmentState(
     public static final int FRAMING_BYTES_MAX = 2 << 20;
 
     private static final int DEFERRAL_BYTES = 16;
+    private static final int TIMESTAMP_RUN_BYTES_MAX = 20; // three varints
 
     /** Upper bound on an event's prefix, excluding message headers, plus the store's overhead. */
     private static final int HEAD_BYTES_MAX = 4 << 10;
@@ -118,6 +119,7 @@ public record SegmentState(
       for (PartitionKeys.Run run : headers.keys().runs()) {
         headerBytes += 3 * Integer.BYTES + run.key().getBytes(StandardCharsets.UTF_8).length;
       }
+      headerBytes += (long) TIMESTAMP_RUN_BYTES_MAX * headers.timestamps().runs().size();
       return HEAD_BYTES_MAX + framing + bodyBytes + headerBytes;
     }
 
@@ -292,8 +294,9 @@ public record SegmentState(
        *   count { address (from 0)  messages }
        *   count { offset - previous offset   key (16 bytes) }  [ baseOffset - keptFrom (signed), if any ]
        *   audience, empty = for all
-       *   count { offset - previous offset   headers (JSON) }, unless there are no headers or keys
-       *   count { offset - end of previous run   messages   partition key }, unless there are none
+       *   count { offset - previous offset   headers (JSON) }, unless this and the rest are empty
+       *   count { offset - end of previous run   messages   partition key }, likewise
+       *   count { offset - end of previous run   messages   timestamp - previous one (signed) }, likewise
        * </pre>
        */
       static final class BatchMetadataCodec {
@@ -326,8 +329,11 @@ public record SegmentState(
             out.text(entry.getValue());
             before = entry.getKey();
           }
-          if (!headers.keys().isEmpty()) {
+          if (!headers.keys().isEmpty() || !headers.timestamps().isEmpty()) {
             PackedMessages.writeKeys(headers.keys(), baseOffset, out);
+          }
+          if (!headers.timestamps().isEmpty()) {
+            PackedMessages.writeTimestamps(headers.timestamps(), baseOffset, out);
           }
         }
 
@@ -345,11 +351,10 @@ public record SegmentState(
             }
             headers.put(offset, in.text());
           }
-          return new Headers(
-              headers,
-              in.isAtEnd()
-                  ? PartitionKeys.NONE
-                  : PackedMessages.readKeys(in, baseOffset, messages));
+          PartitionKeys keys =
+              in.isAtEnd() ? PartitionKeys.NONE : PackedMessages.readKeys(in, baseOffset, messages);
+          Headers all = new Headers(headers, keys);
+          return in.isAtEnd() ? all : all.with(PackedMessages.readTimestamps(in, baseOffset, messages));
         }
 
         private static void encode(BatchMetadata.Publishers publishers, VarintWriter out) {

@@ -1,5 +1,6 @@
 package io.herald.persistence.serialization;
 
+import io.herald.protocol.message.Timestamps;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -20,6 +21,7 @@ import java.util.Arrays;
  */
 public final class PackedMessages {
   private static final int KEY_RUN_BYTES = 4; // at least
+  private static final int TIMESTAMP_RUN_BYTES = 3; // at least
 
   private PackedMessages() {}
 
@@ -196,5 +198,45 @@ public final class PackedMessages {
       keys.add(from, end, in.text());
     }
     return keys.build();
+  }
+
+  /**
+   * Writes timestamps as {@code count { gap after the previous run, messages, difference from the
+   * previous run's first timestamp (signed) }}.
+   *
+   * @param baseOffset the offset of the first message, at which the first gap starts
+   */
+  public static void writeTimestamps(Timestamps timestamps, long baseOffset, VarintWriter out) {
+    out.unsigned(timestamps.runs().size());
+    long end = baseOffset;
+    long nanos = 0;
+    for (Timestamps.Run run : timestamps.runs()) {
+      out.unsigned(run.from() - end);
+      out.unsigned(run.to() - run.from());
+      out.signed(run.firstNanos() - nanos);
+      end = run.to();
+      nanos = run.firstNanos();
+    }
+  }
+
+  /**
+   * Reads the output of {@link #writeTimestamps}.
+   *
+   * @throws IllegalArgumentException if a run is not within the {@code count} messages
+   */
+  public static Timestamps readTimestamps(VarintReader in, long baseOffset, int count) {
+    Timestamps.Builder timestamps = new Timestamps.Builder();
+    long end = baseOffset;
+    long nanos = 0;
+    for (int runs = in.count(TIMESTAMP_RUN_BYTES); runs > 0; runs--) {
+      long from = end + Math.min(in.unsigned(), count + 1L);
+      end = from + Math.min(in.unsigned(), count + 1L);
+      if (from < baseOffset || end - baseOffset > count) {
+        throw new IllegalArgumentException("a timestamp of messages that are not in the batch");
+      }
+      nanos += in.signed();
+      timestamps.add(from, end, nanos);
+    }
+    return timestamps.build();
   }
 }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.protocol.message.Timestamps;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.serialization.GoldenFile;
 import io.herald.protocol.message.DedupKey;
@@ -78,6 +79,9 @@ class MessagesSerializerTest {
     assertRoundTrip(json.shifted(7001));
     assertRoundTrip(json.withKey("José", 2).shifted(7000));
     assertRoundTrip(Headers.NONE.withKey("José", 1).shifted(7001));
+    Timestamps times = Timestamps.ofOption("1795685400000000000,-5", 2);
+    assertRoundTrip(Headers.NONE.with(times).shifted(7000));
+    assertRoundTrip(json.withKey("José", 2).with(times).shifted(7000));
   }
 
   private void assertRoundTrip(Headers headers) throws IOException {

@@ -161,6 +161,7 @@ public final class CommandDecoder {
   private final CommandLine line = new CommandLine();
   private final MpubScan mpubScan = new MpubScan();
 
+  private int readyCountMax;
   private Unfinished unfinished;
   private AwaitedBody awaited; // null if there is none
   private TopicName lastTopic; // null before the first
@@ -169,6 +170,12 @@ public final class CommandDecoder {
 
   public CommandDecoder(Limits limits) {
     this.limits = limits;
+    this.readyCountMax = limits.readyCountMax();
+  }
+
+  /** Replaces {@link Limits#readyCountMax} with the limit that the client has negotiated. */
+  public void readyCountMax(int count) {
+    readyCountMax = count;
   }
 
   /**
@@ -377,8 +384,8 @@ public final class CommandDecoder {
     if (count < 0) {
       throw invalid("RDY could not parse count " + printable(line.text(1)));
     }
-    if (count > limits.readyCountMax()) {
-      throw invalid("RDY count " + count + " out of range 0-" + limits.readyCountMax());
+    if (count > readyCountMax) {
+      throw invalid("RDY count " + count + " out of range 0-" + readyCountMax);
     }
     return new Rdy((int) count);
   }
@@ -487,7 +494,7 @@ public final class CommandDecoder {
         word.kind,
         topic,
         options,
-        headers.withKey(options.partitionKey(), count),
+        headers.withKey(options.partitionKey(), count).with(parameters.timestamps(count)),
         headers.isEmpty() ? OptionalLong.empty() : traceId(word, headers),
         word.prefix,
         delayMillis,

@@ -2,6 +2,7 @@ package io.herald.protocol.command;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.message.DedupKey;
@@ -35,6 +36,9 @@ public final class PublishParameters {
   private static final String ONCE = "once";
   private static final String HEADER = "header.";
 
+  /** Only over TCP: in an HTTP query, such a parameter may belong to another program. */
+  private static final String TIMESTAMPS = "timestamps";
+
   /** nsqd's parameters of /pub and /mpub. TCP has commands for them: DPUB and MPUB. */
   private static final String DEFER = "defer";
 
@@ -59,6 +63,7 @@ public final class PublishParameters {
 
   private String key = "";
   private String once = "";
+  private String timestamps; // null unless given
   private Map<String, String> headers; // null until there is one
 
   /** An option breaks a rule. The message starts with its name. */
@@ -90,6 +95,14 @@ public final class PublishParameters {
     if (indexOf('&', line, from, to) < to
         && JOINED.matcher(new String(line, from, to - from, UTF_8)).find()) {
       throw new Invalid(ErrorCode.E_BAD_OPTION, name, "separate options with spaces, not with &");
+    }
+    if (name.equals(TIMESTAMPS) && equals < to) {
+      String value = strict(ErrorCode.E_BAD_OPTION, name, line, equals + 1, to);
+      if (timestamps != null && !timestamps.equals(value)) {
+        throw new Invalid(ErrorCode.E_BAD_OPTION, name, "has two different values");
+      }
+      timestamps = value;
+      return true;
     }
     boolean isOption = add(name, line, from, equals, to);
     if (!isOption && equals < to) {
@@ -179,6 +192,15 @@ public final class PublishParameters {
   public PublishOptions options() {
     return new PublishOptions(
         key, once.isEmpty() ? Optional.empty() : Optional.of(DedupKey.of(once)));
+  }
+
+  /** The timestamps of a publish of {@code count} messages. */
+  Timestamps timestamps(int count) throws Invalid {
+    try {
+      return timestamps == null ? Timestamps.NONE : Timestamps.ofOption(timestamps, count);
+    } catch (IllegalArgumentException invalid) {
+      throw new Invalid(ErrorCode.E_BAD_OPTION, TIMESTAMPS, invalid.getMessage());
+    }
   }
 
   boolean hasHeaders() {

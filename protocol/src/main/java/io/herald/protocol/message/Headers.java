@@ -21,16 +21,17 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What accompanies the bodies of some messages: their headers and their partition keys. A message's
+ * What accompanies the bodies of some messages: their headers, partition keys and timestamps. A message's
  * headers are a JSON object, which is stored and delivered exactly as published. Most messages have
- * neither. Offsets are partition offsets, or zero-based indexes until offsets have been assigned.
+ * none of these. Offsets are partition offsets, or zero-based indexes until offsets have been assigned.
  * Immutable.
  *
  * @param jsonByOffset the headers by offset, omitting messages that have none
  * @param keys the partition keys that the publishers specified
+ * @param timestamps the timestamps that the publishers specified
  * @param sizeBytes approximate memory usage
  */
-public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys keys, int sizeBytes) {
+public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys keys, Timestamps timestamps, int sizeBytes) {
   public static final Headers NONE = new Headers(Collections.emptyNavigableMap());
 
   /** The form in which a consumer receives headers. */
@@ -107,6 +108,7 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
     this(
         jsonByOffset,
         keys,
+        Timestamps.NONE,
         jsonByOffset.values().stream().mapToInt(json -> OVERHEAD_BYTES + json.length()).sum()
             + keys.sizeBytes());
   }
@@ -134,10 +136,17 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
       return this;
     }
     PartitionKeys all = new PartitionKeys(List.of(new PartitionKeys.Run(0, count, key)));
-    return new Headers(jsonByOffset, all, sizeBytes - keys.sizeBytes() + all.sizeBytes());
+    return new Headers(jsonByOffset, all, timestamps, sizeBytes - keys.sizeBytes() + all.sizeBytes());
   }
 
-  /** Whether no message has headers or a partition key. */
+  /** These headers and keys, with other timestamps. */
+  public Headers with(Timestamps all) {
+    return all.isEmpty() && timestamps.isEmpty()
+        ? this
+        : new Headers(jsonByOffset, keys, all, sizeBytes - timestamps.sizeBytes() + all.sizeBytes());
+  }
+
+  /** Whether no message has headers, a partition key or its own timestamp. */
   public boolean isEmpty() {
     return sizeBytes == 0; // called for every message
   }
@@ -159,7 +168,7 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
     }
     Headers some =
         new Headers(
-            new TreeMap<>(jsonByOffset.subMap(from, true, to, false)), keys.within(from, to));
+            new TreeMap<>(jsonByOffset.subMap(from, true, to, false)), keys.within(from, to)).with(timestamps.within(from, to));
     return some.isEmpty() ? NONE : some;
   }
 
@@ -177,6 +186,7 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
   public static final class Builder {
     private final NavigableMap<Long, String> jsonByOffset = new TreeMap<>();
     private PartitionKeys.Builder keys; // null until a message has a key
+    private Timestamps.Builder timestamps; // null until a message has one
     private int jsonBytes;
 
     /** Adds headers and keys, with {@code distance} added to each offset. */
@@ -185,23 +195,28 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
         return;
       }
       more.jsonByOffset.forEach((offset, json) -> jsonByOffset.put(offset + distance, json));
-      jsonBytes += more.sizeBytes - more.keys.sizeBytes();
+      jsonBytes += more.sizeBytes - more.keys.sizeBytes() - more.timestamps.sizeBytes();
       for (PartitionKeys.Run run : more.keys.runs()) {
         keys = keys == null ? new PartitionKeys.Builder() : keys;
         keys.add(run.from() + distance, run.to() + distance, run.key());
       }
+      for (Timestamps.Run run : more.timestamps.runs()) {
+        timestamps = timestamps == null ? new Timestamps.Builder() : timestamps;
+        timestamps.add(run.from() + distance, run.to() + distance, run.firstNanos());
+      }
     }
 
     public int sizeBytes() {
-      return jsonBytes + (keys == null ? 0 : keys.sizeBytes());
+      return jsonBytes + (keys == null ? 0 : keys.sizeBytes()) + (timestamps == null ? 0 : timestamps.sizeBytes());
     }
 
     /** The collected headers and keys; the builder must not be used afterward. */
     public Headers build() {
-      return sizeBytes() == 0
+      int sizeBytes = sizeBytes();
+      return sizeBytes == 0
           ? NONE
           : new Headers(
-              jsonByOffset, keys == null ? PartitionKeys.NONE : keys.build(), sizeBytes());
+              jsonByOffset, keys == null ? PartitionKeys.NONE : keys.build(), timestamps == null ? Timestamps.NONE : timestamps.build(), sizeBytes);
     }
   }
 

@@ -88,6 +88,14 @@ public record MessageBatch(
     return MessageFrame.timestampNanos(bytes, from) / 1_000_000;
   }
 
+  /**
+   * The timestamp that consumers receive with the message whose frame is at {@code position}, in
+   * nanoseconds since the epoch; see {@link Timestamps}.
+   */
+  public long deliveredNanos(long offset, int position) {
+    return metadata.headers().timestamps().of(offset, MessageFrame.timestampNanos(bytes, position));
+  }
+
   /** The offset after the last message. */
   public long endOffset() {
     return baseOffset + count;

@@ -72,6 +72,11 @@ public final class MessageFrame {
     MessageId.encode(id, frames, at + ID_AT);
   }
 
+  /** Replaces the timestamp of the frame at {@code at}, which must be a copy. */
+  static void restamp(byte[] frames, int at, long timestampNanos) {
+    LONG.set(frames, at + TIMESTAMP_AT, timestampNanos);
+  }
+
   /** The position of the next frame. */
   public static int next(byte[] frames, int at) {
     return at + 4 + (int) INT.get(frames, at);

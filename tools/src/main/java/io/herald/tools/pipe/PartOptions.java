@@ -13,6 +13,12 @@ import picocli.CommandLine;
 public final class PartOptions {
   private PartOptions() {}
 
+  /** A component that an NSQ tool also uses, but with fewer options. */
+  public interface Extended {
+    /** The options that it has only as part of a pipe, as a picocli mixin. */
+    Object pipeOptions();
+  }
+
   /**
    * Wraps a component in a picocli command line. Durations and regular expressions use Go syntax,
    * as in the NSQ utilities.
@@ -21,6 +27,9 @@ public final class PartOptions {
     CommandLine line = new CommandLine(part);
     if (part instanceof ServerOptions.User user) {
       user.server().ifPresent(server -> line.addMixin(ServerOptions.MIXIN, server));
+    }
+    if (part instanceof Extended extended) {
+      line.addMixin("pipe", extended.pipeOptions());
     }
     return line.registerConverter(Duration.class, GoDuration::parse)
         .registerConverter(

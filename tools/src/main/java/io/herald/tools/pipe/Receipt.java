@@ -3,11 +3,16 @@ package io.herald.tools.pipe;
 import java.time.Duration;
 
 /**
- * Reports the outcome of an item to its input. One method is called for each item, on any thread.
+ * Reports the outcome of an item to its input. Each item has one outcome, reported on any thread.
  */
 public interface Receipt {
   /** Ignores the outcome. */
   Receipt NONE = new Receipt() {};
+
+  /** Whether the item is a broker's message, whose timestamp is the time of its publish. */
+  default boolean isFromBroker() {
+    return false;
+  }
 
   /** The output has stored the item, or a step has dropped it. */
   default void stored() {}

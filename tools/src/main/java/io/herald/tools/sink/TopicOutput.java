@@ -1,7 +1,15 @@
 package io.herald.tools.sink;
 
+import static io.herald.client.ClientSettings.CLOSE_TIMEOUT;
+import static io.herald.client.ClientSettings.MAX_BATCH_BYTES;
+import static io.herald.client.ClientSettings.MAX_PENDING_BYTES;
+import static io.herald.client.ClientSettings.PUBLISH_TIMEOUT;
 import static io.herald.client.ClientSettings.USER_AGENT;
 
+
+import java.time.Duration;
+import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.source.CompressionOption;
 import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
@@ -23,9 +31,40 @@ import picocli.CommandLine.Parameters;
 
 /** Publishes to another cluster, or to other topics of the same one. */
 @Command(name = "topic", description = "Publish messages to other brokers or topics.")
-public final class TopicOutput implements Output, ServerOptions.User {
-  /** Batches are pipelined while earlier ones await their OK, unless they share a key. */
-  private static final int BATCHES = 4;
+public final class TopicOutput implements Output, ServerOptions.User, PartOptions.Extended {
+  /**
+   * Batches are pipelined while earlier ones await their OK, unless they share a key. They are few
+   * and large, because those that share a key take a round trip each.
+   */
+  private static final int BATCHES = 8;
+
+  private static final int BATCH_MESSAGES = 16_384;
+
+  /** The broker can store a command of this size while the next ones are still arriving. */
+  private static final int COMMAND_BYTES = 256 << 10;
+
+  /**
+   * The producer resends a command with its deduplication key, whereas a retry by the pipe would
+   * get a new one. So the producer holds its messages as long as it can. The input bounds their
+   * memory.
+   */
+  private static final ClientSettings SETTINGS =
+      ClientSettings.DEFAULTS
+          .with(PUBLISH_TIMEOUT, Duration.ofHours(24))
+          .with(CLOSE_TIMEOUT, Duration.ZERO)
+          .with(MAX_PENDING_BYTES, Integer.MAX_VALUE)
+          .with(MAX_BATCH_BYTES, COMMAND_BYTES);
+
+  private static final class PipeOptions {
+    @Mixin private final CompressionOption compression = new CompressionOption();
+
+    @Option(
+        names = "--new-timestamps",
+        description =
+            "Let the destination assign the timestamps. By default, messages from a topic keep"
+                + " theirs if the destination is Herald.")
+    private boolean hasNewTimestamps;
+  }
 
   @Mixin private final BrokerOptions to;
 
@@ -38,9 +77,9 @@ public final class TopicOutput implements Output, ServerOptions.User {
   @Option(
       names = "--idempotent",
       description = {
-        "Deduplicate messages, so each is stored once even if the pipe is"
-            + " interrupted and restarted.",
-        "Requires Herald as the destination, and is somewhat slower."
+        "Give each message a deduplication key, so it is stored once even if the pipe or the"
+            + " source crashes. A broken connection causes no duplicates even without this.",
+        "Requires Herald as the destination, and is slower."
       })
   private boolean once;
 
@@ -50,8 +89,9 @@ public final class TopicOutput implements Output, ServerOptions.User {
       description = BrokerOptions.SETTING_HELP)
   private final List<String> options;
 
+  private final PipeOptions pipeOptions = new PipeOptions();
   private final String userAgent;
-  private Producer producer; // null until opened
+  private volatile Producer producer; // null until opened
 
   public TopicOutput() {
     this("pipe", BrokerOptions.of(new ServerOptions()), null, new ArrayList<>());
@@ -74,6 +114,16 @@ public final class TopicOutput implements Output, ServerOptions.User {
   }
 
   @Override
+  public Object pipeOptions() {
+    return pipeOptions;
+  }
+
+  /** Like the original, nsq_to_nsq neither compresses nor keeps timestamps. */
+  private boolean isPipe() {
+    return to.server().isPresent();
+  }
+
+  @Override
   public void check() {
     to.check();
   }
@@ -81,9 +131,16 @@ public final class TopicOutput implements Output, ServerOptions.User {
   @Override
   public void open() {
     check();
-    producer =
-        to.producer(to.connect(ClientSettings.DEFAULTS.with(USER_AGENT, userAgent), options))
-            .start();
+    ClientSettings defaults = SETTINGS.with(USER_AGENT, userAgent);
+    if (isPipe()) {
+      defaults = pipeOptions.compression.applyTo(defaults, options);
+    }
+    producer = to.producer(to.connect(defaults, options)).start();
+  }
+
+  @Override
+  public int batchMax() {
+    return BATCH_MESSAGES;
   }
 
   @Override
@@ -95,6 +152,7 @@ public final class TopicOutput implements Output, ServerOptions.User {
   public CompletionStage<List<Failure>> write(List<Item> items) {
     List<CompletableFuture<?>> answers =
         items.stream().<CompletableFuture<?>>map(this::send).toList();
+    producer.sendQueued();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .thenApply(done -> List.<Failure>of())
         .exceptionallyCompose(failure -> refusals(items, answers));
@@ -102,11 +160,16 @@ public final class TopicOutput implements Output, ServerOptions.User {
 
   private CompletableFuture<?> send(Item item) {
     try {
-      Publication plain =
-          Publication.of(topic == null ? item.topic() : topic, item.body())
-              .withPartitionKey(item.key())
-              .withHeaders(item.headers());
-      return producer.send(once ? plain.withDedupKey(item.topic() + ":" + item.id()) : plain);
+      boolean keepsTime = isPipe() && !pipeOptions.hasNewTimestamps && item.receipt().isFromBroker();
+      return producer.send(
+          new Publication(
+              topic == null ? item.topic() : topic,
+              item.body(),
+              Duration.ZERO,
+              item.key(),
+              once ? item.topic() + ":" + item.id() : "",
+              item.headers(),
+              keepsTime ? Math.max(0, item.timestampNanos()) : 0));
     } catch (IllegalArgumentException e) { // such as an empty message
       return CompletableFuture.failedFuture(e);
     }
@@ -133,6 +196,11 @@ public final class TopicOutput implements Output, ServerOptions.User {
   @Override
   public String toString() {
     return "topics at " + String.join(", ", to.brokers()) + String.join(", ", to.lookups());
+  }
+
+  @Override
+  public void abandon() {
+    close();
   }
 
   @Override

@@ -1,10 +1,13 @@
 package io.herald.tools.source;
 
 import static io.herald.client.ClientSettings.LOOKUPD_POLL_TIMEOUT;
+import static io.herald.client.ClientSettings.MAX_BUFFERED_BYTES;
 import static io.herald.client.ClientSettings.MAX_IN_FLIGHT;
 import static io.herald.client.ClientSettings.USER_AGENT;
 import static io.herald.tools.pipe.PartOptions.require;
 
+import java.util.function.Function;
+import io.herald.tools.pipe.PartOptions;
 import com.google.re2j.Pattern;
 import io.herald.client.BatchHandler;
 import io.herald.client.ClientSettings;
@@ -44,8 +47,30 @@ import picocli.CommandLine.Parameters;
  * rejects permanently goes to the channel's dead-letter topic.
  */
 @Command(name = "topic", description = "Consume messages of one or more topics.")
-public final class TopicInput implements Input, ServerOptions.User {
+public final class TopicInput implements Input, ServerOptions.User, PartOptions.Extended {
   private static final Logger LOG = LoggerFactory.getLogger(TopicInput.class);
+
+  /**
+   * Enough for 300,000 messages/s at a round trip of 200 ms, and fewer than the deduplication keys
+   * that a partition keeps by default.
+   */
+  private static final int PIPE_IN_FLIGHT = 65_536;
+
+  /** What may arrive while the window is full, before the pipe stops reading from the socket. */
+  private static final int BUFFERED_BYTES = 1 << 20;
+
+  private static final class PipeOptions {
+    @Mixin private final CompressionOption compression = new CompressionOption();
+
+    @Option(
+        names = "--max-in-flight-bytes",
+        paramLabel = "BYTES",
+        description =
+            "Memory for the messages in flight, for all topics together. Each counts its size plus "
+                + TopicWindow.OVERHEAD_BYTES
+                + " bytes (default: ${DEFAULT-VALUE}).")
+    private long bytesMax = 32 << 20;
+  }
 
   @Mixin private final BrokerOptions from;
 
@@ -90,6 +115,7 @@ public final class TopicInput implements Input, ServerOptions.User {
 
   @Mixin private LineOptions.RankOption rank;
 
+  private final PipeOptions pipeOptions = new PipeOptions();
   private final String userAgent;
   private final Map<String, Consumer> consumers = new HashMap<>(); // guarded by this
   private final CountDownLatch closed = new CountDownLatch(1);
@@ -110,17 +136,13 @@ public final class TopicInput implements Input, ServerOptions.User {
   /** Creates the input of a pipe, which also accepts {@code --server}. */
   public TopicInput() {
     this("pipe", "pipe", BrokerOptions.of(new ServerOptions()));
+    maxInFlight = PIPE_IN_FLIGHT;
   }
 
   private TopicInput(String tool, String channel, BrokerOptions from) {
     this.from = from;
     this.channel = channel;
     this.userAgent = tool;
-  }
-
-  public TopicInput maxInFlight(int messages) {
-    maxInFlight = messages;
-    return this;
   }
 
   public Set<String> topics() {
@@ -134,6 +156,16 @@ public final class TopicInput implements Input, ServerOptions.User {
     return from.server();
   }
 
+  @Override
+  public Object pipeOptions() {
+    return pipeOptions;
+  }
+
+  /** The NSQ tools keep a fixed ready count and do not compress, like the originals. */
+  private boolean isPipe() {
+    return from.server().isPresent();
+  }
+
   public void lookupTimeout(Duration limit) {
     lookupTimeout = limit;
   }
@@ -145,24 +177,39 @@ public final class TopicInput implements Input, ServerOptions.User {
 
   @Override
   public void start(Feed feed) {
-    start(messages -> offer(messages, feed));
+    TopicWindow window = isPipe() ? new TopicWindow(pipeOptions.bytesMax) : TopicWindow.fixed();
+    TopicFeeder.Shared shared =
+        new TopicFeeder.Shared(
+            new Deliveries(), items -> feed.offer(rank.value(), items), this::deadLetter);
+    consumeAll(
+        builder -> {
+          TopicWindow.Share share = window.share(settings.value(MAX_IN_FLIGHT), System.nanoTime());
+          return new TopicFeeder(shared, share).start(builder);
+        });
   }
 
   /** Consumes without a pipe; {@code handler} is called on one thread per topic. */
   public void start(BatchHandler handler) {
+    consumeAll(builder -> builder.startBatches(handler));
+  }
+
+  private void consumeAll(Function<Consumer.Builder, Consumer> starter) {
     check();
     ClientSettings defaults =
         ClientSettings.DEFAULTS
             .with(MAX_IN_FLIGHT, maxInFlight)
             .with(LOOKUPD_POLL_TIMEOUT, lookupTimeout)
             .with(USER_AGENT, userAgent);
+    if (isPipe()) {
+      defaults = pipeOptions.compression.applyTo(defaults, consumerOptions).with(MAX_BUFFERED_BYTES, BUFFERED_BYTES);
+    }
     settings =
         pattern == null
             ? from.connect(defaults, consumerOptions)
             : from.connectToLookups(defaults, consumerOptions);
-    topics().forEach(topic -> consume(topic, handler));
+    topics().forEach(topic -> consume(topic, starter));
     if (pattern != null) {
-      Thread thread = new Thread(() -> discover(handler), "herald-topics");
+      Thread thread = new Thread(() -> discover(starter), "herald-topics");
       thread.setDaemon(true);
       thread.start();
     }
@@ -178,89 +225,34 @@ public final class TopicInput implements Input, ServerOptions.User {
     for (String topic : topics()) {
       require(TopicName.isValid(topic), "--topic " + topic + " is invalid");
     }
+    require(pipeOptions.bytesMax > 0, "--max-in-flight-bytes must be positive");
     require(ChannelName.isValid(channel), "--channel " + channel + " is invalid");
   }
 
-  private synchronized void consume(String topic, BatchHandler handler) {
+  private synchronized void consume(String topic, Function<Consumer.Builder, Consumer> starter) {
     if (closed.getCount() > 0 && !consumers.containsKey(topic)) {
-      consumers.put(topic, from.consumer(topic, channel, settings).startBatches(handler));
+      consumers.put(topic, starter.apply(from.consumer(topic, channel, settings)));
     }
   }
 
-  private void offer(List<Message> messages, Feed feed) {
-    List<Item> items = new ArrayList<>(messages.size());
-    for (Message message : messages) {
-      message.finishLater();
-      items.add(
-          new Item(
-                  message.topic(),
-                  id(message),
-                  message.timestampNanos(),
-                  message.attempts(),
-                  message.headers(),
-                  message.body(),
-                  new Held(message))
-              .withKey(key(message)));
+  private void deadLetter(Message message, String reason) {
+    rejected.increment();
+    if (warnings.isDue()) {
+      LOG.warn(
+          "dead-lettering message {} of topic {}: {} ({} so far)",
+          message.id(),
+          message.topic(),
+          reason,
+          rejected.sum());
     }
-    feed.offer(rank.value(), items);
+    message.deadLetter(reason);
   }
 
-  /**
-   * An ordered topic orders messages without a key by their partition. Only a key can take that
-   * order to another topic or to Kafka, so they get one that names the partition.
-   */
-  private static String key(Message message) {
-    OptionalInt partition = message.orderedPartition();
-    return message.partitionKey().isEmpty() && partition.isPresent()
-        ? "partition-" + partition.getAsInt()
-        : message.partitionKey();
-  }
-
-  /**
-   * Builds a unique ID, because messages from different topics or brokers may have the same NSQ ID.
-   */
-  private static String id(Message message) {
-    return message.id() + "-" + Long.toString(message.timestampNanos(), Character.MAX_RADIX);
-  }
-
-  private final class Held implements Receipt {
-    private final Message message;
-
-    Held(Message message) {
-      this.message = message;
-    }
-
-    @Override
-    public void stored() {
-      message.finish();
-    }
-
-    @Override
-    public boolean retry(Duration delay) {
-      message.requeueWithoutBackoff(delay);
-      return true;
-    }
-
-    @Override
-    public void rejected(String reason) {
-      rejected.increment();
-      if (warnings.isDue()) {
-        LOG.warn(
-            "dead-lettering message {} of topic {}: {} ({} so far)",
-            message.id(),
-            message.topic(),
-            reason,
-            rejected.sum());
-      }
-      message.deadLetter(reason);
-    }
-  }
-
-  private void discover(BatchHandler handler) {
+  private void discover(Function<Consumer.Builder, Consumer> starter) {
     try {
       do {
         for (Lookup lookup : from.asked(settings)) {
-          find(lookup, handler);
+          find(lookup, starter);
         }
       } while (!closed.await(refresh.toNanos(), TimeUnit.NANOSECONDS));
     } catch (InterruptedException e) {
@@ -268,11 +260,11 @@ public final class TopicInput implements Input, ServerOptions.User {
     }
   }
 
-  private void find(Lookup lookup, BatchHandler handler) {
+  private void find(Lookup lookup, Function<Consumer.Builder, Consumer> starter) {
     try {
       for (String topic : lookup.topics()) {
         if (pattern.matcher(topic).find()) {
-          consume(topic, handler);
+          consume(topic, starter);
         }
       }
     } catch (IOException e) {

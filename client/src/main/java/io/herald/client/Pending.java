@@ -1,0 +1,70 @@
+package io.herald.client;
+
+import io.herald.protocol.message.Headers;
+import java.util.concurrent.CompletableFuture;
+
+/** An unconfirmed message of a {@link Producer}, and the future that its sender holds. */
+final class Pending extends CompletableFuture<Producer.PublishResult> {
+  /** The approximate memory overhead per message, excluding the body. */
+  private static final int OVERHEAD_BYTES = 100;
+
+  record TopicKey(String topic, String partitionKey) {}
+
+  final Publication publication;
+  final long deadline;
+  final boolean isAwaited; // the sender is blocked on it, and the future is not shared
+  final TopicKey key; // null without a partition key
+  Producer.Broker broker; // null while stranded; guarded by the producer's lock
+  private final byte[] headers; // as JSON; empty = none
+
+  Pending(Publication publication, long deadline, boolean isAwaited) {
+    this.publication = publication;
+    this.deadline = deadline;
+    this.isAwaited = isAwaited;
+    this.headers = Headers.encode(publication.headers());
+    this.key =
+        publication.partitionKey().isEmpty()
+            ? null
+            : new TopicKey(publication.topic(), publication.partitionKey());
+  }
+
+  int bytes() {
+    return publication.body().length + headers.length + OVERHEAD_BYTES;
+  }
+
+  boolean hasHeaders() {
+    return headers.length > 0;
+  }
+
+  boolean hasTimestamp() {
+    return publication.timestampNanos() > 0;
+  }
+
+  int writtenBytes(boolean isExtended) {
+    int body = publication.body().length;
+    return isExtended ? Short.BYTES + headers.length + body : body;
+  }
+
+  /** Writes the body. In an extended command, the headers and their length come first. */
+  void write(CommandBuffer out, boolean isExtended) {
+    out.int32(writtenBytes(isExtended));
+    if (isExtended) {
+      out.int16(headers.length);
+      out.bytes(headers);
+    }
+    out.bytes(publication.body());
+  }
+
+  /** Whether it must be sent in a separate command. */
+  boolean isAlone() {
+    return !publication.delay().isZero() || !publication.dedupKey().isEmpty();
+  }
+
+  /** Whether the two messages can be sent in one command. */
+  boolean goesWith(Pending other) {
+    return !isAlone()
+        && !other.isAlone()
+        && hasTimestamp() == other.hasTimestamp()
+        && publication.partitionKey().equals(other.publication.partitionKey());
+  }
+}
