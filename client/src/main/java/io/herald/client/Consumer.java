@@ -110,7 +110,7 @@ public final class Consumer implements AutoCloseable {
     this.batchHandler = batchHandler;
     this.deadLetters = new DeadLetters(settings);
     this.tracing = builder.isStream ? new Tracing() : Tracing.of(settings);
-    this.maxInFlight = settings.value(MAX_IN_FLIGHT);
+    this.maxInFlight = Math.min(builder.startsWith, settings.value(MAX_IN_FLIGHT));
     this.readyCounts =
         new ReadyCounts(settings.nanos(LOW_RDY_IDLE_TIMEOUT), settings.nanos(LOW_RDY_TIMEOUT));
     boolean isRandom = settings.value(BACKOFF_STRATEGY).equals("full_jitter");
@@ -158,6 +158,7 @@ public final class Consumer implements AutoCloseable {
     private ClientSettings settings = ClientSettings.DEFAULTS;
     private ClientListener listener = ClientListener.NONE;
     private boolean isStream;
+    private int startsWith = Integer.MAX_VALUE;
 
     private Builder(String topic, String channel) {
       this.topic = topic;
@@ -183,6 +184,15 @@ public final class Consumer implements AutoCloseable {
     /** Uses these settings instead of the defaults. */
     public Builder settings(ClientSettings changed) {
       settings = changed;
+      return this;
+    }
+
+    /**
+     * Starts with a lower limit than {@code max_in_flight}, until {@link Consumer#maxInFlight}
+     * raises it.
+     */
+    public Builder initialMaxInFlight(int count) {
+      startsWith = count;
       return this;
     }
 

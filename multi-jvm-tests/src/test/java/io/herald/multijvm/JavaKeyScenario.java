@@ -4,6 +4,7 @@ import static io.herald.client.ClientSettings.DEFAULTS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.protocol.message.MessageId;
 import io.herald.client.Consumer;
 import io.herald.client.Message;
 import io.herald.client.Producer;
@@ -22,7 +23,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Partition keys in the Java client. */
+/** Partition keys and timestamps in the Java client. */
 abstract class JavaKeyScenario extends ClientScenario {
   @Test
   void consumersAndReadersGetTheKeyBesideTheHeaders() throws Exception {
@@ -55,6 +56,48 @@ abstract class JavaKeyScenario extends ClientScenario {
     assertThat(broker.http().get("/message/read?topic=" + topic).text())
         .as("without keys=true")
         .doesNotContain("José");
+  }
+
+  /** The supplied timestamps are from 2001, so the messages would expire if the broker used them. */
+  @Test
+  void suppliedTimestampsReachConsumersAndReadersButExpireNothing() throws Exception {
+    TopicDeclaration.of(topic)
+        .withChannel("c", Map.of("ttl", "1h"))
+        .apply(DEFAULTS, address(broker.process().lookupHttp()));
+    long old = 1_000_000_000_000_000_000L;
+    int count = 1_000; // more runs than fit in one command
+    try (Producer producer = Producer.to(tcp())) {
+      for (int n = 0; n < count; n++) {
+        var unused = producer.send(message("" + n).withPartitionKey("k").withTimestampNanos(old - 7L * n));
+      }
+      producer.publish(message("new").withPartitionKey("k"));
+    }
+    List<Message> received = new CopyOnWriteArrayList<>();
+    try (Consumer consumer =
+        Consumer.of(topic, "c")
+            .brokers(tcp())
+            .settings(DEFAULTS.with("max_in_flight", "3000"))
+            .start(
+                message -> {
+                  received.add(message);
+                  if (message.text().equals("5") && message.attempts() == 1) {
+                    message.requeueWithoutBackoff(Duration.ZERO);
+                  }
+                })) {
+      Await.until("all are finished", consumer::stats, stats -> stats.finished() > count);
+    }
+    for (Message each : received) {
+      if (each.text().equals("new")) {
+        assertThat(each.timestampNanos()).isGreaterThan(old);
+      } else {
+        assertThat(each.timestampNanos()).isEqualTo(old - 7 * Long.parseLong(each.text()));
+      }
+    }
+    TopicReader reader = new TopicReader(address(broker.process().http()), topic, DEFAULTS);
+    int index = MessageId.partition(Long.parseLong(received.get(0).id(), 16));
+    TopicReader.Partition partition = reader.partitions().get(index);
+    TopicReader.Cursor cursor = reader.read(index, partition.firstOffset() + 1, partition.endOffset());
+    assertThat(cursor.next().orElseThrow().timestampNanos()).isEqualTo(old - 7);
   }
 
   @Test

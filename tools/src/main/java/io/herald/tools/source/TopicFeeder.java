@@ -42,8 +42,7 @@ final class TopicFeeder implements BatchHandler {
 
   /** Starts consuming. The consumer's {@code max_in_flight} is the most that it will be given. */
   Consumer start(Consumer.Builder builder) {
-    Consumer started = builder.startBatches(this);
-    started.maxInFlight(readyCount);
+    Consumer started = builder.initialMaxInFlight(readyCount).startBatches(this);
     consumer.complete(started);
     return started;
   }

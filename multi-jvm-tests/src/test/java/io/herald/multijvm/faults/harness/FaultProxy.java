@@ -1,5 +1,7 @@
 package io.herald.multijvm.faults.harness;
 
+import java.time.Duration;
+import java.util.concurrent.atomic.LongAdder;
 import io.herald.testkit.Await;
 import java.io.Closeable;
 import java.io.IOException;
@@ -23,6 +25,9 @@ public final class FaultProxy implements Closeable {
   private static final int CONNECT_LIMIT_MILLIS = 5000;
 
   private final InetSocketAddress target;
+  private final Duration latency;
+  private final LongAdder bytesToServer = new LongAdder();
+  private final LongAdder bytesToClients = new LongAdder();
   private final ServerSocket listener;
   private final Thread acceptor;
   private final Set<ProxiedConnection> connections = ConcurrentHashMap.newKeySet();
@@ -36,12 +41,40 @@ public final class FaultProxy implements Closeable {
 
   /** Listens on the given address. */
   public FaultProxy(InetSocketAddress address, InetSocketAddress target) throws IOException {
+    this(address, target, Duration.ZERO);
+  }
+
+  private FaultProxy(InetSocketAddress address, InetSocketAddress target, Duration latency) throws IOException {
+    this.latency = latency;
     this.target = target;
     this.listener = new ServerSocket();
     listener.bind(address, BACKLOG);
     this.acceptor = new Thread(this::accept, "proxy-" + listener.getLocalPort());
     acceptor.setDaemon(true);
     acceptor.start();
+  }
+
+  /** A long link on a free loopback port, which has this latency in each direction. */
+  public static FaultProxy withLatency(InetSocketAddress target, Duration latency) throws IOException {
+    return new FaultProxy(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), target, latency);
+  }
+
+  Duration latency() {
+    return latency;
+  }
+
+  /** The bytes passed on so far. */
+  public long bytesToServer() {
+    return bytesToServer.sum();
+  }
+
+  /** The bytes passed on so far. */
+  public long bytesToClients() {
+    return bytesToClients.sum();
+  }
+
+  void count(boolean isToServer, int bytes) {
+    (isToServer ? bytesToServer : bytesToClients).add(bytes);
   }
 
   public InetSocketAddress address() {

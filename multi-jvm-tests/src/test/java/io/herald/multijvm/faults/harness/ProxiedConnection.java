@@ -57,11 +57,13 @@ final class ProxiedConnection {
   private void run(Socket from, Socket to, Predicate<ProxyRules> isOpen) {
     Random random = new Random();
     byte[] buffer = new byte[BUFFER_BYTES];
-    try {
-      InputStream in = from.getInputStream();
+    try (DelayedInput delayed =
+        proxy.latency().isZero() ? null : new DelayedInput(from.getInputStream(), proxy.latency())) {
+      InputStream in = delayed == null ? from.getInputStream() : delayed;
       OutputStream out = to.getOutputStream();
       for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
         awaitOpen(isOpen);
+        proxy.count(to.equals(server), count);
         pass(buffer, count, out, random);
       }
       awaitOpen(isOpen);
