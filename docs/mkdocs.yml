@@ -58,6 +58,7 @@ nav:
       - docs/guide/pipe-inputs.md
       - docs/guide/pipe-steps.md
       - docs/guide/pipe-outputs.md
+      - docs/guide/between-sites.md
       - docs/guide/log-shippers.md
       - docs/guide/flume.md
       - docs/guide/spark.md

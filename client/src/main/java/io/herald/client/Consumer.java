@@ -2,8 +2,6 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
-import java.util.HashSet;
-import java.util.concurrent.atomic.AtomicLong;
 import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.name.ChannelName;
@@ -14,10 +12,10 @@ import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,6 +26,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -706,7 +705,8 @@ public final class Consumer implements AutoCloseable {
 
   private void handle() {
     List<Message> taken = new ArrayList<>();
-    boolean isShared = batchHandler == null && executor.isEmpty() && settings.value(HANDLER_THREADS) > 1;
+    boolean isShared =
+        batchHandler == null && executor.isEmpty() && settings.value(HANDLER_THREADS) > 1;
     while (waiting.take(taken, isShared)) {
       try {
         handleAll(taken);

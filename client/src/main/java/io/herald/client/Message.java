@@ -246,7 +246,10 @@ public final class Message {
     return session.address();
   }
 
-  /** Identifies the connection that delivered it. A consumer's later connections have higher numbers. */
+  /**
+   * Identifies the connection that delivered it. A consumer's later connections have higher
+   * numbers.
+   */
   public long connectionNumber() {
     return session.number();
   }

@@ -7,7 +7,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.PartitionUnavailable;
 import io.herald.protocol.message.DedupKey;
-import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.Printable;

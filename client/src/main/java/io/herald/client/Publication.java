@@ -24,8 +24,8 @@ import java.util.Objects;
  * @param dedupKey the deduplication key. Herald stores only the first message with a given key. If
  *     empty, only this producer's retries are deduplicated
  * @param headers key-value pairs sent with the body; not sent to nsqd
- * @param timestampNanos the timestamp that consumers receive, in nanoseconds since the Unix epoch; 0
- *     = the time at which the broker stores the message
+ * @param timestampNanos the timestamp that consumers receive, in nanoseconds since the Unix epoch;
+ *     0 = the time at which the broker stores the message
  */
 @SuppressWarnings("ArrayRecordComponent") // publications are never compared
 public record Publication(

@@ -4,13 +4,13 @@ import static io.herald.client.ClientSettings.DEFAULTS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.protocol.message.MessageId;
 import io.herald.client.Consumer;
 import io.herald.client.Message;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
 import io.herald.client.TopicDeclaration;
 import io.herald.client.TopicReader;
+import io.herald.protocol.message.MessageId;
 import io.herald.testkit.Await;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -58,17 +58,21 @@ abstract class JavaKeyScenario extends ClientScenario {
         .doesNotContain("José");
   }
 
-  /** The supplied timestamps are from 2001, so the messages would expire if the broker used them. */
+  /**
+   * The supplied timestamps are from 2001, so the messages would expire if the broker used them.
+   */
   @Test
   void suppliedTimestampsReachConsumersAndReadersButExpireNothing() throws Exception {
     TopicDeclaration.of(topic)
-        .withChannel("c", Map.of("ttl", "1h"))
+        .with("ttl", "1h")
+        .withChannel("c")
         .apply(DEFAULTS, address(broker.process().lookupHttp()));
     long old = 1_000_000_000_000_000_000L;
     int count = 1_000; // more runs than fit in one command
     try (Producer producer = Producer.to(tcp())) {
       for (int n = 0; n < count; n++) {
-        var unused = producer.send(message("" + n).withPartitionKey("k").withTimestampNanos(old - 7L * n));
+        var unused =
+            producer.send(message("" + n).withPartitionKey("k").withTimestampNanos(old - 7L * n));
       }
       producer.publish(message("new").withPartitionKey("k"));
     }
@@ -96,7 +100,8 @@ abstract class JavaKeyScenario extends ClientScenario {
     TopicReader reader = new TopicReader(address(broker.process().http()), topic, DEFAULTS);
     int index = MessageId.partition(Long.parseLong(received.get(0).id(), 16));
     TopicReader.Partition partition = reader.partitions().get(index);
-    TopicReader.Cursor cursor = reader.read(index, partition.firstOffset() + 1, partition.endOffset());
+    TopicReader.Cursor cursor =
+        reader.read(index, partition.firstOffset() + 1, partition.endOffset());
     assertThat(cursor.next().orElseThrow().timestampNanos()).isEqualTo(old - 7);
   }
 

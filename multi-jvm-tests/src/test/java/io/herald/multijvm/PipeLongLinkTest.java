@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.client.Consumer;
+import io.herald.client.TopicDeclaration;
 import io.herald.multijvm.faults.harness.FaultProxy;
 import io.herald.multijvm.faults.harness.ProxyRules;
 import io.herald.testkit.Await;
@@ -21,6 +22,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A pipe between two topics, with a round trip of 80 ms to each. */
 @Tag("long")
@@ -116,6 +119,20 @@ class PipeLongLinkTest {
     destination.heal();
     awaitAllFinished();
     assertThat(copies()).isEqualTo(published);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"wait", "refuse"})
+  void aPublishLimitAtTheDestinationOnlySlowsThePipe(String whenLimited) throws Exception {
+    TopicDeclaration.of(to)
+        .with("publish-rate", 2_000)
+        .with("when-limited", whenLimited)
+        .apply(DEFAULTS, "127.0.0.1:" + BROKER.process().lookupHttp().getPort());
+    publish(8_000);
+    start(List.of("--compression=deflate"), List.of("--compression=deflate"));
+    awaitAllFinished();
+    assertThat(copies()).isEqualTo(published);
+    assertThat(BROKER.http().channelStats(from, "pipe").path("requeue_count").asInt()).isZero();
   }
 
   /** Whether that many are in flight. A backlog is kept, since only arrivals raise the limit. */

@@ -57,11 +57,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
   private static final Set<String> SEPARATORS = Set.of("from", "then", "to");
 
   static final List<Supplier<Input>> INPUTS =
-      List.of(
-          TopicInput::new,
-          FilesInput::new,
-          StdinInput::new,
-          SyslogInput::new);
+      List.of(TopicInput::new, FilesInput::new, StdinInput::new, SyslogInput::new);
 
   static final List<Supplier<Step>> STEPS =
       List.of(

@@ -82,7 +82,9 @@ public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
       }
       Headers headers = batch.metadata().headers();
       FrameSlice slice =
-          head(batch).withTimestamps(batch.baseOffset(), headers).withHeaders(batch.baseOffset(), headers, layout);
+          head(batch)
+              .withTimestamps(batch.baseOffset(), headers)
+              .withHeaders(batch.baseOffset(), headers, layout);
       slices.add(slice);
       bytes += slice.sizeBytes();
       next = batch.baseOffset() + slice.count();

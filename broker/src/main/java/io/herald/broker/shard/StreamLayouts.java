@@ -1,6 +1,5 @@
 package io.herald.broker.shard;
 
-import io.herald.protocol.message.Timestamps;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
@@ -17,6 +16,7 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PartitionKeys;
 import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
 import java.util.List;
@@ -152,7 +152,8 @@ final class StreamLayouts {
     Timestamps timestamps = metadata.headers().timestamps();
     out.unsigned(
         (metadata.key().isPresent() ? HAS_DEDUP_KEY : 0)
-            | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS) | (timestamps.isEmpty() ? 0 : HAS_TIMESTAMPS));
+            | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS)
+            | (timestamps.isEmpty() ? 0 : HAS_TIMESTAMPS));
     metadata.key().ifPresent(key -> write(key, out));
     out.text(metadata.audience().map(ChannelName::value).orElse(""));
     out.unsigned(metadata.headers().jsonByOffset().size());
@@ -192,7 +193,11 @@ final class StreamLayouts {
         publisher,
         key,
         audience.isEmpty() ? Optional.empty() : Optional.of(new ChannelName(audience)),
-        headers(in, messages, (parts & HAS_PARTITION_KEYS) != 0).with((parts & HAS_TIMESTAMPS) != 0 ? PackedMessages.readTimestamps(in, 0, messages) : Timestamps.NONE));
+        headers(in, messages, (parts & HAS_PARTITION_KEYS) != 0)
+            .with(
+                (parts & HAS_TIMESTAMPS) != 0
+                    ? PackedMessages.readTimestamps(in, 0, messages)
+                    : Timestamps.NONE));
   }
 
   private static Headers headers(WireReader in, int messages, boolean hasKeys) {

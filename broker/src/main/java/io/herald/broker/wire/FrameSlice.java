@@ -39,7 +39,9 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
   /** The frames in the layout that a consumer requested; usually this slice itself. */
   public FrameSlice withHeaders(long firstOffset, Headers headers, Headers.Layout layout) {
     if (layout == Headers.Layout.NONE
-        || (layout == Headers.Layout.WITH_KEY && headers.jsonByOffset().isEmpty() && headers.keys().isEmpty())
+        || (layout == Headers.Layout.WITH_KEY
+            && headers.jsonByOffset().isEmpty()
+            && headers.keys().isEmpty())
         || (layout == Headers.Layout.IF_ANY && headers.jsonByOffset().isEmpty())) {
       return this;
     }

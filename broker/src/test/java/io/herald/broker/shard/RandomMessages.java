@@ -1,6 +1,5 @@
 package io.herald.broker.shard;
 
-import io.herald.protocol.message.Timestamps;
 import akka.actor.typed.ActorRef;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
@@ -28,6 +27,7 @@ import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.lang.reflect.Constructor;
@@ -236,7 +236,9 @@ final class RandomMessages {
     if (random.nextBoolean()) {
       timestamps.add(0, 1, random.nextLong(1, Long.MAX_VALUE));
     }
-    metadata = metadata.with(headers.withKey(random.nextBoolean() ? "" : "José", 1).with(timestamps.build()));
+    metadata =
+        metadata.with(
+            headers.withKey(random.nextBoolean() ? "" : "José", 1).with(timestamps.build()));
     return random.nextInt(3) == 0 ? metadata.to(new ChannelName("dead")) : metadata;
   }
 

@@ -30,7 +30,7 @@ import java.util.Optional;
  *
  * @param node the node that stores it; null unless several nodes were queried
  * @param id the ID, as clients print it
- * @param timestamp the publish time in nanoseconds since 1970, as clients receive it
+ * @param timestamp when the broker stored it, in nanoseconds since 1970
  * @param publishedBy the address that sent it, or {@value #UNKNOWN}
  * @param onlyFor the only channel that receives it; absent = all channels
  * @param scheduledFor the due time of a deferred message; otherwise absent

@@ -354,7 +354,9 @@ public record SegmentState(
           PartitionKeys keys =
               in.isAtEnd() ? PartitionKeys.NONE : PackedMessages.readKeys(in, baseOffset, messages);
           Headers all = new Headers(headers, keys);
-          return in.isAtEnd() ? all : all.with(PackedMessages.readTimestamps(in, baseOffset, messages));
+          return in.isAtEnd()
+              ? all
+              : all.with(PackedMessages.readTimestamps(in, baseOffset, messages));
         }
 
         private static void encode(BatchMetadata.Publishers publishers, VarintWriter out) {

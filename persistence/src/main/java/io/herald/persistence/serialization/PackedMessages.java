@@ -1,11 +1,11 @@
 package io.herald.persistence.serialization;
 
-import io.herald.protocol.message.Timestamps;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PartitionKeys;
+import io.herald.protocol.message.Timestamps;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 

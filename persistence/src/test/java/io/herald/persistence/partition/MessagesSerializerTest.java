@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.protocol.message.Timestamps;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.serialization.GoldenFile;
 import io.herald.protocol.message.DedupKey;
@@ -13,6 +12,7 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -21,17 +21,21 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What accompanies the bodies of some messages: their headers, partition keys and timestamps. A message's
- * headers are a JSON object, which is stored and delivered exactly as published. Most messages have
- * none of these. Offsets are partition offsets, or zero-based indexes until offsets have been assigned.
- * Immutable.
+ * What accompanies the bodies of some messages: their headers, partition keys and timestamps. A
+ * message's headers are a JSON object, which is stored and delivered exactly as published. Most
+ * messages have none of these. Offsets are partition offsets, or zero-based indexes until offsets
+ * have been assigned. Immutable.
  *
  * @param jsonByOffset the headers by offset, omitting messages that have none
  * @param keys the partition keys that the publishers specified
  * @param timestamps the timestamps that the publishers specified
  * @param sizeBytes approximate memory usage
  */
-public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys keys, Timestamps timestamps, int sizeBytes) {
+public record Headers(
+    NavigableMap<Long, String> jsonByOffset,
+    PartitionKeys keys,
+    Timestamps timestamps,
+    int sizeBytes) {
   public static final Headers NONE = new Headers(Collections.emptyNavigableMap());
 
   /** The form in which a consumer receives headers. */
@@ -136,14 +140,16 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
       return this;
     }
     PartitionKeys all = new PartitionKeys(List.of(new PartitionKeys.Run(0, count, key)));
-    return new Headers(jsonByOffset, all, timestamps, sizeBytes - keys.sizeBytes() + all.sizeBytes());
+    return new Headers(
+        jsonByOffset, all, timestamps, sizeBytes - keys.sizeBytes() + all.sizeBytes());
   }
 
   /** These headers and keys, with other timestamps. */
   public Headers with(Timestamps all) {
     return all.isEmpty() && timestamps.isEmpty()
         ? this
-        : new Headers(jsonByOffset, keys, all, sizeBytes - timestamps.sizeBytes() + all.sizeBytes());
+        : new Headers(
+            jsonByOffset, keys, all, sizeBytes - timestamps.sizeBytes() + all.sizeBytes());
   }
 
   /** Whether no message has headers, a partition key or its own timestamp. */
@@ -168,7 +174,8 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
     }
     Headers some =
         new Headers(
-            new TreeMap<>(jsonByOffset.subMap(from, true, to, false)), keys.within(from, to)).with(timestamps.within(from, to));
+                new TreeMap<>(jsonByOffset.subMap(from, true, to, false)), keys.within(from, to))
+            .with(timestamps.within(from, to));
     return some.isEmpty() ? NONE : some;
   }
 
@@ -207,7 +214,9 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
     }
 
     public int sizeBytes() {
-      return jsonBytes + (keys == null ? 0 : keys.sizeBytes()) + (timestamps == null ? 0 : timestamps.sizeBytes());
+      return jsonBytes
+          + (keys == null ? 0 : keys.sizeBytes())
+          + (timestamps == null ? 0 : timestamps.sizeBytes());
     }
 
     /** The collected headers and keys; the builder must not be used afterward. */
@@ -216,7 +225,10 @@ public record Headers(NavigableMap<Long, String> jsonByOffset, PartitionKeys key
       return sizeBytes == 0
           ? NONE
           : new Headers(
-              jsonByOffset, keys == null ? PartitionKeys.NONE : keys.build(), timestamps == null ? Timestamps.NONE : timestamps.build(), sizeBytes);
+              jsonByOffset,
+              keys == null ? PartitionKeys.NONE : keys.build(),
+              timestamps == null ? Timestamps.NONE : timestamps.build(),
+              sizeBytes);
     }
   }
 

@@ -5,20 +5,20 @@ import static io.herald.client.ClientSettings.MAX_BATCH_BYTES;
 import static io.herald.client.ClientSettings.MAX_PENDING_BYTES;
 import static io.herald.client.ClientSettings.PUBLISH_TIMEOUT;
 import static io.herald.client.ClientSettings.USER_AGENT;
+import static io.herald.client.ClientSettings.WRITE_TIMEOUT;
 
-
-import java.time.Duration;
-import io.herald.tools.pipe.PartOptions;
-import io.herald.tools.source.CompressionOption;
 import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
+import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.source.BrokerOptions;
+import io.herald.tools.source.CompressionOption;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -51,6 +51,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
   private static final ClientSettings SETTINGS =
       ClientSettings.DEFAULTS
           .with(PUBLISH_TIMEOUT, Duration.ofHours(24))
+          .with(WRITE_TIMEOUT, Duration.ofMinutes(5)) // a publish limit pauses the broker's reading
           .with(CLOSE_TIMEOUT, Duration.ZERO)
           .with(MAX_PENDING_BYTES, Integer.MAX_VALUE)
           .with(MAX_BATCH_BYTES, COMMAND_BYTES);
@@ -160,7 +161,8 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
 
   private CompletableFuture<?> send(Item item) {
     try {
-      boolean keepsTime = isPipe() && !pipeOptions.hasNewTimestamps && item.receipt().isFromBroker();
+      boolean keepsTime =
+          isPipe() && !pipeOptions.hasNewTimestamps && item.receipt().isFromBroker();
       return producer.send(
           new Publication(
               topic == null ? item.topic() : topic,

@@ -146,7 +146,9 @@ final class TopicFeeder implements BatchHandler {
     @Override
     public void rejected(String reason) {
       window.release(size);
-      shared.deliveries().giveBack(delivery, message -> shared.deadLetter().accept(message, reason));
+      shared
+          .deliveries()
+          .giveBack(delivery, message -> shared.deadLetter().accept(message, reason));
     }
   }
 }

@@ -6,8 +6,6 @@ import static io.herald.client.ClientSettings.MAX_IN_FLIGHT;
 import static io.herald.client.ClientSettings.USER_AGENT;
 import static io.herald.tools.pipe.PartOptions.require;
 
-import java.util.function.Function;
-import io.herald.tools.pipe.PartOptions;
 import com.google.re2j.Pattern;
 import io.herald.client.BatchHandler;
 import io.herald.client.ClientSettings;
@@ -18,9 +16,8 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
-import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.LogThrottle;
-import io.herald.tools.pipe.Receipt;
+import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
 import java.time.Duration;
@@ -30,11 +27,11 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
@@ -201,7 +198,11 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
             .with(LOOKUPD_POLL_TIMEOUT, lookupTimeout)
             .with(USER_AGENT, userAgent);
     if (isPipe()) {
-      defaults = pipeOptions.compression.applyTo(defaults, consumerOptions).with(MAX_BUFFERED_BYTES, BUFFERED_BYTES);
+      defaults =
+          pipeOptions
+              .compression
+              .applyTo(defaults, consumerOptions)
+              .with(MAX_BUFFERED_BYTES, BUFFERED_BYTES);
     }
     settings =
         pattern == null

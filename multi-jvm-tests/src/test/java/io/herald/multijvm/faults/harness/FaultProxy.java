@@ -1,7 +1,5 @@
 package io.herald.multijvm.faults.harness;
 
-import java.time.Duration;
-import java.util.concurrent.atomic.LongAdder;
 import io.herald.testkit.Await;
 import java.io.Closeable;
 import java.io.IOException;
@@ -9,8 +7,10 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
 
 /**
  * A TCP proxy that can delay, throttle, fragment, drop and reset traffic on all existing and future
@@ -44,7 +44,8 @@ public final class FaultProxy implements Closeable {
     this(address, target, Duration.ZERO);
   }
 
-  private FaultProxy(InetSocketAddress address, InetSocketAddress target, Duration latency) throws IOException {
+  private FaultProxy(InetSocketAddress address, InetSocketAddress target, Duration latency)
+      throws IOException {
     this.latency = latency;
     this.target = target;
     this.listener = new ServerSocket();
@@ -55,8 +56,10 @@ public final class FaultProxy implements Closeable {
   }
 
   /** A long link on a free loopback port, which has this latency in each direction. */
-  public static FaultProxy withLatency(InetSocketAddress target, Duration latency) throws IOException {
-    return new FaultProxy(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), target, latency);
+  public static FaultProxy withLatency(InetSocketAddress target, Duration latency)
+      throws IOException {
+    return new FaultProxy(
+        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), target, latency);
   }
 
   Duration latency() {

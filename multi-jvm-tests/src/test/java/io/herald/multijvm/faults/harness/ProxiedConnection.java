@@ -58,7 +58,9 @@ final class ProxiedConnection {
     Random random = new Random();
     byte[] buffer = new byte[BUFFER_BYTES];
     try (DelayedInput delayed =
-        proxy.latency().isZero() ? null : new DelayedInput(from.getInputStream(), proxy.latency())) {
+        proxy.latency().isZero()
+            ? null
+            : new DelayedInput(from.getInputStream(), proxy.latency())) {
       InputStream in = delayed == null ? from.getInputStream() : delayed;
       OutputStream out = to.getOutputStream();
       for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
