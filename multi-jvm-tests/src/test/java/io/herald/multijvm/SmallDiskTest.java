@@ -180,7 +180,12 @@ class SmallDiskTest {
   @Test
   void aCompressibleBacklogLargerThanTheDiskIsNotRejected() throws Exception {
     startAlone();
-    publishCompressible(1000);
+    byte[] body = compressible();
+    for (int n = 0; n < 1000; n++) {
+      HttpProbe.Response answer = http.post(PUB, body);
+      assertThat(answer.status()).as("publish %d: %s", n, answer.text()).isEqualTo(200);
+    }
+    awaitCompressed(1000);
     assertThat(http.get("/stats?format=json").json().at("/disk/early_deleted_bytes").asLong())
         .isZero();
     assertThat(node.loggedFailures()).isEmpty();
@@ -189,16 +194,20 @@ class SmallDiskTest {
   @Test
   void replicasCompressABacklogLargerThanTheirDisks() throws Exception {
     startThree();
-    publishCompressible(700);
+    byte[] body = compressible();
+    for (int n = 0; n < 700; n++) { // the Raft log can fill a small disk for a few seconds
+      Await.until(
+          node::logTail, LIMIT, () -> http.post("/pub?topic=" + topic, body).status() == 200);
+    }
+    awaitCompressed(700);
     assertThat(nodes).allSatisfy(each -> assertThat(each.logged("stopped replicating")).isEmpty());
   }
 
-  private void publishCompressible(int count) throws Exception {
-    byte[] body = Arrays.copyOf(Arrays.copyOf(incompressible(), BODY_BYTES / 20), BODY_BYTES);
-    for (int n = 0; n < count; n++) {
-      HttpProbe.Response answer = http.post("/pub?topic=" + topic, body);
-      assertThat(answer.status()).as("publish %d: %s", n, answer.text()).isEqualTo(200);
-    }
+  private static byte[] compressible() {
+    return Arrays.copyOf(Arrays.copyOf(incompressible(), BODY_BYTES / 20), BODY_BYTES);
+  }
+
+  private void awaitCompressed(int count) throws Exception {
     long bytes = (long) count * BODY_BYTES;
     for (String sizes : List.of("/topic/describe?topic=", "/stats?format=json&topic=")) {
       Await.until(

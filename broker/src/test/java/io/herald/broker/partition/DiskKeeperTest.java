@@ -7,6 +7,8 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.partition.DiskKeeper.Piece;
 import io.herald.broker.partition.DiskReserve.Room;
@@ -34,6 +36,10 @@ import org.junit.jupiter.api.Test;
 /** Tests a disk that is filling up, with a simulated partition. */
 class DiskKeeperTest {
   private static final long MIB = 1L << 20;
+
+  /** Replies arrive before time passes, so the keeper never times out. */
+  private static final Props SYNCHRONOUS =
+      DispatcherSelector.fromConfig("akka.test.calling-thread-dispatcher");
 
   private final AtomicLong free = new AtomicLong();
   private final SimulatedCompression compression = new SimulatedCompression();
@@ -224,7 +230,7 @@ class DiskKeeperTest {
     LowNode(PeerDisks others) {
       free.set(200 * MIB);
       reserve = new DiskReserve(disk, others, 0);
-      partition = kit.spawn(Behaviors.receiveMessage(this::answer));
+      partition = kit.spawn(Behaviors.receiveMessage(this::answer), SYNCHRONOUS);
     }
 
     private Behavior<TopicPartition.Command> answer(TopicPartition.Command command) {
@@ -254,7 +260,8 @@ class DiskKeeperTest {
     void until(Condition condition) {
       if (!isStarted) {
         isStarted = true;
-        reserve.keptBy(kit.spawn(DiskKeeper.create(reserve, stats, () -> List.of(partition))));
+        reserve.keptBy(
+            kit.spawn(DiskKeeper.create(reserve, stats, () -> List.of(partition)), SYNCHRONOUS));
       }
       Await.until(
           "the keeper has decided",
