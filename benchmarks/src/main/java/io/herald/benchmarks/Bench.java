@@ -228,10 +228,13 @@ public final class Bench implements Callable<Integer> {
     return sorted.get(sorted.size() / 2);
   }
 
-  /** Prints one line per broker, and one that compares them. */
+  /** Prints the result of each broker, and a line that compares them. */
   private static void print(Workload workload, List<Target> targets, List<Measurement> medians) {
     for (int i = 0; i < medians.size(); i++) {
       System.out.printf("%-10s %-8s %s%n", workload.word(), targets.get(i).name(), medians.get(i));
+      if (medians.get(i).backlog() != null) {
+        System.out.printf("%-10s %-8s %s%n", "", "", medians.get(i).backlog());
+      }
     }
     if (medians.size() == 2) {
       System.out.printf("%-10s ratio    %s%n", workload.word(), ratios(medians));
@@ -244,12 +247,19 @@ public final class Bench implements Callable<Integer> {
   static String ratios(List<Measurement> medians) {
     boolean isLatency = medians.get(0).p99Micros() > 0;
     boolean hasCpu = medians.stream().allMatch(each -> each.cpuSeconds() > 0);
-    return String.format(
+    String ratios = String.format(
         Locale.ROOT,
         (isLatency ? "%.3f times the p99 latency" : "%.2f times the speed")
             + (hasCpu ? ", %.2f times the CPU" : ""),
         ratio(medians, isLatency ? Measurement::p99Micros : Measurement::perSecond),
         ratio(medians, Measurement::cpuSecondsPerMillion));
+    return medians.get(0).backlog() == null
+        ? ratios
+        : String.format(
+            Locale.ROOT,
+            "%s, %.2f times the drain rate",
+            ratios,
+            ratio(medians, each -> each.backlog().drainedPerSecond()));
   }
 
   private static double ratio(List<Measurement> medians, ToDoubleFunction<Measurement> metric) {

@@ -13,10 +13,16 @@ final class ChannelConsumers {
   private final String topic;
   private final String name;
   private final Receipts receipts;
+  private final Bodies bodies;
   private final List<Consumer> consumers = new ArrayList<>();
   private boolean isFinishing;
 
   ChannelConsumers(String topic, String name, Receipts receipts) {
+    this(topic, name, receipts, Bodies.PADDED);
+  }
+
+  ChannelConsumers(String topic, String name, Receipts receipts, Bodies bodies) {
+    this.bodies = bodies;
     this.topic = topic;
     this.name = name;
     this.receipts = receipts;
@@ -52,7 +58,7 @@ final class ChannelConsumers {
    *
    * <pre>
    *   message:  0        8         10             26
-   *             | int64  | uint16  | 16 ASCII hex | int64 number, padding
+   *             | int64  | uint16  | 16 ASCII hex | body
    *
    *   FIN:      "FIN " id "\n"
    * </pre>
@@ -105,7 +111,7 @@ final class ChannelConsumers {
       while (finishes.remaining() >= COMMAND_BYTES_MAX && frames.advance()) {
         if (frames.type() == Frame.MESSAGE) {
           int at = frames.offset();
-          receipts.tick(in.getLong(at + BODY_AT));
+          receipts.tick(bodies.numberOf(in, at + BODY_AT, frames.length() - BODY_AT));
           finishes
               .putInt(FIN)
               .putLong(in.getLong(at + ID_AT))

@@ -16,6 +16,7 @@ import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.LongStream;
 import org.HdrHistogram.Histogram;
 
 /**
@@ -113,6 +114,30 @@ final class LoadGenerator {
     try (LoadLoop consumers = new LoadLoop(channel.connections())) {
       Measurement consumed = measure(count, List.of(consumers));
       return channel.receipts().verified(consumed);
+    }
+  }
+
+  /**
+   * Publishes log lines into a backlog, waits until the broker has compressed it, and then drains
+   * it. The result describes the publishing, and its {@link Backlog} the rest.
+   */
+  Measurement storm() throws Exception {
+    target.createChannel(topic, CHANNEL);
+    LogLines lines = new LogLines();
+    NumberedMessages messages = new NumberedMessages(count, lines);
+    Measurement published;
+    try (LoadLoop publisher =
+        new LoadLoop(List.of(new LoadPublisher(target, topic, messages, AHEAD, okTimes)))) {
+      published = measure(count, List.of(publisher));
+    }
+    long diskBytes = Backlog.awaitDiskBytes(target, topic);
+    long messageBytes = LongStream.range(0, count).map(lines::length).sum();
+    var channel = new ChannelConsumers(topic, CHANNEL, new Receipts(count, true), lines);
+    channel.connect(target, 1, READY);
+    try (LoadLoop consumer = new LoadLoop(channel.connections())) {
+      double drained = measure(count, List.of(consumer)).perSecond();
+      Backlog backlog = new Backlog(messageBytes, diskBytes, drained);
+      return channel.receipts().verified(published).withBacklog(backlog);
     }
   }
 
@@ -226,6 +251,7 @@ final class LoadGenerator {
         deliveryTimes.getValueAtPercentile(99) / 1000,
         okTimes.getValueAtPercentile(50) / 1000,
         okTimes.getValueAtPercentile(99) / 1000,
+        null,
         null);
   }
 

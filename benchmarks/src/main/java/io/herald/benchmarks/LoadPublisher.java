@@ -93,13 +93,15 @@ final class LoadPublisher extends LoadConnection {
   private void encode(ByteBuffer command) {
     long first = messages.take(how.batch());
     command.put(lines[lines.length == 1 ? 0 : (int) (first % lines.length)]);
+    int sizeAt = command.position();
     if (how.batch() > 1) {
-      int size = (int) (messages.next() - first);
-      int bytes = Integer.BYTES + size * (Integer.BYTES + NumberedMessages.BODY_BYTES);
-      command.putInt(bytes).putInt(size);
+      command.putInt(0).putInt((int) (messages.next() - first));
     }
     for (long number = first; number < messages.next(); number++) {
-      messages.write(command.putInt(NumberedMessages.BODY_BYTES), number);
+      messages.write(command.putInt(messages.length(number)), number);
+    }
+    if (how.batch() > 1) {
+      command.putInt(sizeAt, command.position() - sizeAt - Integer.BYTES);
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.herald.benchmarks;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Locale;
 
 /**
@@ -18,6 +19,7 @@ import java.util.Locale;
  * @param okP99Micros the 99th percentile of the same
  * @param reordered messages that arrived after a later one; null if several connections publish or
  *     consume, because the order is then undefined
+ * @param backlog the size and drain rate of what was published; null except for {@code storm}
  */
 record Measurement(
     long messages,
@@ -29,9 +31,18 @@ record Measurement(
     long p99Micros,
     long okP50Micros,
     long okP99Micros,
-    Long reordered) {
+    Long reordered,
+    @JsonInclude(JsonInclude.Include.NON_NULL) Backlog backlog) {
 
   Measurement withReordered(long more) {
+    return with(reordered == null ? more : reordered + more, backlog);
+  }
+
+  Measurement withBacklog(Backlog measured) {
+    return with(reordered, measured);
+  }
+
+  private Measurement with(Long newReordered, Backlog newBacklog) {
     return new Measurement(
         messages,
         seconds,
@@ -42,7 +53,8 @@ record Measurement(
         p99Micros,
         okP50Micros,
         okP99Micros,
-        reordered == null ? more : reordered + more);
+        newReordered,
+        newBacklog);
   }
 
   double perSecond() {

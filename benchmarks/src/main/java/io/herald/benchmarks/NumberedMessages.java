@@ -4,17 +4,23 @@ import java.nio.ByteBuffer;
 
 /**
  * Messages with consecutive numbers from 0, distributed to the connections that publish them.
- * {@link Receipts} verifies their delivery. A body is an int64 number and padding. Not thread-safe,
- * because all publishers of a load share one thread.
+ * {@link Receipts} verifies their delivery. Not thread-safe, because
+ * all publishers of a load share one thread.
  */
 final class NumberedMessages {
   static final int BODY_BYTES = 200;
 
   private final long count;
+  private final Bodies bodies;
   private long next;
 
   NumberedMessages(long count) {
+    this(count, Bodies.PADDED);
+  }
+
+  NumberedMessages(long count, Bodies bodies) {
     this.count = count;
+    this.bodies = bodies;
   }
 
   long next() {
@@ -34,7 +40,11 @@ final class NumberedMessages {
 
   /** Writes the body of message {@code number} at the buffer's position. */
   void write(ByteBuffer out, long number) {
-    int after = out.position() + BODY_BYTES;
-    out.putLong(number).position(after);
+    bodies.write(out, number);
+  }
+
+  /** The size of the body of message {@code number}, at most {@link #BODY_BYTES}. */
+  int length(long number) {
+    return bodies.length(number);
   }
 }

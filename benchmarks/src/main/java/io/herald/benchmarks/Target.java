@@ -1,5 +1,8 @@
 package io.herald.benchmarks;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ProcessUsage;
 import java.io.IOException;
@@ -25,6 +28,7 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
       Pattern.compile("(?:([^=]+)=)?([^:]+):(\\d+)(?:/(\\d+))?(?:@(\\d+))?");
 
   private static final HttpClient HTTP = HttpClient.newHttpClient();
+  private static final ObjectMapper JSON = new ObjectMapper();
 
   static Target parse(String text) {
     Matcher form = FORM.matcher(text);
@@ -56,22 +60,41 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     }
   }
 
-  /** Whether the broker has Herald's endpoints; nsqd responds to them with 404. */
-  boolean isHerald() throws IOException, InterruptedException {
-    return HTTP.send(request("/topic/describe").build(), BodyHandlers.discarding()).statusCode()
-        != HttpURLConnection.HTTP_NOT_FOUND;
+  /**
+   * Tries {@code order-by} on a temporary topic. nsqd has no such endpoint (404), and an older
+   * Herald has no such setting (400).
+   */
+  boolean hasOrderBy() throws IOException, InterruptedException {
+    String topic = "bench-probe-" + System.nanoTime();
+    int status = orderByKey(topic, "channel").statusCode();
+    deleteTopic(topic);
+    return status != HttpURLConnection.HTTP_NOT_FOUND
+        && status != HttpURLConnection.HTTP_BAD_REQUEST;
   }
 
   /** Creates a channel with {@code order-by=key}; requires Herald and its HTTP port. */
   void createOrderedChannel(String topic, String channel) throws IOException, InterruptedException {
-    String wanted = "{\"channels\": {\"%s\": {\"order-by\": \"key\"}}}".formatted(channel);
-    HttpResponse<String> response =
-        HTTP.send(
-            request("/topic/apply?topic=" + topic).POST(BodyPublishers.ofString(wanted)).build(),
-            BodyHandlers.ofString());
+    HttpResponse<String> response = orderByKey(topic, channel);
     if (response.statusCode() != HttpURLConnection.HTTP_OK) {
       throw new IllegalStateException("cannot set order-by: " + response.body());
     }
+  }
+
+  private HttpResponse<String> orderByKey(String topic, String channel)
+      throws IOException, InterruptedException {
+    String wanted = "{\"channels\": {\"%s\": {\"order-by\": \"key\"}}}".formatted(channel);
+    return HTTP.send(
+        request("/topic/apply?topic=" + topic).POST(BodyPublishers.ofString(wanted)).build(),
+        BodyHandlers.ofString());
+  }
+
+  /** The response of {@code /stats} for one topic; a missing node without an HTTP port. */
+  JsonNode stats(String topic) throws IOException, InterruptedException {
+    if (httpPort.isEmpty()) {
+      return MissingNode.getInstance();
+    }
+    HttpRequest stats = request("/stats?format=json&topic=" + topic).build();
+    return JSON.readTree(HTTP.send(stats, BodyHandlers.ofString()).body());
   }
 
   private HttpRequest.Builder request(String path) throws IOException {

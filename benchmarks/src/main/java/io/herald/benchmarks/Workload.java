@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 
-/** The loads for comparing brokers. Message bodies are 200 bytes. */
+/** The loads for comparing brokers. Message bodies are 200 bytes, except in {@link #STORM}. */
 enum Workload {
   PUB1("PUB, window 2000, 1 connection", 1_500_000, publish(1, 1, 2000)),
   PUB8("PUB, window 2000, 8 connections", 1_500_000, publish(8, 1, 2000)),
@@ -14,6 +14,7 @@ enum Workload {
   MPUB8("MPUB of 200, 8 connections", 4_000_000, publish(8, 200, 8)),
   DRAIN1("consume a backlog, RDY 2500, 1 connection", 2_000_000, load -> load.drain(1, 2500)),
   DRAIN8("consume a backlog, RDY 2500, 8 connections", 2_000_000, load -> load.drain(8, 2500)),
+  STORM("MPUB of log lines, their size on disk, and the drain rate", 5_000_000, LoadGenerator::storm),
   PUBSUB1("PUB and consume, 1 connection each", 1_500_000, publishAndConsume(1, 2000)),
   PUBSUB8("PUB and consume, 8 connections each", 1_500_000, publishAndConsume(8, 2000)),
   SHORT8("PUB, window 500, and consume, 8 connections each", 1_500_000, publishAndConsume(8, 500)),
@@ -78,8 +79,8 @@ enum Workload {
     if ((this == KEYS10K || word().startsWith("http")) && target.httpPort().isEmpty()) {
       return Optional.of("requires the HTTP port, as in name=host:port/httpPort");
     }
-    return this == KEYS10K && !target.isHerald()
-        ? Optional.of("requires order-by, which only Herald has")
+    return this == KEYS10K && !target.hasOrderBy()
+        ? Optional.of("requires order-by, which this broker does not have")
         : Optional.empty();
   }
 

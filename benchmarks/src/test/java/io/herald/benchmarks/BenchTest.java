@@ -3,9 +3,14 @@ package io.herald.benchmarks;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
 
 class BenchTest {
@@ -22,7 +27,42 @@ class BenchTest {
   }
 
   private static Measurement millionIn(double seconds, double cpuSeconds) {
-    return new Measurement(1_000_000, seconds, cpuSeconds, 0, 0, 0, 0, 0, 0, null);
+    return new Measurement(1_000_000, seconds, cpuSeconds, 0, 0, 0, 0, 0, 0, null, null);
+  }
+
+  @Test
+  void aStormReportsItsSizeOnDiskAndItsDrainRate() {
+    Backlog compressed = new Backlog(500_000_000, 100_000_000, 3000);
+    Backlog unknown = new Backlog(500_000_000, 0, 1000);
+    assertThat(compressed.toString())
+        .endsWith("3,000 messages/s drained, 500 MB of messages, 0.20 times that on disk");
+    assertThat(unknown.toString()).endsWith("size on disk unknown");
+    assertThat(
+            Bench.ratios(
+                List.of(
+                    millionIn(1, 0).withBacklog(compressed), millionIn(2, 0).withBacklog(unknown))))
+        .isEqualTo("2.00 times the speed, 3.00 times the drain rate");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"200, false", "400, true", "404, true"})
+  void aBrokerThatRejectsOrderByIsSkipped(int status, boolean isSkipped) throws Exception {
+    HttpServer broker =
+        HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    broker.createContext(
+        "/",
+        exchange -> {
+          exchange.getRequestBody().transferTo(OutputStream.nullOutputStream());
+          exchange.sendResponseHeaders(status, -1);
+          exchange.close();
+        });
+    broker.start();
+    try {
+      Target target = Target.parse("127.0.0.1:1/" + broker.getAddress().getPort());
+      assertThat(Workload.KEYS10K.skipReason(target).isPresent()).isEqualTo(isSkipped);
+    } finally {
+      broker.stop(0);
+    }
   }
 
   @Test
