@@ -203,8 +203,14 @@ class FlumeTest {
           Publication.of(from, "order".getBytes(UTF_8))
               .withHeader("id", "17")); // not the NSQ message ID
       Await.until(agent::logTail, LIMIT, () -> count("end-" + to + "-17") == 1);
+      // The year may have changed since the events were sent, or between them.
       Await.until(
-          agent::logTail, LIMIT, () -> count(to + "-" + Year.now(ZoneId.systemDefault())) == 3);
+          agent::logTail,
+          LIMIT,
+          () -> {
+            Year now = Year.now(ZoneId.systemDefault());
+            return count(to + "-" + now.minusYears(1)) + count(to + "-" + now) == 3;
+          });
       agent.signalTerminate();
       agent.awaitEnd(LIMIT);
     } finally {
