@@ -175,6 +175,12 @@ abstract class YouzanScenario extends ClientScenario {
     assertThat(send(ordered).errorCode()).isEqualTo("E_INVALID");
     assertThat(send(("SUB " + topic + " tail#ephemeral 1\n").getBytes(ISO_8859_1)).text())
         .isEqualTo("OK");
+    String advanced = "SUB_ADVANCED " + topic + " %s#ephemeral 1 virtual_queue:%d\n";
+    long offset = ByteBuffer.wrap(publishTraced(1).data()).getLong(18);
+    assertThat(send(advanced.formatted("replay", offset).getBytes(ISO_8859_1)).text())
+        .isEqualTo("OK");
+    assertThat(send(advanced.formatted("beyond", offset + 1000).getBytes(ISO_8859_1)).errorCode())
+        .isEqualTo("E_INVALID");
     Await.until(
         "the ephemeral channels are gone",
         () -> broker.http().get("/topic/describe?topic=" + topic),

@@ -181,9 +181,14 @@ public interface Change extends TopicRequest {
    *
    * @param from first offset in each partition, in which case the channel must not exist yet; empty
    *     = the next message
+   * @param partition {@link PartitionRequest#ALL}, or the only partition of an ephemeral channel
    */
-  record CreateChannel(ChannelName channel, List<PartitionOffset> from)
+  record CreateChannel(ChannelName channel, List<PartitionOffset> from, int partition)
       implements PartitionRequest, Change {
+    public CreateChannel(ChannelName channel, List<PartitionOffset> from) {
+      this(channel, from, ALL);
+    }
+
     @Override
     public List<TopicEvent> events(TopicState topic) {
       boolean exists = topic.channels().contains(channel);
@@ -201,8 +206,8 @@ public interface Change extends TopicRequest {
     }
 
     @Override
-    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
-      partition.open(channel, from, replyTo::settle);
+    public void handle(PartitionAccess access, ReplyTarget replyTo) {
+      access.open(channel, from, replyTo::settle);
     }
   }
 

@@ -44,6 +44,11 @@ public final class ChannelSeek {
             offsets -> broker.ask(topic, new SeekChannel(channel, partition, offsets, dryRun)));
   }
 
+  /** Fails as {@link #seek} would if the target is not among the retained messages. */
+  public CompletionStage<?> check(TopicName topic, SeekTarget target, int partition) {
+    return find(topic, target, partition);
+  }
+
   /**
    * Creates a channel that starts at the target; returns the {@link Position} of each partition.
    */

@@ -96,6 +96,17 @@ public final class YouzanCommands {
             exists -> broker.change(sub.topic(), new CreateChannel(sub.channel(), List.of())));
   }
 
+  /**
+   * An ephemeral channel stays wherever it never gets a consumer. It is therefore created only in
+   * the consumer's partition, and only if the start position is valid.
+   */
+  private CompletionStage<Done> openEphemeral(Sub sub, SeekTarget target) {
+    return openTopic(sub)
+        .thenCompose(exists -> new ChannelSeek(broker).check(sub.topic(), target, partition(sub)))
+        .thenCompose(
+            valid -> broker.change(sub.topic(), new CreateChannel(sub.channel(), List.of(), partition(sub))));
+  }
+
   private CompletionStage<?> openTopic(Sub sub) {
     return broker
         .createTopic(sub.topic(), 0, false)
@@ -121,7 +132,9 @@ public final class YouzanCommands {
     } catch (IllegalArgumentException wrong) {
       throw new BrokerException(Reason.INVALID, wrong.getMessage());
     }
-    return open(sub)
+    CompletionStage<Done> opened =
+        sub.channel().isEphemeral() ? openEphemeral(sub, target) : open(sub);
+    return opened
         .thenCompose(
             done -> broker.ask(sub.topic(), new CountConsumers(sub.channel(), partition(sub))))
         .thenCompose(
