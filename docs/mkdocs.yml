@@ -34,6 +34,7 @@ nav:
       - docs/guide/idempotent-publishing.md
       - docs/guide/verify.md
       - docs/guide/operating.md
+      - docs/guide/log-storms.md
       - docs/guide/backup.md
       - docs/guide/removing-a-node.md
       - docs/guide/logging.md

@@ -247,12 +247,13 @@ public final class Bench implements Callable<Integer> {
   static String ratios(List<Measurement> medians) {
     boolean isLatency = medians.get(0).p99Micros() > 0;
     boolean hasCpu = medians.stream().allMatch(each -> each.cpuSeconds() > 0);
-    String ratios = String.format(
-        Locale.ROOT,
-        (isLatency ? "%.3f times the p99 latency" : "%.2f times the speed")
-            + (hasCpu ? ", %.2f times the CPU" : ""),
-        ratio(medians, isLatency ? Measurement::p99Micros : Measurement::perSecond),
-        ratio(medians, Measurement::cpuSecondsPerMillion));
+    String ratios =
+        String.format(
+            Locale.ROOT,
+            (isLatency ? "%.3f times the p99 latency" : "%.2f times the speed")
+                + (hasCpu ? ", %.2f times the CPU" : ""),
+            ratio(medians, isLatency ? Measurement::p99Micros : Measurement::perSecond),
+            ratio(medians, Measurement::cpuSecondsPerMillion));
     return medians.get(0).backlog() == null
         ? ratios
         : String.format(

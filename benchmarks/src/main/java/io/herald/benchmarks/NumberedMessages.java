@@ -4,8 +4,8 @@ import java.nio.ByteBuffer;
 
 /**
  * Messages with consecutive numbers from 0, distributed to the connections that publish them.
- * {@link Receipts} verifies their delivery. Not thread-safe, because
- * all publishers of a load share one thread.
+ * {@link Receipts} verifies their delivery. Not thread-safe, because all publishers of a load share
+ * one thread.
  */
 final class NumberedMessages {
   static final int BODY_BYTES = 200;

@@ -14,7 +14,8 @@ enum Workload {
   MPUB8("MPUB of 200, 8 connections", 4_000_000, publish(8, 200, 8)),
   DRAIN1("consume a backlog, RDY 2500, 1 connection", 2_000_000, load -> load.drain(1, 2500)),
   DRAIN8("consume a backlog, RDY 2500, 8 connections", 2_000_000, load -> load.drain(8, 2500)),
-  STORM("MPUB of log lines, their size on disk, and the drain rate", 5_000_000, LoadGenerator::storm),
+  STORM(
+      "MPUB of log lines, their size on disk, and the drain rate", 5_000_000, LoadGenerator::storm),
   PUBSUB1("PUB and consume, 1 connection each", 1_500_000, publishAndConsume(1, 2000)),
   PUBSUB8("PUB and consume, 8 connections each", 1_500_000, publishAndConsume(8, 2000)),
   SHORT8("PUB, window 500, and consume, 8 connections each", 1_500_000, publishAndConsume(8, 500)),

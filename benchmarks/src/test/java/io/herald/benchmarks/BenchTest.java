@@ -47,8 +47,7 @@ class BenchTest {
   @ParameterizedTest
   @CsvSource({"200, false", "400, true", "404, true"})
   void aBrokerThatRejectsOrderByIsSkipped(int status, boolean isSkipped) throws Exception {
-    HttpServer broker =
-        HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    HttpServer broker = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
     broker.createContext(
         "/",
         exchange -> {

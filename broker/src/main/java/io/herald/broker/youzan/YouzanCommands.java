@@ -104,7 +104,9 @@ public final class YouzanCommands {
     return openTopic(sub)
         .thenCompose(exists -> new ChannelSeek(broker).check(sub.topic(), target, partition(sub)))
         .thenCompose(
-            valid -> broker.change(sub.topic(), new CreateChannel(sub.channel(), List.of(), partition(sub))));
+            valid ->
+                broker.change(
+                    sub.topic(), new CreateChannel(sub.channel(), List.of(), partition(sub))));
   }
 
   private CompletionStage<?> openTopic(Sub sub) {
