@@ -1,0 +1,326 @@
+package io.herald.persistence.archive;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import akka.actor.ActorSystem;
+import akka.actor.typed.javadsl.Adapter;
+import akka.persistence.query.EventEnvelope;
+import akka.stream.javadsl.Sink;
+import akka.stream.javadsl.Source;
+import akka.testkit.javadsl.TestKit;
+import com.typesafe.config.ConfigFactory;
+import io.herald.config.HeapBudget;
+import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.ObjectStore.Content;
+import io.herald.persistence.archive.ObjectStore.Digest;
+import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.archive.SegmentArchive.Uploaded;
+import io.herald.persistence.journal.EventWriter;
+import io.herald.persistence.partition.OffsetIndex;
+import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
+import io.herald.testkit.Await;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+import scala.concurrent.duration.FiniteDuration;
+
+/** What the archive guarantees on every object store. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+abstract class ArchiveContract {
+  static final String ID = "segment|contract";
+  static final int EVENTS = 300;
+  static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+  final HeapBudget budget = new HeapBudget("test", 64 << 20);
+  private final AtomicLong downloaded = new AtomicLong();
+  private final AtomicLong tailRequests = new AtomicLong();
+  Path directory;
+  ActorSystem system;
+  ObjectStore store;
+  SegmentArchive archive;
+
+  abstract ObjectStore openStore() throws IOException;
+
+  abstract void startOutage() throws IOException;
+
+  abstract void endOutage() throws IOException;
+
+  @BeforeAll
+  void start(@TempDir Path temporary) throws Exception {
+    directory = temporary;
+    store = openStore();
+    Map<String, Object> settings =
+        Map.of(
+            "herald.embedded-store.dir", directory.resolve("data").toString(),
+            "herald.embedded-store.durability", "process",
+            "herald.embedded-store.segment-file-bytes", "4 MiB");
+    system =
+        ActorSystem.create(
+            "archive", ConfigFactory.parseMap(settings).withFallback(ConfigFactory.load()));
+    archive = new ObjectArchive(system, "archive", new Counting(), TIMEOUT, budget);
+    write(ID, EVENTS);
+  }
+
+  @AfterAll
+  void stopSystem() {
+    if (system != null) {
+      var limit = FiniteDuration.create(Await.limitMillis(), TimeUnit.MILLISECONDS);
+      TestKit.shutdownActorSystem(system, limit, true);
+    }
+  }
+
+  /** One message that compresses to half its size. One of them spans several frames. */
+  static MessageBatch batch(int offset) {
+    var random = new byte[offset == 250 ? 400_000 : 16_000];
+    new Random(offset).nextBytes(random);
+    byte[] body = HexFormat.of().formatHex(random).getBytes(US_ASCII);
+    var frames = new byte[MessageFrame.HEADER_BYTES + body.length];
+    MessageFrame.layOut(frames, 0, body, 0, body.length);
+    return MessageBatch.stamped(0, offset, 1, frames, Deferrals.NONE, 1_700_000_000_000_000_000L);
+  }
+
+  void write(String id, int events) throws Exception {
+    EventWriter writer = EventWriter.of(Adapter.toTyped(system));
+    for (int n = 0; n < events; n++) {
+      await(writer.write(id, n + 1L, new MessagesAppended(batch(n))));
+    }
+  }
+
+  static Segment segment(int messages) {
+    return new Segment(0, 0, messages, 1, 1, OffsetIndex.EMPTY);
+  }
+
+  static <T> T await(CompletionStage<T> stage) throws Exception {
+    return stage.toCompletableFuture().get(4L * Await.limitMillis(), MILLISECONDS);
+  }
+
+  static ArchiveException failure(CompletionStage<?> stage, Kind kind) {
+    Throwable cause = assertThrows(ExecutionException.class, () -> await(stage)).getCause();
+    assertThat(cause).isInstanceOf(ArchiveException.class);
+    assertThat(((ArchiveException) cause).kind()).as(cause.getMessage()).isEqualTo(kind);
+    return (ArchiveException) cause;
+  }
+
+  <T> CompletionStage<List<T>> all(Source<T, ?> source) {
+    return source.runWith(Sink.seq(), system);
+  }
+
+  long upload(String key) throws Exception {
+    return await(archive.upload(ID, segment(EVENTS), key)).bytes();
+  }
+
+  void put(String key, byte[] bytes) throws IOException {
+    Content content = () -> new ByteArrayInputStream(bytes);
+    store.put(key, content, Digest.of(content));
+  }
+
+  static void assertEvents(List<EventEnvelope> events, int first, int count) {
+    assertThat(events.size()).isEqualTo(count);
+    for (int n = 0; n < count; n++) {
+      MessageBatch read = ((MessagesAppended) events.get(n).event()).batch();
+      assertThat(events.get(n).sequenceNr()).isEqualTo((long) first + n);
+      assertThat(read.frames().equals(batch(first + n - 1).frames())).as("event %d", n).isTrue();
+    }
+  }
+
+  @Test
+  void aSegmentOfSeveralFilesIsReadFromAnyEvent() throws Exception {
+    Uploaded uploaded = await(archive.upload(ID, segment(EVENTS), "whole/topic=a.b/1"));
+
+    assertThat(uploaded.bytes()).isLessThan(EVENTS * 20_000L);
+    for (int from : new int[] {1, 131, 132, 251, 252, EVENTS, EVENTS + 1}) {
+      var events = await(all(archive.read("whole/topic=a.b/1", uploaded.bytes(), ID, from)));
+      assertEvents(events, from, EVENTS - from + 1);
+    }
+    Await.until("the read-ahead is released", () -> budget.bytes() == 0);
+  }
+
+  @Test
+  void oneEventTakesAFewSmallRequests() throws Exception {
+    long bytes = upload("one");
+    downloaded.set(0);
+
+    assertEvents(await(all(archive.read("one", bytes, ID, 20).take(1))), 20, 1);
+
+    assertThat(downloaded.get()).isLessThan(1 << 20);
+    long requestsBefore = tailRequests.get();
+    assertEvents(await(all(archive.read("one", bytes, ID, EVENTS + 1))), 0, 0);
+    assertThat(tailRequests.get() - requestsBefore).as("requests for a cached index").isZero();
+  }
+
+  @Test
+  void readAheadIsChargedUntilTheStreamIsCanceled() throws Exception {
+    var queue = archive.read("ahead", upload("ahead"), ID, 1).runWith(Sink.queue(), system);
+    for (int n = 0; n < 60; n++) {
+      await(queue.pull());
+    }
+    assertThat(budget.bytes()).isPositive();
+
+    queue.cancel();
+
+    Await.until("the read-ahead is released", () -> budget.bytes() == 0);
+    assertThat(archive.health().isHealthy()).isTrue();
+  }
+
+  @Test
+  void aFullBudgetOnlyStopsTheReadAhead() throws Exception {
+    var full = new ObjectArchive(system, "archive", store, TIMEOUT, new HeapBudget("full", 1));
+
+    assertEvents(await(all(full.read("full", upload("full"), ID, 1))), 1, EVENTS);
+  }
+
+  @Test
+  void anIncompleteSegmentIsNotUploaded() throws Exception {
+    assertThat(failure(archive.upload(ID, segment(EVENTS + 1), "short/1"), Kind.LOCAL))
+        .hasMessageContaining("300 of 301 messages");
+    assertThat(failure(archive.upload("segment|none", segment(1), "short/2"), Kind.LOCAL))
+        .hasMessageContaining("0 of 1 messages");
+
+    assertThat(await(all(archive.list("short/")))).isEmpty();
+  }
+
+  @Test
+  void aDeletedObjectIsMissing() throws Exception {
+    long bytes = upload("deleted/1");
+
+    await(archive.delete("deleted/1"));
+    await(archive.delete("deleted/1"));
+
+    assertThat(failure(all(archive.read("deleted/1", bytes, ID, 1)), Kind.MISSING))
+        .hasMessage("cannot read archive/deleted/1: the object does not exist");
+    assertThat(await(all(archive.list("deleted/")))).isEmpty();
+  }
+
+  @Test
+  void aCorruptObjectFailsTheStreamWithoutSkipping() throws Exception {
+    int bytes = (int) upload("intact");
+    byte[] content = store.get("intact", bytes, 0, bytes);
+    content[bytes / 2] ^= 1;
+    put("flipped", content);
+    put("truncated", store.get("intact", bytes, 0, bytes / 2));
+    put("foreign", new byte[10]);
+
+    List<EventEnvelope> before = new ArrayList<>();
+    var flipped = archive.read("flipped", bytes, ID, 1).runForeach(before::add, system);
+    assertThat(failure(flipped, Kind.CORRUPT)).hasMessageContaining("damaged");
+    assertEvents(before, 1, before.size());
+    assertThat(failure(all(archive.read("truncated", bytes, ID, 1)), Kind.CORRUPT))
+        .hasMessageContaining("archive/truncated");
+    assertThat(failure(all(archive.read("foreign", 10, ID, 1)), Kind.CORRUPT))
+        .hasMessageContaining("index");
+    assertThat(failure(all(archive.read("intact", bytes, "segment|other", 1)), Kind.CORRUPT))
+        .hasMessageContaining("another segment");
+
+    content[bytes / 2] ^= 1;
+    put("flipped", content);
+    assertEvents(await(all(archive.read("flipped", bytes, ID, 1))), 1, EVENTS);
+  }
+
+  @Test
+  void contentThatDoesNotMatchItsChecksumIsNotStored() throws Exception {
+    Digest other = Digest.of(() -> new ByteArrayInputStream(new byte[] {1}));
+
+    assertThrows(
+        IOException.class,
+        () -> store.put("mismatch/1", () -> new ByteArrayInputStream(new byte[] {2}), other));
+
+    assertThat(await(all(archive.list("mismatch/")))).isEmpty();
+  }
+
+  /** Creates an object of one byte, by the fastest means. */
+  void create(String key) throws IOException {
+    put(key, new byte[1]);
+  }
+
+  @Test
+  void aListingHasSeveralPages() throws Exception {
+    List<String> keys =
+        IntStream.range(0, ObjectStore.PAGE_OBJECTS + 10)
+            .mapToObj(n -> "listed/" + n % 7 + "/" + n)
+            .toList();
+    put("listed-not/1", new byte[1]);
+    for (String key : keys) {
+      create(key);
+    }
+
+    List<Listed> listed = await(all(archive.list("listed/")));
+
+    assertThat(listed.stream().map(Listed::key).sorted().toList())
+        .isEqualTo(keys.stream().sorted().toList());
+    assertThat(listed).allMatch(object -> object.bytes() == 1 && object.modifiedMillis() > 0);
+  }
+
+  @Test
+  void anOutageIsNotMistakenForAMissingObject() throws Exception {
+    long bytes = upload("outage/1");
+    startOutage();
+    try {
+      for (CompletionStage<?> operation :
+          List.of(
+              all(archive.read("outage/1", bytes, ID, 1)),
+              all(archive.list("outage/")),
+              archive.delete("outage/1"),
+              archive.upload(ID, segment(EVENTS), "outage/2"))) {
+        assertThat(failure(operation, Kind.UNAVAILABLE)).hasMessageContaining("archive/outage/");
+      }
+    } finally {
+      endOutage();
+    }
+
+    assertEvents(await(all(archive.read("outage/1", bytes, ID, 1))), 1, EVENTS);
+    assertThat(archive.health().reason()).startsWith("cannot upload");
+    assertThat(upload("outage/2")).isEqualTo(bytes);
+    assertThat(archive.health().isHealthy()).isTrue();
+  }
+
+  /** Counts the downloads of the object "one". */
+  private final class Counting implements ObjectStore {
+    @Override
+    public void put(String key, Content content, Digest digest) throws IOException {
+      store.put(key, content, digest);
+    }
+
+    @Override
+    public byte[] get(String key, long objectBytes, long position, int bytes) throws IOException {
+      if (key.equals("one")) {
+        downloaded.addAndGet(bytes);
+        tailRequests.addAndGet(position + bytes == objectBytes ? 1 : 0);
+      }
+      return store.get(key, objectBytes, position, bytes);
+    }
+
+    @Override
+    public void delete(String key) throws IOException {
+      store.delete(key);
+    }
+
+    @Override
+    public Page list(String prefix, Optional<String> token) throws IOException {
+      return store.list(prefix, token);
+    }
+  }
+}

@@ -1,0 +1,105 @@
+package io.herald.persistence.archive;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.ObjectStore.Content;
+import io.herald.persistence.archive.ObjectStore.Digest;
+import io.herald.persistence.journal.EmbeddedStore;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class DirectoryArchiveTest extends ArchiveContract {
+  private Path root;
+
+  @Override
+  ObjectStore openStore() throws IOException {
+    root = Files.createDirectory(directory.resolve("mount"));
+    return new DirectoryStore(root, directory.resolve("seen"));
+  }
+
+  /** Leaves an empty mount point. */
+  @Override
+  void startOutage() throws IOException {
+    Files.move(root, directory.resolve("unmounted"));
+    Files.createDirectory(root);
+  }
+
+  @Override
+  void endOutage() throws IOException {
+    Files.delete(root); // fails if anything was written to it
+    Files.move(directory.resolve("unmounted"), root);
+  }
+
+  @Override
+  void create(String key) throws IOException {
+    Files.createDirectories(root.resolve(key).getParent());
+    Files.write(root.resolve(key), new byte[1]);
+  }
+
+  @Test
+  void aRestartedNodeDoesNotWriteToAnEmptyMountPoint() throws Exception {
+    put("before", new byte[1]);
+    var restarted = new DirectoryStore(root, directory.resolve("seen"));
+    Content content = () -> new ByteArrayInputStream(new byte[1]);
+    startOutage();
+    try {
+      assertThatThrownBy(() -> restarted.put("after", content, Digest.of(content)))
+          .hasMessageContaining("mount the archive");
+    } finally {
+      endOutage();
+    }
+  }
+
+  @Test
+  void theRootIsNeverCreated() {
+    var absent = new DirectoryStore(directory.resolve("absent"), directory.resolve("never"));
+    Content content = () -> new ByteArrayInputStream(new byte[1]);
+
+    assertThatThrownBy(() -> absent.put("a/b", content, Digest.of(content)))
+        .hasMessageContaining("mount or create it");
+    assertThat(directory.resolve("absent")).doesNotExist();
+  }
+
+  @Test
+  void aListingRemovesAbandonedUploads() throws Exception {
+    put("crash/1", new byte[1]);
+    Path running = Files.createFile(root.resolve("crash/.upload-running"));
+    Path abandoned = Files.createFile(root.resolve("crash/.upload-abandoned"));
+    Files.setLastModifiedTime(abandoned, FileTime.fromMillis(0));
+
+    assertThat(store.list("crash/", Optional.empty()).objects()).hasSize(1);
+
+    assertThat(running).exists();
+    assertThat(abandoned).doesNotExist();
+  }
+
+  @Test
+  void aDamagedSegmentIsReportedAndNotUploaded() throws Exception {
+    write("damaged", 5);
+    EmbeddedStore local = EmbeddedStore.of(system);
+    local.syncAll();
+    Path log;
+    try (Stream<Path> files = Files.list(directory.resolve("data/journal/damaged"))) {
+      log = files.filter(file -> file.toString().endsWith(".log")).findFirst().orElseThrow();
+    }
+    try (var file = new RandomAccessFile(log.toFile(), "rw")) {
+      file.seek(50_000);
+      file.write('!');
+    }
+
+    assertThat(failure(archive.upload("damaged", segment(5), "damaged/1"), Kind.LOCAL))
+        .hasMessageContaining("damaged near position");
+
+    assertThat(root.resolve("damaged")).doesNotExist();
+    assertThat(local.repairReports()).isNotEmpty();
+  }
+}
