@@ -57,8 +57,9 @@
               <resources>
                 <resource>
                   <directory>${project.basedir}/../../apps/target/herald/lib</directory>
-                  <!-- For pipes, and for TLS between nodes. -->
+                  <!-- For pipes, for TLS between nodes, and for an archive in S3. -->
                   <excludes>
+                    <exclude>*-${aws-sdk.version}.jar</exclude>
                     <exclude>bc*.jar</exclude>
                     <exclude>kafka-clients-*.jar</exclude>
                     <exclude>lz4-java-*.jar</exclude>

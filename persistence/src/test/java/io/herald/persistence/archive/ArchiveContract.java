@@ -28,6 +28,7 @@ import io.herald.protocol.message.MessageFrame;
 import io.herald.testkit.Await;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -138,12 +139,17 @@ abstract class ArchiveContract {
     store.put(key, content, Digest.of(content));
   }
 
+  private static ByteBuffer bytes(MessageBatch batch) {
+    var serializer = new MessagesAppended.Serializer();
+    return ByteBuffer.wrap(serializer.toBinary(new MessagesAppended(batch)));
+  }
+
   static void assertEvents(List<EventEnvelope> events, int first, int count) {
     assertThat(events.size()).isEqualTo(count);
     for (int n = 0; n < count; n++) {
       MessageBatch read = ((MessagesAppended) events.get(n).event()).batch();
       assertThat(events.get(n).sequenceNr()).isEqualTo((long) first + n);
-      assertThat(read.frames().equals(batch(first + n - 1).frames())).as("event %d", n).isTrue();
+      assertThat(bytes(read).equals(bytes(batch(first + n - 1)))).as("event %d", n).isTrue();
     }
   }
 
