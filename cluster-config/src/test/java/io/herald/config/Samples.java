@@ -83,6 +83,8 @@ final class Samples {
       retention-bytes     1GiB
       retention-check-interval 1m1s
       min-free-space      3GiB
+      local-retention-age 2h
+      local-retention-bytes 2GiB
       archive             s3://logs/herald
       archive-endpoint    http://minio.example:9000
       http-address        127.0.0.1:5153

@@ -157,33 +157,34 @@ final class DirectoryStore implements ObjectStore {
 
   /** The token is the last key of the previous page. Also removes abandoned uploads. */
   @Override
-  public Page list(String prefix, Optional<String> token) throws IOException {
+  public Page list(String prefix, Optional<String> token, int objectsMax) throws IOException {
     List<Listed> objects = new ArrayList<>();
     if (isInitialized()) {
-      collect(root.resolve(prefix), token.map(root::resolve).orElse(null), objects);
+      collect(root.resolve(prefix), token.map(root::resolve).orElse(null), objects, objectsMax);
       requireMarker();
     }
-    boolean isFull = objects.size() == PAGE_OBJECTS;
+    boolean isFull = objects.size() == objectsMax;
     return new Page(
-        objects, isFull ? Optional.of(objects.get(PAGE_OBJECTS - 1).key()) : Optional.empty());
+        objects, isFull ? Optional.of(objects.get(objectsMax - 1).key()) : Optional.empty());
   }
 
   /** Adds files depth first and by name; {@code after} is a path in the directory, or null. */
-  private void collect(Path directory, Path after, List<Listed> objects) throws IOException {
+  private void collect(Path directory, Path after, List<Listed> objects, int objectsMax)
+      throws IOException {
     Path first = after == null ? null : directory.resolve(after.getName(directory.getNameCount()));
     for (Path child : children(directory)) {
-      if (objects.size() == PAGE_OBJECTS) {
+      if (objects.size() == objectsMax) {
         return;
       }
       if (first == null || child.compareTo(first) > 0) {
-        visit(child, objects);
+        visit(child, objects, objectsMax);
       } else if (child.equals(first) && !child.equals(after)) {
-        collect(child, after, objects);
+        collect(child, after, objects, objectsMax);
       }
     }
   }
 
-  private void visit(Path path, List<Listed> objects) throws IOException {
+  private void visit(Path path, List<Listed> objects, int objectsMax) throws IOException {
     Workers.progress();
     BasicFileAttributes attributes;
     try {
@@ -199,7 +200,7 @@ final class DirectoryStore implements ObjectStore {
         Files.deleteIfExists(path);
       }
     } else if (ObjectArchive.isKey(name) && attributes.isDirectory()) {
-      collect(path, null, objects);
+      collect(path, null, objects, objectsMax);
     } else if (ObjectArchive.isKey(name)) {
       objects.add(new Listed(root.relativize(path).toString(), attributes.size(), modified));
     }

@@ -45,6 +45,8 @@ public final class ObjectArchive implements SegmentArchive {
   /** How long an operation may make no progress. */
   private static final String TIMEOUT = "herald.archive.timeout";
 
+  private static final int PAGE_OBJECTS = 1000;
+
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_=-][A-Za-z0-9._=-]{0,199}");
 
   private final ClassicActorSystemProvider system;
@@ -128,7 +130,7 @@ public final class ObjectArchive implements SegmentArchive {
   private void checkAccess() {
     var unused =
         requests
-            .submit(() -> store.list("access-check/", Optional.empty()))
+            .submit(() -> store.list("access-check/", Optional.empty(), 1))
             .exceptionally(
                 failure -> {
                   LOG.warn(
@@ -262,7 +264,7 @@ public final class ObjectArchive implements SegmentArchive {
 
   private Optional<Pair<Optional<Page>, List<Listed>>> nextPage(String prefix, Optional<Page> last)
       throws IOException {
-    Page page = store.list(prefix, last.flatMap(Page::next));
+    Page page = store.list(prefix, last.flatMap(Page::next), PAGE_OBJECTS);
     return Optional.of(Pair.create(Optional.of(page), page.objects()));
   }
 

@@ -16,9 +16,6 @@ import java.util.zip.CRC32C;
  * other than an {@link ArchiveException} means that the store is unavailable. Thread-safe.
  */
 interface ObjectStore {
-  /** The maximum number of objects in a {@link Page}. */
-  int PAGE_OBJECTS = 1000;
-
   /** Stores an object atomically and durably, and verifies it against the digest. */
   void put(String key, Content content, Digest digest) throws IOException;
 
@@ -37,7 +34,7 @@ interface ObjectStore {
    *
    * @param token empty for the first page, and then {@link Page#next}
    */
-  Page list(String prefix, Optional<String> token) throws IOException;
+  Page list(String prefix, Optional<String> token, int objectsMax) throws IOException;
 
   /** Releases the connections and threads of the store. */
   default void close() {}

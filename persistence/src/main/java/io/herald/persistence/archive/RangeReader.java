@@ -20,6 +20,9 @@ final class RangeReader implements LogBundleReader.Bytes, AutoCloseable {
   /** Usually contains the table of parts, the last part and the index of the one before. */
   private static final int TAIL_BYTES = 48 << 10;
 
+  /** A sequential read skips the headers of frames. */
+  private static final int GAP_BYTES_MAX = 4 << 10;
+
   private static final int FIRST_BYTES = 64 << 10;
   private static final int NEEDED_BYTES_MAX = 256 << 10;
 
@@ -114,15 +117,18 @@ final class RangeReader implements LogBundleReader.Bytes, AutoCloseable {
     if (isClosed) {
       throw new IOException("the read was canceled");
     }
-    if (ranges.isEmpty() || position < ranges.getFirst().position() || position > endOfRanges()) {
+    if (ranges.isEmpty()
+        || position < ranges.getFirst().position()
+        || position > endOfRanges() + GAP_BYTES_MAX) {
       drop(range -> true);
       start = position;
     }
     long consumed = position - start;
-    if (ranges.isEmpty() || position == endOfRanges()) {
+    long at = ranges.isEmpty() ? position : endOfRanges();
+    if (position >= at) {
       long bytes = Math.min(NEEDED_BYTES_MAX, Math.max(FIRST_BYTES, Math.max(wanted, consumed)));
-      int inObject = (int) Math.min(bytes, size - position);
-      ranges.add(new Range(position, inObject, false, new CompletableFuture<>()));
+      int inObject = (int) Math.min(position - at + bytes, size - at);
+      ranges.add(new Range(at, inObject, false, new CompletableFuture<>()));
     }
     drop(range -> range.end() < position - LogBundleReader.REREAD_BYTES);
     if (consumed >= NEEDED_BYTES_MAX) {

@@ -176,12 +176,12 @@ final class S3Store implements ObjectStore {
   }
 
   @Override
-  public Page list(String prefix, Optional<String> token) throws IOException {
+  public Page list(String prefix, Optional<String> token, int objectsMax) throws IOException {
     ListObjectsV2Request request =
         ListObjectsV2Request.builder()
             .bucket(bucket.name())
             .prefix(bucket.prefix() + prefix)
-            .maxKeys(PAGE_OBJECTS)
+            .maxKeys(objectsMax)
             .continuationToken(token.orElse(null))
             .build();
     ListObjectsV2Response page = call(() -> client().listObjectsV2(request));

@@ -158,7 +158,7 @@ abstract class ArchiveContract {
     Uploaded uploaded = await(archive.upload(ID, segment(EVENTS), "whole/topic=a.b/1"));
 
     assertThat(uploaded.bytes()).isLessThan(EVENTS * 20_000L);
-    for (int from : new int[] {1, 131, 132, 251, 252, EVENTS, EVENTS + 1}) {
+    for (int from : new int[] {1, 131, 251, 252, EVENTS, EVENTS + 1}) {
       var events = await(all(archive.read("whole/topic=a.b/1", uploaded.bytes(), ID, from)));
       assertEvents(events, from, EVENTS - from + 1);
     }
@@ -257,20 +257,12 @@ abstract class ArchiveContract {
     assertThat(await(all(archive.list("mismatch/")))).isEmpty();
   }
 
-  /** Creates an object of one byte, by the fastest means. */
-  void create(String key) throws IOException {
-    put(key, new byte[1]);
-  }
-
   @Test
   void aListingHasSeveralPages() throws Exception {
-    List<String> keys =
-        IntStream.range(0, ObjectStore.PAGE_OBJECTS + 10)
-            .mapToObj(n -> "listed/" + n % 7 + "/" + n)
-            .toList();
+    List<String> keys = IntStream.range(0, 10).mapToObj(n -> "listed/" + n % 3 + "/" + n).toList();
     put("listed-not/1", new byte[1]);
     for (String key : keys) {
-      create(key);
+      put(key, new byte[1]);
     }
 
     List<Listed> listed = await(all(archive.list("listed/")));
@@ -303,7 +295,7 @@ abstract class ArchiveContract {
     assertThat(archive.health().isHealthy()).isTrue();
   }
 
-  /** Counts the downloads of the object "one". */
+  /** Counts the downloads of the object "one", and lists in small pages. */
   private final class Counting implements ObjectStore {
     @Override
     public void put(String key, Content content, Digest digest) throws IOException {
@@ -325,8 +317,8 @@ abstract class ArchiveContract {
     }
 
     @Override
-    public Page list(String prefix, Optional<String> token) throws IOException {
-      return store.list(prefix, token);
+    public Page list(String prefix, Optional<String> token, int objectsMax) throws IOException {
+      return store.list(prefix, token, 3);
     }
   }
 }

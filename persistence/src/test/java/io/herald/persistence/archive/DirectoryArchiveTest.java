@@ -39,12 +39,6 @@ class DirectoryArchiveTest extends ArchiveContract {
     Files.move(directory.resolve("unmounted"), root);
   }
 
-  @Override
-  void create(String key) throws IOException {
-    Files.createDirectories(root.resolve(key).getParent());
-    Files.write(root.resolve(key), new byte[1]);
-  }
-
   @Test
   void aRestartedNodeDoesNotWriteToAnEmptyMountPoint() throws Exception {
     put("before", new byte[1]);
@@ -76,7 +70,7 @@ class DirectoryArchiveTest extends ArchiveContract {
     Path abandoned = Files.createFile(root.resolve("crash/.upload-abandoned"));
     Files.setLastModifiedTime(abandoned, FileTime.fromMillis(0));
 
-    assertThat(store.list("crash/", Optional.empty()).objects()).hasSize(1);
+    assertThat(store.list("crash/", Optional.empty(), 10).objects()).hasSize(1);
 
     assertThat(running).exists();
     assertThat(abandoned).doesNotExist();

@@ -32,7 +32,9 @@ import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A server that accepts connections and then stalls fails the call and does not keep its thread. */
+/**
+ * A server that accepts connections and then stalls fails the call and does not keep its thread.
+ */
 @Tag("long")
 class StalledServerTest {
   /** Only the abort can end a call, because the sockets never time out during a test. */
