@@ -262,7 +262,7 @@ class LogCompressionTest {
   }
 
   @Test
-  void aReplicaRejectsReplayedWritesAndAppendsToANewFile() throws IOException {
+  void aReplicaRejectsReplayedWritesAndAppendsToTheNextFile() throws IOException {
     writeCompressed("data");
     var settings = settings("data", Durability.PROCESS, 1 << 20);
     try (RawStore replica = RawStore.copy(settings, FaultyStorage.withoutForce())) {
