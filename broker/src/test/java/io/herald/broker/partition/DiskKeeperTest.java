@@ -182,7 +182,7 @@ class DiskKeeperTest {
   }
 
   @Test
-  void aStuckUploadDelaysPublishesOnceAndSparesHistoryUntilTheDiskIsFull() {
+  void aStuckUploadDelaysWritesBrieflyAndHistoryStaysUntilTheDiskIsFull() {
     try (var node = new LowNode(PeerDisks.NONE)) {
       free.set(15 * MIB);
       node.isUploading = true;
