@@ -9,6 +9,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.stream.IntStream;
 
 /** Statistics for this node's use of the archive since it started. Thread-safe. */
+@SuppressWarnings("EnumOrdinal") // only an index in arrays that are never stored
 public final class ArchiveStats {
   /** A kind of request to the archive; deleting includes listing. */
   public enum Operation {

@@ -3,6 +3,7 @@ package io.herald.broker.history;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.persistence.partition.ArchivedCopy;
 import akka.NotUsed;
 import akka.actor.ActorSystem;
 import akka.japi.Pair;
@@ -141,6 +142,20 @@ class HistoryReaderTest {
     for (CompletionStage<Boolean> scan : scans) {
       assertThat(result(scan)).isTrue();
     }
+  }
+
+  @Test
+  void readsFromTheArchiveLeaveMemoryForLocalReads() throws Exception {
+    ArchivedCopy copy = new ArchivedCopy(1, 1, 1, true);
+    Segment evicted = new Segment(1, 0, EVENTS, 1, 1, OffsetIndex.EMPTY, 0, copy);
+    var archived = new ReadReply.Stored("evicted", 1, EVENTS, 1, () -> evicted);
+    ReadMemory memory = new ReadMemory(budget);
+    HeapBudget.Reservation hanging = result(memory.reserve(archived));
+    CompletionStage<HeapBudget.Reservation> waiting = memory.reserve(archived);
+    assertThat(waiting).isNotDone();
+    result(memory.reserve(SEGMENT)).close();
+    hanging.close();
+    result(waiting).close();
   }
 
   @Test
