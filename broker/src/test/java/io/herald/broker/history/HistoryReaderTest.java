@@ -3,7 +3,6 @@ package io.herald.broker.history;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.persistence.partition.ArchivedCopy;
 import akka.NotUsed;
 import akka.actor.ActorSystem;
 import akka.japi.Pair;
@@ -17,6 +16,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.config.HeapBudget;
+import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
