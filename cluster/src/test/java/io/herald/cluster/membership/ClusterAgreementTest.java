@@ -33,6 +33,27 @@ class ClusterAgreementTest {
     assertThat(told).containsExactly(point + " is " + own + " here and " + there);
   }
 
+  @Test
+  void replicasShareOneArchiveButMayAddItOneByOne() {
+    Config first = replica("s3://logs/a");
+    assertThat(joins(first, replica("s3://logs/a/"))).isTrue();
+    assertThat(joins(first, replica(""))).isTrue();
+    assertThat(joins(replica(""), first)).isTrue();
+    assertThat(joins(first, replica("s3://logs/b"))).isFalse();
+    assertThat(told).containsExactly("archive is s3://logs/a here and s3://logs/b");
+  }
+
+  private Config replica(String archive) {
+    return node(
+        "one",
+        "--store=replicated",
+        "--cluster-address=127.0.0.1:4000",
+        "--cluster-seed=127.0.0.1:4000",
+        "--cluster-seed=127.0.0.1:4010",
+        "--cluster-seed=127.0.0.1:4020",
+        "--archive=" + archive);
+  }
+
   /** This allows rolling upgrades. */
   @ParameterizedTest
   @CsvSource({

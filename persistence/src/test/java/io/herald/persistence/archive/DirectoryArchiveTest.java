@@ -6,13 +6,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ObjectStore.Content;
 import io.herald.persistence.archive.ObjectStore.Digest;
+import io.herald.persistence.journal.Compressor;
 import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.testkit.Await;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -74,6 +78,37 @@ class DirectoryArchiveTest extends ArchiveContract {
 
     assertThat(running).exists();
     assertThat(abandoned).doesNotExist();
+  }
+
+  @Test
+  void aCompressedSegmentBecomesTheSameKindOfObject() throws Exception {
+    write("compressed", 20);
+    var before = await(archive.upload("compressed", segment(20), "compressed/1"));
+    Compressor compressor = EmbeddedStore.of(system).compression();
+    compressor.start(
+        new Compressor.Policy() {
+          @Override
+          public boolean reads(String persistenceId) {
+            return persistenceId.equals("compressed");
+          }
+
+          @Override
+          public List<String> changed(String persistenceId) {
+            return reads(persistenceId) ? List.of(persistenceId) : List.of();
+          }
+
+          @Override
+          public boolean isEnabled(String persistenceId) {
+            return reads(persistenceId);
+          }
+        },
+        Duration.ZERO);
+    Await.until("the log is compressed", () -> compressor.counters().files() > 0);
+
+    var after = await(archive.upload("compressed", segment(20), "compressed/2"));
+
+    assertThat(after).isEqualTo(before);
+    assertEvents(await(all(archive.read("compressed/2", after.bytes(), "compressed", 1))), 1, 20);
   }
 
   @Test
