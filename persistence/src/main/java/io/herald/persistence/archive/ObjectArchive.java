@@ -230,7 +230,7 @@ public final class ObjectArchive implements SegmentArchive {
       throw new ArchiveException(Kind.CORRUPT, e.getMessage(), e);
     } catch (IOException e) {
       if (reader.first().isClosed()) {
-        return Optional.empty(); // nobody is listening, and the store has not failed
+        return Optional.empty(); // the stream was canceled; the store has not failed
       }
       throw e;
     }

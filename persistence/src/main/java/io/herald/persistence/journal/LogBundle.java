@@ -38,7 +38,7 @@ public final class LogBundle implements AutoCloseable {
   private final EventLog log;
   private final LogRecord.Converter converter;
 
-  /** Handles of its own, which stay valid if a file is compressed or deleted in the meantime. */
+  /** Separate handles, which stay valid if a file is compressed or deleted in the meantime. */
   private final List<Storage.File> handles = new ArrayList<>();
 
   private final List<Part> parts = new ArrayList<>();
