@@ -51,11 +51,11 @@ record PowerFault(String name, Harm harm) implements Fault {
 
   private static final List<String> COMPRESSION_STEPS =
       List.of(
-          "write /srv/herald/trash/compress",
-          "fsync /srv/herald/trash/compress",
-          "rename /srv/herald/journal/segment",
-          "unlink /srv/herald/journal/segment",
-          "fsyncdir /srv/herald/trash");
+          "write /srv/herald/node0/trash/compress",
+          "fsync /srv/herald/node0/trash/compress",
+          "rename /srv/herald/node0/journal/segment",
+          "unlink /srv/herald/node0/journal/segment",
+          "fsyncdir /srv/herald/node0/trash");
 
   /** The paths whose fsyncs or writes fail; an empty string matches all. */
   private static final List<String> FILES =
