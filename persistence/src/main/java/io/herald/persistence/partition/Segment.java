@@ -62,7 +62,8 @@ public record Segment(
   /** This segment with about one index entry for every {@code entryBytes}. */
   Segment withCoarseIndex(long entryBytes) {
     OffsetIndex coarse = index.thinnedTo((int) Math.max(1, bytes / entryBytes));
-    return new Segment(number, baseOffset, endOffset, bytes, sealedAtMillis, coarse, carriedCount);
+    return new Segment(
+        number, baseOffset, endOffset, bytes, sealedAtMillis, coarse, carriedCount, archived);
   }
 
   /** Whether the segment is compacted, meaning that finished messages have been removed. */

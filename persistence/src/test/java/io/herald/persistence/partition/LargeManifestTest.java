@@ -54,6 +54,11 @@ class LargeManifestTest {
   }
 
   @Test
+  void oldSegmentsStayInTheArchive() {
+    assertThat(manifest.segments().stream().filter(Segment::isEvicted).count()).isEqualTo(SEGMENTS);
+  }
+
+  @Test
   void theIndexesTakeAtMostEightMebibytesOfHeap() {
     long entries = manifest.segments().stream().mapToLong(each -> each.index().size()).sum();
     assertThat(entries * 2 * Long.BYTES).isLessThan(8 << 20);
