@@ -28,6 +28,9 @@ import java.util.function.Supplier;
  * Without {@code --archive}, only {@link #read} may be used, and it fails. Thread-safe.
  */
 public final class NodeArchive {
+  /** How long a request waits for archived data that it can do without. */
+  public static final Duration OPTIONAL_WAIT = Duration.ofSeconds(5);
+
   private static final int CONCURRENT_DELETES = 4;
 
   /** During an outage, further reads fail at once when a read has been waiting this long. */
@@ -71,6 +74,16 @@ public final class NodeArchive {
       }
     }
     return Optional.empty();
+  }
+
+  /** The result of a read, or {@code fallback} if the archive fails it. */
+  public static <T> CompletableFuture<T> orElse(CompletionStage<T> read, T fallback) {
+    return read.toCompletableFuture()
+        .exceptionallyCompose(
+            failure ->
+                causeOf(failure).isPresent()
+                    ? CompletableFuture.completedFuture(fallback)
+                    : CompletableFuture.failedFuture(failure));
   }
 
   private static ArchiveException classify(Throwable failure) {

@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
 
@@ -85,6 +86,16 @@ public final class PartitionHistory {
       }
     }
     return CompletableFuture.completedFuture(OptionalLong.empty());
+  }
+
+  /** The publish time of the first message; empty if the archive fails or is slow to return it. */
+  public CompletionStage<OptionalLong> firstNanosIfAvailable() {
+    OptionalLong none = OptionalLong.empty();
+    CompletableFuture<OptionalLong> nanos = NodeArchive.orElse(nanosAt(firstOffset), none);
+    Segment holder = manifest.segmentFor(firstOffset);
+    return holder != null && holder.isEvicted()
+        ? nanos.completeOnTimeout(none, NodeArchive.OPTIONAL_WAIT.toNanos(), TimeUnit.NANOSECONDS)
+        : nanos;
   }
 
   /** Seeking must work without the object, because that is how a channel gets past it. */

@@ -3,12 +3,14 @@ package io.herald.broker.inspect;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.ReplyTarget;
+import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 
@@ -26,6 +28,8 @@ public final class MessageReader {
   private ObjLongConsumer<MessageBatch> visitor = (found, offset) -> {};
   private MessageBatch batch;
   private boolean isArchiveOptional;
+  private List<Segment> evicted = List.of();
+  private long archiveDueNanos;
   private long bytes;
   private int next;
 
@@ -49,16 +53,27 @@ public final class MessageReader {
     return this;
   }
 
-  /** Treats messages that cannot be read from the archive as missing, instead of failing. */
+  /** Treats messages as missing if the archive fails or is slow to return them. */
   MessageReader toleratingOutage() {
     isArchiveOptional = true;
+    archiveDueNanos = System.nanoTime() + NodeArchive.OPTIONAL_WAIT.toNanos();
+    evicted = partition.extent().segments().stream().filter(Segment::isEvicted).toList();
     return this;
   }
 
-  private CompletionStage<Optional<MessageBatch>> emptyIfOptional(Throwable failure) {
-    return isArchiveOptional && NodeArchive.causeOf(failure).isPresent()
-        ? CompletableFuture.completedStage(Optional.empty())
-        : CompletableFuture.failedStage(failure);
+  private CompletionStage<Optional<MessageBatch>> batchAt(long offset) {
+    if (!isArchiveOptional) {
+      return partition.read(offset);
+    }
+    Optional<MessageBatch> none = Optional.empty();
+    if (evicted.stream().noneMatch(at -> at.baseOffset() <= offset && offset < at.endOffset())) {
+      return NodeArchive.orElse(partition.read(offset), none);
+    }
+    long leftNanos = archiveDueNanos - System.nanoTime();
+    return leftNanos <= 0
+        ? CompletableFuture.completedStage(none)
+        : NodeArchive.orElse(partition.read(offset), none)
+            .completeOnTimeout(none, leftNanos, TimeUnit.NANOSECONDS);
   }
 
   /**
@@ -71,7 +86,7 @@ public final class MessageReader {
     while (next < offsets.length && bytes < totalBytesMax) {
       if (batch == null || !batch.contains(offsets[next])) {
         partition.when(
-            partition.read(offsets[next]).exceptionallyCompose(this::emptyIfOptional),
+            batchAt(offsets[next]),
             replyTo,
             found -> {
               batch = found.orElse(null);

@@ -38,10 +38,18 @@ public record FindPosition(SeekTarget target, int partition)
     return offset(target, history, index, first, end)
         .thenCompose(
             offset ->
-                time(history, first, end)
+                firstTime(history, first, end)
                     .thenCombine(
                         time(history, Math.max(first, offset), end),
                         (firstTime, time) -> new Position(offset, time, first, firstTime, end)));
+  }
+
+  /** Only a timestamp is checked against it, so other targets do not depend on the archive. */
+  private CompletionStage<Optional<Instant>> firstTime(
+      PartitionHistory history, long first, long end) {
+    return first < end && target.kind() != SeekTarget.Kind.TIME
+        ? history.firstNanosIfAvailable().thenApply(FindPosition::time)
+        : time(history, first, end);
   }
 
   /**

@@ -21,6 +21,9 @@ final class FaultyArchive implements SegmentArchive {
 
   volatile boolean isDown;
 
+  /** A read starts only when this completes. */
+  volatile CompletableFuture<Done> readsStart = NOW;
+
   /** An upload is reported only when this completes, although its object exists. */
   volatile CompletableFuture<Done> uploadsEnd = NOW;
 
@@ -55,7 +58,9 @@ final class FaultyArchive implements SegmentArchive {
 
   @Override
   public Source<EventEnvelope, NotUsed> read(String key, long bytes, String log, long from) {
-    return isDown ? Source.failed(outage()) : real.read(key, bytes, log, from);
+    return isDown
+        ? Source.failed(outage())
+        : Source.completionStage(readsStart).flatMapConcat(go -> real.read(key, bytes, log, from));
   }
 
   @Override

@@ -239,6 +239,8 @@ class TieringTest {
     assertThat(refusal.reason()).isEqualTo(BrokerException.Reason.NOT_AVAILABLE);
     assertThat(refusal).hasMessage("partition 0 cannot read from the archive: access denied");
     assertThat(world.ask(new DescribePartition())).isInstanceOf(PartitionReply.Answered.class);
+    assertThat(world.ask(new FindPosition(SeekTarget.END, 0)))
+        .isInstanceOf(PartitionReply.Answered.class);
     assertThat(stats.pendingBytes()).isPositive();
     consumer.expectNothing();
 
@@ -247,6 +249,36 @@ class TieringTest {
     assertThat(consumer.consume(MESSAGES)).isEqualTo(bodies(0, MESSAGES));
     assertThat(read()).isInstanceOf(PartitionReply.Answered.class);
     Await.until("the uploads catch up", () -> stats.pendingBytes() == 0);
+  }
+
+  @Test
+  @Tag("long")
+  void describingAndSeekingToTheEndDoNotWaitForAnArchiveThatHangs() throws Exception {
+    publishAndEvict();
+    restartAs(1); // empties the cache
+    archive.readsStart = new CompletableFuture<>();
+    try {
+      assertThat(world.ask(new DescribePartition())).isInstanceOf(PartitionReply.Answered.class);
+      assertThat(world.ask(new FindPosition(SeekTarget.END, 0)))
+          .isInstanceOf(PartitionReply.Answered.class);
+    } finally {
+      archive.readsStart.complete(Done.getInstance());
+    }
+    assertDeliversAll();
+  }
+
+  @Test
+  @Tag("long")
+  void aSegmentThatLostItsMessagesDoesNotBlockLaterUploads() throws Exception {
+    configure(Map.of("archive", "false"));
+    publish();
+    for (int number = 1; number <= 2; number++) {
+      String lost = world.id.segmentPersistenceId(number);
+      world.shared.purge().purge(lost).toCompletableFuture().join();
+    }
+    configure(AT_ONCE);
+    awaitLocal(0);
+    assertThat(objects()).hasSize(SEALED - 2);
   }
 
   @Test
