@@ -148,8 +148,11 @@ final class Deliveries {
       if (each.id >= low && each.id <= high && !wasGivenBack) {
         MessageKey key = new MessageKey(each.id, each.timestampNanos);
         if (wanted.containsKey(key)) {
-          wanted.put(key, each);
+          Delivery displaced = wanted.put(key, each);
           each.history = null;
+          if (displaced != null) { // a replay has passed it on twice, and both must be finished
+            displaced.history = from;
+          }
         }
       }
     }
