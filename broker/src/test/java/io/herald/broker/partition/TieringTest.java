@@ -11,6 +11,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.stream.Materializer;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.Tombstones;
+import io.herald.broker.channel.Channel;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.ReadHistory;
 import io.herald.broker.partition.PartitionWorld.Limits;
@@ -24,6 +25,8 @@ import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.config.ArchiveSettings;
+import io.herald.config.ChannelSettings;
+import io.herald.config.TopicSettings;
 import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.SettingValues;
@@ -279,6 +282,28 @@ class TieringTest {
     configure(AT_ONCE);
     awaitLocal(0);
     assertThat(objects()).hasSize(SEALED - 2);
+  }
+
+  @Test
+  @Tag("long")
+  void anOrderedChannelKeepsItsOrderThroughAnOutage() throws Exception {
+    configure(AT_ONCE);
+    List<String> keyed =
+        bodies(0, MESSAGES).stream().map("{\"k\":1,\"v\":\"%s\"}"::formatted).toList();
+    for (int n = 0; n < MESSAGES; n += 10) {
+      world.expectAppended(world.append(0, keyed.subList(n, n + 10)));
+    }
+    awaitLocal(0);
+    TestConsumer before = world.subscribe("c", LONG);
+    var byKey = ChannelSettings.of(Map.of("order-by", "json:k"));
+    before.channel().tell(new Channel.Configured(TopicSettings.DEFAULTS, byKey));
+    before.ready(7).next();
+    archive.isDown = true;
+    before.leave(); // the channel drops its cached batches
+    TestConsumer after = world.subscribe("c", LONG).ready(7);
+    Await.until("failures", () -> stats.failures(READ) > 1);
+    archive.isDown = false;
+    assertThat(after.consume(MESSAGES)).isEqualTo(keyed);
   }
 
   @Test
