@@ -289,7 +289,7 @@ class TieredStorageTest {
   }
 
   @Test
-  void aNewLeaderContinuesAndANewReplicaDoesNotCopyTheArchive() throws Exception {
+  void theNextLeaderContinuesAndAnEmptyReplicaDoesNotCopyTheArchive() throws Exception {
     List<String> seeds =
         Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort()).limit(3).toList();
     List<BrokerProcess> nodes = startCluster(seeds);
