@@ -48,6 +48,7 @@ import io.herald.broker.topic.KnownChannels;
 import io.herald.broker.topic.Publisher;
 import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.TopicDirectory;
+import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.TopicListener;
@@ -375,11 +376,11 @@ public final class LocalBroker implements Broker {
     return topicRequests.ask(false, replyTo -> new Topics.FindSpec(topic, replyTo));
   }
 
-  /** The indexes of the topic's partitions that run on this node. */
+  /** The indexes of the topic's partitions that run on this node, without the overflow. */
   public List<Integer> localPartitions(TopicName topic) {
     return Stream.ofNullable(directory.find(topic))
         .flatMap(open -> open.partitions().stream())
-        .filter(TopicDirectory.PartitionRef::isLocal)
+        .filter(partition -> partition.isLocal() && !partition.isOverflow())
         .map(TopicDirectory.PartitionRef::index)
         .toList();
   }
@@ -480,12 +481,14 @@ public final class LocalBroker implements Broker {
       TopicName topic,
       String key,
       int partition,
-      Publisher.Layout layout,
+      Publisher.Layout messages,
       Waiting waiting) {
-    Verdict verdict = admit(topic, layout, waiting);
+    Verdict verdict = admit(topic, messages, waiting);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
       return CompletableFuture.failedFuture(new PublishLimitException(verdict));
     }
+    Publisher.Layout layout =
+        verdict.kind() == Verdict.Kind.OVERFLOW ? messages.asExcess() : messages;
     return through.publish(
         topic,
         key,
@@ -504,8 +507,11 @@ public final class LocalBroker implements Broker {
       return Verdict.ADMIT;
     }
     String address = layout.metadata().publisherAddress();
+    OpenTopic open = directory.find(name);
     Verdict verdict =
-        topic.hasLimit() ? topic.admit(layout.demand(), address, waiting) : Verdict.ADMIT;
+        topic.hasLimit() && (open == null || !layout.isLowPriority(open))
+            ? topic.admit(layout.demand(), address, waiting)
+            : Verdict.ADMIT;
     if (verdict.kind() != Verdict.Kind.REFUSE) {
       topic.published(client, address, layout.count(), layout.bodyBytes());
     }
@@ -534,9 +540,10 @@ public final class LocalBroker implements Broker {
   public CompletionStage<List<Received>> receive(ReceiveRequest request) {
     CompletableFuture<List<Received>> answer = new CompletableFuture<>();
     TopicStats topic = stats.topics().get(request.topic());
-    int partitions = topic == null ? 0 : topic.partitionCount();
+    int partitions = topic == null ? 0 : topic.parts().size();
     Behavior<Object> consumer =
-        PolledConsumer.create(settings.broker(), connections, topics, request, partitions, answer);
+        PolledConsumer.create(
+            settings.broker(), connections, directory, topics, request, partitions, answer);
     system.systemActorOf(consumer, "herald-polled-" + UUID.randomUUID(), ON_LOOP);
     return answer;
   }

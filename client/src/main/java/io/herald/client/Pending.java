@@ -55,6 +55,11 @@ final class Pending extends CompletableFuture<Producer.PublishResult> {
     out.bytes(publication.body());
   }
 
+  /** A command has low priority only if all its messages do. */
+  boolean isLowPriority() {
+    return headers.length > 0 && Headers.LOW.equals(publication.headers().get(Headers.PRIORITY));
+  }
+
   /** Whether it must be sent in a separate command. */
   boolean isAlone() {
     return !publication.delay().isZero() || !publication.dedupKey().isEmpty();
@@ -65,6 +70,7 @@ final class Pending extends CompletableFuture<Producer.PublishResult> {
     return !isAlone()
         && !other.isAlone()
         && hasTimestamp() == other.hasTimestamp()
+        && isLowPriority() == other.isLowPriority()
         && publication.partitionKey().equals(other.publication.partitionKey());
   }
 }

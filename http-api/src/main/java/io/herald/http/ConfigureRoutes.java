@@ -26,6 +26,7 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
 import io.herald.protocol.deadletter.DeadLetterTopic;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
@@ -153,7 +154,12 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
                     .createTopic(topic, partitions, wanted.isOrdered())
                     .thenCompose(done -> broker.ask(topic, wanted.request()))
                     .thenCompose(
-                        answers -> expand(topic, wanted, answers.byPartition().size(), before)))
+                        answers ->
+                            expand(
+                                topic,
+                                wanted,
+                                answers.byPartition().headMap(MessageId.OVERFLOW_PARTITION).size(),
+                                before)))
         .thenCompose(declared -> BrokerException.afterStoring(withWarnings(declared, wanted)));
   }
 

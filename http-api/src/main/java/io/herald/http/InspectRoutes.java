@@ -78,7 +78,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
   private static final int PEEK_LIMIT_DEFAULT = 10;
   private static final int SEARCH_LIMIT_DEFAULT = 100;
   private static final int KEYS_LIMIT_DEFAULT = 20;
-  private static final int PARTITION_MAX = 1023;
+  private static final int PARTITION_MAX = MessageId.OVERFLOW_PARTITION;
   private static final int TEXT_MAX = 4096;
 
   /** How much of each partition one search may read. */
@@ -290,10 +290,12 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
   /** How many messages of each partition have been shown or skipped. */
   private static int[] seen(
       SortedMap<Integer, ChannelPeek> partitions, List<ChannelPeek.Entry> left) {
-    int[] seen = new int[partitions.isEmpty() ? 1 : partitions.lastKey() + 1];
-    partitions.forEach((partition, peek) -> seen[partition] = peek.seen());
+    SortedMap<Integer, ChannelPeek> normal = partitions.headMap(MessageId.OVERFLOW_PARTITION);
+    int overflowAt = normal.isEmpty() ? 1 : normal.lastKey() + 1;
+    int[] seen = new int[overflowAt + partitions.size() - normal.size()];
+    partitions.forEach((partition, peek) -> seen[Math.min(partition, overflowAt)] = peek.seen());
     for (ChannelPeek.Entry entry : left) {
-      int partition = MessageId.partition(entry.message().id());
+      int partition = Math.min(MessageId.partition(entry.message().id()), overflowAt);
       seen[partition] = Math.min(seen[partition], entry.before());
     }
     return seen;

@@ -242,6 +242,9 @@ record StatsView(
       // nsqd has none of these.
       write(channel, DROPPED, DEAD_LETTERED, EXPIRED, GAVE_UP, FINISHED, OLDEST);
       json.writeNumberField("backlog_bytes", topic.backlogBytes(channel));
+      if (channel.hasOverflow()) {
+        json.writeNumberField("overflow_depth", channel.overflowDepth());
+      }
       if (channel.value(GAVE_UP_AT) > 0) {
         write(channel, GAVE_UP_AT);
       }

@@ -53,6 +53,10 @@ abstract class ClientSuite {
   class PublishLimits extends PublishLimitsScenario {}
 
   @Nested
+  @HeraldOnly("has no overflow")
+  class Overflow extends OverflowScenario {}
+
+  @Nested
   @HeraldOnly("has no partitions")
   class Youzan extends YouzanScenario {}
 

@@ -12,6 +12,7 @@ import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.Declared;
 import io.herald.http.response.ResponseBodies.TopicDescription;
 import io.herald.http.response.TopicPublishers;
+import io.herald.protocol.message.MessageId;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -116,7 +117,7 @@ public final class TopicCommand extends CommandGroup {
   /** The number of partitions; 0 if the node does not have the topic or cannot describe it. */
   private static int partitions(NodeClient client, Subject topic) throws NodeException {
     try {
-      return client.search(topic.to("describe")).path("partitions").size();
+      return partitions(client.search(topic.to("describe")));
     } catch (NodeException failure) {
       if (failure.isNotFound() || failure.isPermanent()) {
         return 0;
@@ -228,7 +229,7 @@ public final class TopicCommand extends CommandGroup {
     Subject subject = topic.subject();
     boolean hasThem =
         node.ask(subject.to("describe")).byNode().values().stream()
-            .allMatch(described -> described.path("partitions").size() == partitions);
+            .allMatch(described -> partitions(described) == partitions);
     NodeResponses responses =
         node.change(
             subject
@@ -320,7 +321,7 @@ public final class TopicCommand extends CommandGroup {
                     topic.topic(),
                     TextTable.count(topic.messages(), "message"),
                     Human.size(topic.bytes()),
-                    TextTable.count(topic.partitions().size(), "partition"),
+                    TextTable.count(normalPartitions(topic).size(), "partition"),
                     nodes < 2 ? "" : " on " + nodes + " nodes",
                     topic.order().isOrdered() ? ", ordered" : "",
                     topic.isPaused() ? ", paused" : "")));
@@ -337,6 +338,7 @@ public final class TopicCommand extends CommandGroup {
                     settings.ttlMs() == 0
                         ? ""
                         : "; no message is delivered after " + duration(settings.ttlMs()))));
+    overflow(topic).ifPresent(sentence -> lines.addAll(TextTable.wrapped(sentence)));
     order(topic).forEach(sentence -> lines.addAll(TextTable.wrapped(sentence)));
     lines.add("");
     lines.addAll(
@@ -376,6 +378,32 @@ public final class TopicCommand extends CommandGroup {
                     : " and " + Human.size(topic.archivedBytes()) + " in the archive"));
   }
 
+  /** The number of partitions in a topic's description, without the overflow. */
+  private static int partitions(JsonNode described) {
+    int count = 0;
+    for (JsonNode row : described.path("partitions")) {
+      count += row.path("partition").asInt() == MessageId.OVERFLOW_PARTITION ? 0 : 1;
+    }
+    return count;
+  }
+
+  private static List<Row<PartitionContents>> normalPartitions(TopicDescription topic) {
+    return topic.partitions().stream().filter(row -> !Row.ofOverflow(row)).toList();
+  }
+
+  private static Optional<String> overflow(TopicDescription topic) {
+    return topic.partitions().stream()
+        .filter(Row::ofOverflow)
+        .map(row -> row.answer().messages())
+        .reduce(Long::sum)
+        .map(
+            count ->
+                "the overflow, listed as partition %d, has %s"
+                    .formatted(
+                        MessageId.OVERFLOW_PARTITION,
+                        TextTable.count(count, "low-priority message")));
+  }
+
   /** What each channel is ordered by, and the limits of that order. */
   private static List<String> order(TopicDescription topic) {
     List<String> sentences = new ArrayList<>();
@@ -397,7 +425,8 @@ public final class TopicCommand extends CommandGroup {
     if (topic.isOrderPerNode() && (order.isOrdered() || !sentences.isEmpty())) {
       sentences.add("order holds per node: publish all messages of a key to the same node");
     }
-    if (topic.partitions().stream().anyMatch(row -> row.partition() >= order.keyPartitions())) {
+    if (normalPartitions(topic).stream()
+        .anyMatch(row -> row.partition() >= order.keyPartitions())) {
       sentences.add(
           order.keyPartitions() == 1
               ? "messages with a key go only to partition 0"
@@ -426,8 +455,12 @@ public final class TopicCommand extends CommandGroup {
       rows.add(new ChannelRow(sum.channel().value(), sum));
       if (topic.partitions().size() > 1) {
         for (Row<PartitionContents> partition : topic.partitions()) {
+          String prefix = areSeveral ? "  " + partition.node() + "/" : "  ";
           String name =
-              (areSeveral ? "  " + partition.node() + "/" : "  partition ") + partition.partition();
+              prefix
+                  + (Row.ofOverflow(partition)
+                      ? "overflow"
+                      : (areSeveral ? "" : "partition ") + partition.partition());
           partition.answer().channels().stream()
               .filter(part -> part.channel().equals(sum.channel()))
               .map(part -> new ChannelRow(name, part))

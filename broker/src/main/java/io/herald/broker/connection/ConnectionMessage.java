@@ -7,6 +7,7 @@ import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.NodeMessage;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
@@ -20,6 +21,18 @@ public sealed interface ConnectionMessage {
 
     /** The token that the sender assigned to the append. */
     long token();
+
+    /** The same outcome for the append with another token. Not for {@link AllAppended}. */
+    default AppendReply withToken(long other) {
+      if (this instanceof Appended appended) {
+        return new Appended(other, appended.firstId(), appended.isDuplicate());
+      } else if (this instanceof Rejected rejected) {
+        return new Rejected(other, rejected.reason());
+      } else if (this instanceof Unconfirmed unconfirmed) {
+        return new Unconfirmed(other, unconfirmed.reason());
+      }
+      return new TopicGone(other);
+    }
 
     /**
      * The messages are stored with the configured durability.
@@ -77,7 +90,7 @@ public sealed interface ConnectionMessage {
   record OpenFailed(TopicName topic, String reason) implements Message {}
 
   /** Partitions were added to a topic. Its consumers subscribe to the new ones. */
-  record TopicExpanded(TopicName topic, int partitions) implements Message {}
+  record TopicExpanded(TopicName topic, TopicSpec spec) implements Message {}
 
   /** The partition has accepted the subscription. Settlements go to {@code channel}. */
   record Subscribed(int partition, ActorRef<Channel.Command> channel)

@@ -569,7 +569,7 @@ final class ConnectionSession {
     partitionBytes = PARTITION_BYTES + filter.textBytes() + filter.compiledBytes();
     OpenTopic open = context.directory().find(sub.topic());
     boolean isForOne = open == null || sub.partition() != ClientCommand.NO_PARTITION;
-    reservePartitions(isForOne ? 1 : open.spec().partitions());
+    reservePartitions(isForOne ? 1 : open.spec().indexes().length);
     Subscriber consumer =
         new Subscriber(
             id,
@@ -758,8 +758,8 @@ final class ConnectionSession {
     } else if (message instanceof TopicExpanded expanded) {
       if (subscription != null
           && subscription.consumes(expanded.topic())
-          && tryReservePartitions(expanded.partitions())) {
-        subscription.expanded(expanded.partitions());
+          && tryReservePartitions(subscription.partitionsOf(expanded.spec()).length)) {
+        subscription.expanded(expanded.spec());
       }
     } else if (message instanceof AuthAnswered answered) {
       onAuthAnswered(answered);
@@ -783,7 +783,7 @@ final class ConnectionSession {
   private void onSubscribed(Subscribed subscribed) {
     awaitsSubscribed = false;
     subscription.subscribed(subscribed);
-    if (!tryReservePartitions(subscription.isForAll() ? subscribed.partition() + 1L : 1)) {
+    if (!tryReservePartitions(subscription.partitionCount())) {
       return;
     }
     if (isSubscribing()) { // the first partition triggers the reply; the others join later

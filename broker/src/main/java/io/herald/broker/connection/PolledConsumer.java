@@ -24,6 +24,8 @@ import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.stats.ClientStats;
+import io.herald.broker.topic.TopicDirectory;
+import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.BrokerSettings;
@@ -41,6 +43,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
@@ -179,6 +182,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private final TimerScheduler<Object> timers;
   private final Connections connections;
+  private final TopicDirectory directory;
   private final ReceiveRequest request;
   private CompletableFuture<List<Received>> answer;
   private final long id;
@@ -189,6 +193,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final ConnectionMemory unforeseen; // for partitions that were unknown at the start
   private long messageBytes;
   private long countedBytes; // see ClientMemory.recount
+  private boolean hasRequested; // whether the shares have the ready count
   private boolean hasResponded;
   private Phase phase = Phase.RECEIVING;
 
@@ -196,6 +201,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       ActorContext<Object> context,
       TimerScheduler<Object> timers,
       Connections connections,
+      TopicDirectory directory,
       ActorRef<Topics.Command> topics,
       ReceiveRequest request,
       int partitions,
@@ -206,6 +212,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     this.countedBytes = countedBytes;
     this.timers = timers;
     this.connections = connections;
+    this.directory = directory;
     this.unforeseen = new ConnectionMemory(connections.memory().budget());
     this.request = request;
     this.answer = answer;
@@ -236,7 +243,6 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                 self.tell(Drain.INSTANCE);
               }
             });
-    shares.ready(request.max());
     timers.startSingleTimer(Timer.TOO_LATE, request.maxWait());
   }
 
@@ -252,6 +258,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   public static Behavior<Object> create(
       BrokerSettings settings,
       Connections connections,
+      TopicDirectory directory,
       ActorRef<Topics.Command> topics,
       ReceiveRequest request,
       int partitions,
@@ -273,6 +280,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                         context,
                         timers,
                         connections,
+                        directory,
                         topics,
                         allowed,
                         partitions,
@@ -300,11 +308,13 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private Behavior<Object> onMessage(Object message) {
     if (message instanceof Deliver deliver) {
+      int before = messages.size();
       deliver.slices().forEach(slice -> receive(deliver.partition(), slice));
-      shares.delivered(deliver.partition());
+      shares.delivered(deliver.partition(), messages.size() - before);
     } else if (message instanceof Subscribed subscribed) {
       links.put(subscribed.partition(), new Link(subscribed.channel()));
       shares.join(subscribed.partition());
+      requestMessages(false);
       count();
     } else if (message instanceof ReadySet set) {
       onReadySet(set);
@@ -331,6 +341,25 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       return Behaviors.stopped(); // the HTTP port is closed, so no client can finish messages here
     }
     return proceed();
+  }
+
+  /**
+   * Sets the ready count. With an overflow, this waits for all partitions or for one tick, because
+   * the first to join would otherwise fill the request regardless of its priority.
+   */
+  private void requestMessages(boolean isOverdue) {
+    if (hasRequested) {
+      return;
+    }
+    OpenTopic topic = directory.find(request.topic());
+    boolean hasOverflow = topic != null && topic.spec().hasOverflow();
+    if (isOverdue || !hasOverflow || links.size() >= topic.partitions().size()) {
+      hasRequested = true;
+      int percent = hasOverflow ? topic.settings().overflowShare() : 0;
+      // Requests share no state, so the guaranteed share is rounded at random.
+      int guaranteed = (request.max() * percent + ThreadLocalRandom.current().nextInt(100)) / 100;
+      shares.request(request.max(), guaranteed);
+    }
   }
 
   private void receive(int partition, FrameSlice slice) {
@@ -384,6 +413,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private void onTimer(Timer timer) {
     if (timer == Timer.TURN) {
       shares.tick();
+      requestMessages(true);
     } else if (timer == Timer.CHECK) {
       links.values().forEach(link -> ready(link, 0, true));
     } else if (phase == Phase.RECEIVING) {
@@ -398,7 +428,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     if (phase == Phase.RECEIVING && isEnough) {
       close();
     }
-    if (phase == Phase.RECEIVING && shares.needsTick() && !timers.isTimerActive(Timer.TURN)) {
+    boolean needsTick = shares.needsTick() || (!hasRequested && !links.isEmpty());
+    if (phase == Phase.RECEIVING && needsTick && !timers.isTimerActive(Timer.TURN)) {
       timers.startSingleTimer(Timer.TURN, TICK_INTERVAL);
     }
     if (phase == Phase.RECEIVING || links.values().stream().anyMatch(link -> link.unanswered > 0)) {

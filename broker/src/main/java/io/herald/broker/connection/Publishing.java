@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.OutboundQueue.Ticket;
 import io.herald.broker.limit.Verdict;
+import io.herald.broker.partition.AppendTarget;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.request.BrokerException;
@@ -14,6 +15,7 @@ import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.Topics;
 import io.herald.config.ClientMemory;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
@@ -142,7 +144,8 @@ final class Publishing {
 
     /** Whether the destination is wrong, because the topic was re-created or its keys remapped. */
     boolean isObsolete(OpenTopic topic) {
-      return destination.partition() >= topic.spec().partitions()
+      return (destination.partition() != PartitionChoice.ANY
+              && !topic.spec().has(destination.partition()))
           || (topic.ordersByKey() && keyPartitions != topic.spec().keyPartitions());
     }
   }
@@ -204,7 +207,11 @@ final class Publishing {
       throttle.release();
       return;
     }
-    Verdict verdict = hasFailed() ? Verdict.ADMIT : throttle.check(command, wasHeld);
+    boolean isLow = isLowPriority(command);
+    if (isLow) {
+      throttle.release(); // it does not count against the limit
+    }
+    Verdict verdict = hasFailed() || isLow ? Verdict.ADMIT : throttle.check(command, wasHeld);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
       send(); // the earlier publishes must get lower tokens than the failure
       refuse(command, verdict.reason());
@@ -214,7 +221,7 @@ final class Publishing {
     if (verdict.kind() == Verdict.Kind.WAIT) {
       heldFor = WaitsFor.LIMIT;
     } else {
-      collector = collector(command);
+      collector = collector(command, isLow || verdict.kind() == Verdict.Kind.OVERFLOW);
     }
     if (collector == null) {
       held = wasHeld ? command : command.copied();
@@ -228,6 +235,11 @@ final class Publishing {
     command.forEachBody(collector);
     collectedBytes += sizeBytes(command) + (first == 0 ? APPEND_BYTES : 0);
     answer(command, collector, first);
+  }
+
+  private boolean isLowPriority(Publish command) {
+    OpenTopic topic = command.headers().isEmpty() ? null : directory.find(command.topic());
+    return topic != null && topic.isLowPriority(command.headers(), command.count());
   }
 
   private boolean hasFailed() {
@@ -280,7 +292,7 @@ final class Publishing {
    * The collector for the publish. If the publish must wait, sets {@link #heldFor} and returns
    * null.
    */
-  private Collector collector(Publish command) {
+  private Collector collector(Publish command, boolean isLow) {
     if (hasFailed()) {
       heldFor = WaitsFor.ANSWERS;
       return null;
@@ -288,15 +300,12 @@ final class Publishing {
     TopicName name = command.topic();
     PublishOptions options = command.options();
     boolean isPlain = options.equals(PublishOptions.NONE);
-    Collector open = isPlain ? openForPlain(name) : null;
+    Collector open = isPlain ? openForPlain(name, isLow) : null;
     if (open != null) {
       return open; // the usual case
     }
     OpenTopic topic = directory.find(name);
-    int index =
-        topic == null
-            ? PartitionChoice.ANY
-            : PartitionChoice.forConnection(topic.spec(), options, clientId, connection);
+    int index = topic == null ? PartitionChoice.ANY : partitionFor(topic.spec(), options, isLow);
     Destination destination = new Destination(name, index);
     open = isPlain || options.once().isPresent() ? null : openFor(destination);
     if (open != null) {
@@ -328,18 +337,24 @@ final class Publishing {
     }
     PublishMetadata from = options.once().map(metadata::once).orElse(metadata);
     Collector collector =
-        new Collector(destination, topic.spec().keyPartitions(), isPlain, from, partition.actor());
+        new Collector(destination, topic.spec(), isPlain, isLow, from, partition.actor());
     collectors.add(collector);
     return collector;
   }
 
+  private int partitionFor(TopicSpec topic, PublishOptions options, boolean isLow) {
+    int normal = PartitionChoice.forConnection(topic, options, clientId, connection);
+    return PartitionChoice.withPriority(topic, normal, options.once().isPresent(), isLow);
+  }
+
   /**
-   * The topic's newest collector; null if there is none, or if it is for publishes with options.
+   * The topic's newest collector with this priority; null if there is none, or if it is for
+   * publishes with options.
    */
-  private Collector openForPlain(TopicName topic) {
+  private Collector openForPlain(TopicName topic, boolean isLow) {
     for (int n = collectors.size() - 1; n >= 0; n--) {
       Collector collector = collectors.get(n);
-      if (collector.destination.topic().equals(topic)) {
+      if (collector.isLow == isLow && collector.destination.topic().equals(topic)) {
         return collector.isPlain ? collector : null;
       }
     }
@@ -370,6 +385,7 @@ final class Publishing {
               collector.bodyBytes,
               collector.deferrals(),
               collector.metadata.with(collector.headers.build()),
+              collector.target,
               self.narrow());
       Route route =
           routes.computeIfAbsent(collector.destination, destination -> new Route(collector));
@@ -623,6 +639,8 @@ final class Publishing {
     final Destination destination;
     final int keyPartitions;
     final boolean isPlain; // whether publishes without options go here
+    final boolean isLow;
+    final AppendTarget target;
     final PublishMetadata metadata;
     final ActorRef<TopicPartition.Command> partition;
     final Ticket ticket = new Ticket();
@@ -638,13 +656,16 @@ final class Publishing {
 
     Collector(
         Destination destination,
-        int keyPartitions,
+        TopicSpec topic,
         boolean isPlain,
+        boolean isLow,
         PublishMetadata metadata,
         ActorRef<TopicPartition.Command> partition) {
       this.destination = destination;
-      this.keyPartitions = keyPartitions;
+      this.keyPartitions = topic.keyPartitions();
       this.isPlain = isPlain;
+      this.isLow = isLow;
+      this.target = PartitionChoice.target(topic, metadata.key().isPresent(), isLow);
       this.metadata = metadata;
       this.partition = partition;
     }

@@ -1,5 +1,6 @@
 package io.herald.broker.connection;
 
+import io.herald.protocol.message.MessageId;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -24,6 +25,10 @@ import java.util.List;
  * a share of one, and the busy partitions split the rest. If the ready count is less than the
  * number of partitions, idle partitions get nothing and busy ones take turns.
  *
+ * <p>The overflow partition has low priority. While other partitions have messages waiting, it gets
+ * only its {@link OverflowShare}. Otherwise, it gets as much as its {@link OverflowWindow} allows.
+ * The other partitions divide the rest.
+ *
  * <p>This class has no clock; its owner sets the tick interval. Not thread-safe.
  */
 public final class ReadyShares {
@@ -31,9 +36,14 @@ public final class ReadyShares {
   private static final int TIMEOUT_TICKS = 100;
 
   private final Output output;
-  private final List<Share> shares = new ArrayList<>();
+  private final List<Share> shares = new ArrayList<>(); // the overflow is last
+  private final OverflowShare guaranteed = new OverflowShare();
+  private OverflowWindow window; // null until there is an overflow
+  private Share overflow; // null if there is none
+  private boolean isOneRequest;
   private int readyCount;
-  private int wanting; // number of shares that need more
+  private int normalReadyCount; // what the overflow leaves
+  private int wanting; // number of normal shares that need more
   private int first; // the share that is served first if there is not enough for all
 
   /** Sends ready counts to channels. */
@@ -52,6 +62,7 @@ public final class ReadyShares {
     int unanswered;
     int turnsUnanswered;
     boolean isAsked; // must be queried at least once, or it never reports waiting messages
+    boolean isKnown; // has reported whether messages are waiting
     boolean wants; // has messages waiting for capacity
     boolean hasNoneWaiting; // has since reported that none are waiting
     boolean isTouched; // had deliveries or settlements since the last query
@@ -63,6 +74,10 @@ public final class ReadyShares {
     boolean isDraining() {
       return bound > given;
     }
+
+    boolean mayHaveBacklog() {
+      return !isKnown || (wants && !hasNoneWaiting);
+    }
   }
 
   public ReadyShares(Output output) {
@@ -71,7 +86,17 @@ public final class ReadyShares {
 
   /** Adds a partition, which has no ready count yet. */
   public void join(int partition) {
-    shares.add(new Share(partition));
+    if (partition == MessageId.OVERFLOW_PARTITION) {
+      for (Share share : shares) { // the replies of a single partition were ignored
+        share.isAsked = false;
+        share.isKnown = false;
+      }
+      window = window == null ? new OverflowWindow() : window;
+      overflow = new Share(partition);
+      shares.add(overflow);
+    } else {
+      shares.add(normalCount(), new Share(partition));
+    }
     shareOut();
     apply();
   }
@@ -81,17 +106,40 @@ public final class ReadyShares {
     Share gone = find(partition);
     if (gone != null) {
       shares.remove(gone);
-      wanting -= gone.wants ? 1 : 0;
+      if (gone.wants) {
+        unwant(gone);
+      }
+      overflow = gone.equals(overflow) ? null : overflow;
       first = 0;
       shareOut();
       apply();
     }
   }
 
+  /** Sets the percentage of deliveries that the overflow is guaranteed, from 0 to 99. */
+  public void overflowShare(int percent) {
+    guaranteed.percent(percent);
+  }
+
+  /**
+   * Sets the ready count of a consumer that makes a single request, so that its speed is unknown.
+   * The overflow may fill whatever the other partitions leave.
+   *
+   * @param overflowCount the number of messages that the overflow is guaranteed
+   */
+  public void request(int count, int overflowCount) {
+    isOneRequest = true;
+    guaranteed.grant(overflowCount);
+    ready(count);
+  }
+
   /** Handles RDY. */
   public void ready(int count) {
+    if (readyCount == 0 && window != null) {
+      window.resume();
+    }
     readyCount = count;
-    if (shares.size() == 1) {
+    if (isSingle()) {
       sendWhole(shares.get(0));
     } else {
       shareOut();
@@ -99,19 +147,37 @@ public final class ReadyShares {
     }
   }
 
-  public void delivered(int partition) {
-    if (shares.size() > 1) {
-      touch(partition);
+  public void delivered(int partition, int count) {
+    Share share = isSingle() ? null : touch(partition);
+    if (share == null || overflow == null) {
+      return;
     }
+    if (share.equals(overflow)) {
+      window.delivered(count);
+      guaranteed.spend(count, !hasNormalBacklog(), readyCount);
+    } else if (overflow.mayHaveBacklog() && hasNormalBacklog()) {
+      guaranteed.earn(count, readyCount);
+    }
+    apply();
   }
 
-  /** Called before a settlement is sent to the partition. */
-  public void settling(int partition) {
-    if (shares.size() > 1) {
-      Share share = touch(partition);
-      if (share != null && share.isDraining() && share.unanswered == 0) {
-        sendReady(share, share.given);
-      }
+  /**
+   * Called before a settlement is sent to the partition.
+   *
+   * @param finished the number of messages that it finishes or requeues
+   */
+  public void settling(int partition, int finished) {
+    Share share = isSingle() ? null : touch(partition);
+    if (share == null) {
+      return;
+    }
+    boolean blocksOverflow = false;
+    if (overflow != null) {
+      window.finished(finished, share.equals(overflow));
+      blocksOverflow = overflow.wants && !share.equals(overflow) && share.mayHaveBacklog();
+    }
+    if ((share.isDraining() || blocksOverflow) && share.unanswered == 0) {
+      sendReady(share, share.given);
     }
   }
 
@@ -122,7 +188,7 @@ public final class ReadyShares {
   void requestAnswer(int partition) {
     Share share = find(partition);
     sendReady(share, share.given);
-    share.isAsked = shares.size() > 1; // with a single partition, the reply is ignored
+    share.isAsked = !isSingle(); // with a single partition, the reply is ignored
   }
 
   private Share touch(int partition) {
@@ -145,9 +211,10 @@ public final class ReadyShares {
     }
     share.unanswered--;
     share.turnsUnanswered = 0;
-    if (share.unanswered > 0 || shares.size() == 1) {
+    if (share.unanswered > 0 || isSingle()) {
       return; // stale: a newer ready count has been sent
     }
+    share.isKnown = true;
     share.inFlight = inFlight;
     share.bound = Math.max(share.given, inFlight);
     if (moreWaits) {
@@ -171,7 +238,11 @@ public final class ReadyShares {
     share.hasNoneWaiting = false;
     if (!share.wants) {
       share.wants = true;
-      wanting++;
+      if (share.equals(overflow)) {
+        window.resume();
+      } else {
+        wanting++;
+      }
       shareOut();
     }
   }
@@ -182,9 +253,9 @@ public final class ReadyShares {
    */
   private void noneWaits(Share share) {
     share.hasNoneWaiting = true;
-    if (share.wants && isScarce()) {
+    if (share.wants && !share.equals(overflow) && isScarce()) {
       if (share.target > 0) {
-        first = (shares.indexOf(share) + 1) % shares.size();
+        first = (shares.indexOf(share) + 1) % normalCount();
       }
       unwant(share);
       shareOut();
@@ -193,12 +264,14 @@ public final class ReadyShares {
 
   private void unwant(Share share) {
     share.wants = false;
-    wanting--;
+    wanting -= share.equals(overflow) ? 0 : 1;
   }
 
   /** Whether {@link #tick} must be called on the next tick. */
   public boolean needsTick() {
-    return shares.size() > 1 && readyCount > 0 && (wanting > 0 || isShort());
+    return !isSingle()
+        && readyCount > 0
+        && (wanting > 0 || isShort() || (overflow != null && overflow.wants));
   }
 
   private boolean isShort() {
@@ -211,7 +284,7 @@ public final class ReadyShares {
   }
 
   public void tick() {
-    if (shares.size() < 2) {
+    if (isSingle()) {
       return;
     }
     for (Share share : shares) {
@@ -219,7 +292,10 @@ public final class ReadyShares {
         unwant(share);
       }
     }
-    if (wanting > readyCount) {
+    if (overflow != null && overflow.wants && readyCount > 0) {
+      tickOverflow();
+    }
+    if (wanting > normalReadyCount) {
       rotate();
     }
     if (wanting > 0) {
@@ -229,12 +305,20 @@ public final class ReadyShares {
     shares.forEach(this::askAgain);
   }
 
+  private void tickOverflow() {
+    window.tick(readyCount);
+    // Its messages may be unreadable for now, which must not hold up the others.
+    if (!overflow.isTouched && overflow.inFlight < overflow.given) {
+      guaranteed.forfeit();
+    }
+  }
+
   /** Gives priority to the partitions that were not served. */
   private void rotate() {
     int served = 0;
-    for (int n = 0; n < shares.size(); n++) {
-      if (at(n).wants && served++ == readyCount) {
-        first = (first + n) % shares.size();
+    for (int n = 0; n < normalCount(); n++) {
+      if (at(n).wants && served++ == normalReadyCount) {
+        first = (first + n) % normalCount();
         return;
       }
     }
@@ -255,17 +339,50 @@ public final class ReadyShares {
   }
 
   private boolean isScarce() {
-    return readyCount < shares.size();
+    return normalReadyCount < normalCount();
+  }
+
+  /** Whether there is nothing to divide. */
+  private boolean isSingle() {
+    return shares.size() == 1 && overflow == null;
+  }
+
+  private int normalCount() {
+    return shares.size() - (overflow == null ? 0 : 1);
+  }
+
+  private boolean hasNormalBacklog() {
+    for (int n = 0; n < normalCount(); n++) {
+      if (shares.get(n).mayHaveBacklog()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private int overflowTarget() {
+    if (hasNormalBacklog()) {
+      return overflow.mayHaveBacklog() ? guaranteed.readyCount(readyCount) : 0;
+    }
+    if (!overflow.wants) {
+      return 0;
+    }
+    return isOneRequest ? readyCount : Math.min(readyCount, window.limit());
   }
 
   private void shareOut() {
-    int count = shares.size();
+    normalReadyCount = readyCount;
+    if (overflow != null) {
+      overflow.target = overflowTarget();
+      normalReadyCount -= overflow.target;
+    }
+    int count = normalCount();
     if (count == 0) {
       return;
     }
     int least = isScarce() ? 0 : 1;
     int takers = wanting == 0 ? count : wanting;
-    int rest = readyCount - least * count;
+    int rest = normalReadyCount - least * count;
     int odd = rest % takers;
     for (int n = 0; n < count; n++) {
       Share share = at(n);
@@ -277,13 +394,17 @@ public final class ReadyShares {
     }
   }
 
+  /** The shares in the order in which they are served; the overflow is last. */
   private Share at(int n) {
-    return shares.get((first + n) % shares.size());
+    return n == normalCount() ? overflow : shares.get((first + n) % normalCount());
   }
 
   /** Lowers shares immediately and raises others as far as the bounds allow. */
   private void apply() {
-    if (shares.size() == 1) {
+    if (overflow != null && overflow.target != overflowTarget()) {
+      shareOut();
+    }
+    if (isSingle()) {
       if (shares.get(0).given != readyCount) {
         sendWhole(shares.get(0));
       }

@@ -17,7 +17,7 @@ import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ClientMemory;
-import io.herald.protocol.command.ClientCommand;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.MessageId;
@@ -83,7 +83,8 @@ public final class Subscription {
   private final Consumer<ActorRef<?>> watch;
   private final ReadyShares shares = new ReadyShares(this::ready);
   private final Deque<Run> unwritten = new ArrayDeque<>();
-  private Link[] links = new Link[1]; // by partition
+  private Link[] links = new Link[2]; // by slot
+  private int linkCount;
   private int unsubscribed; // links without a channel
   private int retryInTicks; // 0 = nothing to retry
   private int quickRetries; // remaining since the last partition move
@@ -105,6 +106,7 @@ public final class Subscription {
 
     Settlement settlement = new Settlement();
     boolean isSettling; // whether the settlement has more than a ready count
+    int finished; // the number of FINs and REQs in the settlement
     long writtenBytes; // not reported to the channel yet
     long unrequestedBytes; // size of the commands since the last acknowledgment request
 
@@ -157,14 +159,31 @@ public final class Subscription {
     if (isRemote(subscribed.channel())) {
       watch.accept(subscribed.channel());
     }
+    readOverflowShare();
     shares.join(partition);
   }
 
-  private void link(int partition, ActorRef<Channel.Command> channel) {
-    if (partition >= links.length) {
-      links = Arrays.copyOf(links, Math.max(partition + 1, 2 * links.length));
+  private void readOverflowShare() {
+    if (link(MessageId.OVERFLOW_PARTITION) != null) {
+      OpenTopic topic = context.directory().find(sub.topic());
+      if (topic != null) {
+        shares.overflowShare(topic.settings().overflowShare());
+      }
     }
-    links[partition] = new Link(partition, channel);
+  }
+
+  /** The number of partitions that the client consumes or is subscribing to. */
+  int partitionCount() {
+    return linkCount;
+  }
+
+  private void link(int partition, ActorRef<Channel.Command> channel) {
+    int slot = TopicSpec.slotOf(partition);
+    if (slot >= links.length) {
+      links = Arrays.copyOf(links, Math.max(slot + 1, 2 * links.length));
+    }
+    linkCount += links[slot] == null ? 1 : 0;
+    links[slot] = new Link(partition, channel);
   }
 
   private static boolean isRemote(ActorRef<?> actor) {
@@ -270,6 +289,7 @@ public final class Subscription {
     link.channel = null;
     link.gone = channel;
     link.settlement = new Settlement();
+    link.finished = 0;
     forgetUnacknowledged(link);
     unsubscribed++;
     shares.leave(partition);
@@ -315,9 +335,9 @@ public final class Subscription {
         .tell(new Topics.Subscribe(sub.topic(), sub.channel(), sub.partition(), consumer, reserve));
   }
 
-  /** Whether the client consumes all partitions, rather than the one that it named. */
-  boolean isForAll() {
-    return sub.partition() == ClientCommand.NO_PARTITION;
+  /** The partitions of the topic that the client consumes. */
+  int[] partitionsOf(TopicSpec topic) {
+    return Topics.Subscribe.partitionsOf(topic, sub.partition());
   }
 
   /** Schedules a retry after a partition has rejected the subscription. */
@@ -333,12 +353,12 @@ public final class Subscription {
   }
 
   boolean consumes(TopicName topic) {
-    return !isStopped && isForAll() && topic.equals(sub.topic());
+    return !isStopped && topic.equals(sub.topic());
   }
 
   /** Subscribes to partitions that were added to the topic. */
-  void expanded(int partitions) {
-    for (int partition = 0; partition < partitions; partition++) {
+  void expanded(TopicSpec topic) {
+    for (int partition : partitionsOf(topic)) {
       if (link(partition) == null) {
         link(partition, null);
         unsubscribed++;
@@ -356,11 +376,13 @@ public final class Subscription {
     } else {
       add(link, kind, MessageId.offset(messageId), argument, why);
       link.isSettling = true;
+      link.finished += kind == Settlement.TOUCH ? 0 : 1;
     }
   }
 
   private Link link(int partition) {
-    return partition < links.length ? links[partition] : null;
+    int slot = TopicSpec.slotOf(partition);
+    return slot < links.length ? links[slot] : null;
   }
 
   /**
@@ -378,7 +400,7 @@ public final class Subscription {
 
   private void ready(int partition, int count, boolean toBeAnswered) {
     byte kind = toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY;
-    Link link = links[partition];
+    Link link = link(partition);
     add(link, kind, 0, count, "");
     if (toBeAnswered) {
       link.requestedBytes.addLast(link.unrequestedBytes);
@@ -392,16 +414,18 @@ public final class Subscription {
     if (link == null || link.channel == null) {
       return; // its channel has since stopped; the next one redelivers these messages
     }
-    shares.delivered(deliver.partition());
     Run run = unwritten.peekLast();
     if (run == null || run.link != link) {
       run = new Run(link);
       unwritten.addLast(run);
     }
+    int count = 0;
     for (FrameSlice slice : deliver.slices()) {
+      count += slice.count();
       run.bytes += slice.sizeBytes();
       outbound.send(slice);
     }
+    shares.delivered(deliver.partition(), count);
   }
 
   /**
@@ -441,6 +465,7 @@ public final class Subscription {
 
   /** Advances {@link ReadyShares} by one tick and retries subscriptions that are due. */
   void tick() {
+    readOverflowShare();
     shares.tick();
     if (needsAnswers()) {
       requestAnswers();
@@ -467,7 +492,7 @@ public final class Subscription {
     for (Link link : links) {
       if (link != null && link.settlement.size() > 0) {
         if (link.isSettling) {
-          shares.settling(link.partition);
+          shares.settling(link.partition, link.finished);
         }
         sendSettlement(link);
       }
@@ -482,6 +507,7 @@ public final class Subscription {
     }
     link.settlement = new Settlement();
     link.isSettling = false;
+    link.finished = 0;
     link.writtenBytes = 0;
   }
 

@@ -45,6 +45,19 @@ public record Retention(long ageMillis, long bytesMax, Limit limit) {
         limit);
   }
 
+  /** The retention policy for a topic's overflow partition, which has a separate size limit. */
+  public static Retention ofOverflow(StoreSettings node, TopicSettings topic) {
+    Retention normal = of(node, topic);
+    Limit limit =
+        topic.overflowLimitBytes() > 0
+            ? new Limit(
+                "overflow-limit-bytes",
+                topic.overflowLimitBytes(),
+                topic.overflowWhenFull() == DROP_OLDEST)
+            : new Limit("retention-bytes", node.retentionBytes(), false);
+    return new Retention(normal.ageMillis, normal.bytesMax, limit);
+  }
+
   /**
    * The oldest segments that can be deleted.
    *

@@ -24,7 +24,7 @@ import java.util.Map;
  * @param limit maximum number of messages per partition, 0 to {@value #LIMIT_MAX}
  * @param bodyBytesMax number of bytes to return of each body
  * @param skip number of messages to skip, 0 to {@value #SKIP_MAX} per partition, by partition
- *     index; 0 for partitions beyond the end of the list
+ *     index; 0 for partitions beyond the end of the list. The overflow's number is last
  */
 public record PeekChannel(
     int partition,
@@ -111,7 +111,7 @@ public record PeekChannel(
 
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
-    int index = access.id().index();
+    int index = access.id().isOverflow() ? Math.max(1, skip.size() - 1) : access.id().index();
     int passed = index < skip.size() ? skip.get(index) : 0;
     access.when(
         access.<Listed>visit(

@@ -68,6 +68,12 @@ final class AppendQueue {
     return firstOffset(append, nowMillis) != DedupWindow.NONE;
   }
 
+  /** The ID of the first stored message with this key, or {@link MessageId#NONE}. */
+  long firstId(DedupKey key, long nowMillis) {
+    long offset = keys.find(key, nowMillis);
+    return offset == DedupWindow.NONE ? MessageId.NONE : MessageId.of(partition, offset);
+  }
+
   private long firstOffset(Append append, long nowMillis) {
     return append.metadata().key().isEmpty()
         ? DedupWindow.NONE

@@ -118,8 +118,13 @@ final class LogCleaner {
     Retention.Limit limit = retention.limit();
     return limit.dropsOldest() || !retention.isFull(log.storedBytes())
         ? null
-        : "topic %s is full: partition %d has %d bytes, its %s is %d"
-            .formatted(id.topic(), id.index(), log.storedBytes(), limit.setting(), limit.bytes());
+        : "topic %s is full: %s has %d bytes, its %s is %d"
+            .formatted(
+                id.topic(),
+                id.isOverflow() ? "the overflow" : "partition " + id.index(),
+                log.storedBytes(),
+                limit.setting(),
+                limit.bytes());
   }
 
   /**

@@ -195,7 +195,10 @@ final class PartitionLog {
 
   /** Applies the topic's settings; unset values fall back to the node's. */
   void configure(TopicSettings topic) {
-    Retention retention = Retention.of(shared.store(), topic);
+    Retention retention =
+        id.isOverflow()
+            ? Retention.ofOverflow(shared.store(), topic)
+            : Retention.of(shared.store(), topic);
     cleaner.configure(retention);
     isUncompressed = topic.compression() == TopicSettings.Codec.NONE;
     tiering.configure(LocalRetention.of(shared.store(), topic));

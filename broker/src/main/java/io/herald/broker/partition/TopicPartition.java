@@ -48,6 +48,7 @@ import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.topic.TopicConfig;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.PublishMetadata;
@@ -84,6 +85,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    * @param deferrals by position, starting at 0, with delays in milliseconds instead of due times,
    *     which are calculated from the clock of the partition's node
    * @param metadata publisher, deduplication key and audience
+   * @param target {@link AppendTarget#DIRECT}, unless it has a deduplication key and the topic has
+   *     an overflow
    */
   public record Append(
       long token,
@@ -92,8 +95,21 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       int bodyBytes,
       Deferrals deferrals,
       PublishMetadata metadata,
+      AppendTarget target,
       ActorRef<AppendReply> replyTo)
       implements Command {
+
+    /** An append for the partition that receives it. */
+    public Append(
+        long token,
+        byte[] frames,
+        int count,
+        int bodyBytes,
+        Deferrals deferrals,
+        PublishMetadata metadata,
+        ActorRef<AppendReply> replyTo) {
+      this(token, frames, count, bodyBytes, deferrals, metadata, AppendTarget.DIRECT, replyTo);
+    }
 
     /** Approximate memory usage. */
     public int sizeBytes() {
@@ -120,7 +136,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
     /** A copy of this append with a different reply recipient. */
     public Append withReplyTo(long otherToken, ActorRef<AppendReply> other) {
-      return new Append(otherToken, frames, count, bodyBytes, deferrals, metadata, other);
+      return new Append(otherToken, frames, count, bodyBytes, deferrals, metadata, target, other);
     }
   }
 
@@ -226,6 +242,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     INSTANCE
   }
 
+  private record DedupReplied(AppendReply reply) implements Command {}
+
+  private enum DedupRetry implements Command {
+    INSTANCE
+  }
+
   private enum FullTimeout implements Command {
     INSTANCE
   }
@@ -252,6 +274,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** How often a write that waits for compression or uploads is retried. */
   private static final Duration ROOM_RETRY = Duration.ofMillis(50);
 
+  private static final Duration DEDUP_RETRY_DELAY = Duration.ofMillis(20);
+
   private final TimerScheduler<Command> timers;
   private final PartitionLog log;
   private final PartitionChannels channels;
@@ -267,6 +291,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private final Ownership ownership;
   private final TopicDirectory directory;
   private final ActorRef<Topic.Command> topic;
+  private OverflowDedup overflowDedup; // null until an append needs it
   private boolean isReady;
   private boolean isCollecting;
   private boolean isWaitingForRoom;
@@ -340,6 +365,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     if (signal == PostStop.instance()) {
       directory.runs(getContext().getSelf(), false);
       appends.end("the partition has stopped");
+      if (overflowDedup != null) {
+        overflowDedup.end("the partition has stopped");
+      }
       channels.abandon();
       log.release();
     }
@@ -373,6 +401,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       writeNext();
     } else if (command instanceof SegmentWritten written) {
       onWritten(written.state());
+    } else if (command instanceof DedupReplied replied) {
+      overflowDedup.replied(replied.reply());
+    } else if (command == DedupRetry.INSTANCE) {
+      overflowDedup.proceed();
     } else if (command instanceof Read read) {
       read.replyTo().tell(read.wrap().apply(log.read(read.offset(), read.aheadBytes())));
     } else if (command instanceof SegmentWriteFailed failed) {
@@ -427,6 +459,19 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   private void onAppend(Append append) {
+    if (append.target() == AppendTarget.DIRECT || phase == Phase.DELETING) {
+      enqueue(append);
+      return;
+    }
+    if (overflowDedup == null) {
+      overflowDedup =
+          new OverflowDedup(
+              new Keys(), getContext().messageAdapter(AppendReply.class, DedupReplied::new));
+    }
+    overflowDedup.add(append);
+  }
+
+  private void enqueue(Append append) {
     if (phase == Phase.DELETING) {
       append.redirect();
       return;
@@ -704,6 +749,46 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         && !log.isManifestWriting()
         && channels.areStopped()) {
       log.purge(channels.persistenceIds(), replyWhenEnded);
+    }
+  }
+
+  /** Gives {@link OverflowDedup} access to the partition. */
+  private final class Keys implements OverflowDedup.Partition {
+    @Override
+    public boolean isOverflow() {
+      return id.isOverflow();
+    }
+
+    @Override
+    public boolean knowsKeys() {
+      return isReady && phase == Phase.ACTIVE && !log.isDown() && ownership.isValid();
+    }
+
+    @Override
+    public long firstId(DedupKey key) {
+      return appends.firstId(key, NodeClock.millis());
+    }
+
+    @Override
+    public void store(Append append) {
+      enqueue(append);
+    }
+
+    @Override
+    public ActorRef<Command> overflow() {
+      return directory.overflowOf(id.topic(), getContext().getSystem().ignoreRef());
+    }
+
+    @Override
+    public void retrySoon() {
+      if (!timers.isTimerActive(DedupRetry.INSTANCE)) {
+        timers.startSingleTimer(DedupRetry.INSTANCE, DEDUP_RETRY_DELAY);
+      }
+    }
+
+    @Override
+    public long monotonicMillis() {
+      return NodeClock.monotonicMillis();
     }
   }
 

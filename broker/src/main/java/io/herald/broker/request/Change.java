@@ -89,7 +89,7 @@ public interface Change extends TopicRequest {
     public List<TopicEvent> events(TopicState topic) {
       SettingValues given = SettingValues.of(values);
       if (channel.isEmpty()) {
-        return List.of(new TopicEvent.TopicConfigured(given));
+        return OverflowRules.completed(topic, List.of(new TopicEvent.TopicConfigured(given)));
       }
       ChannelName name = channel.get();
       if (name.isEphemeral()) {
@@ -99,7 +99,7 @@ public interface Change extends TopicRequest {
         throw BrokerException.noChannel();
       }
       OrderingRules.requireOnePartition(Map.of(name, given), topic.partitions());
-      return List.of(new TopicEvent.ChannelConfigured(name, given));
+      return OverflowRules.completed(topic, List.of(new TopicEvent.ChannelConfigured(name, given)));
     }
 
     @Override
@@ -166,7 +166,7 @@ public interface Change extends TopicRequest {
               events.add(new TopicEvent.ChannelConfigured(channel, values));
             }
           });
-      return events;
+      return OverflowRules.completed(topic, events);
     }
 
     @Override

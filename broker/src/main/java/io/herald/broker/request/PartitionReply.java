@@ -1,6 +1,8 @@
 package io.herald.broker.request;
 
 import io.herald.cluster.node.NodeMessage;
+import io.herald.protocol.message.MessageId;
+import java.util.stream.IntStream;
 
 /** A message to a {@link ReplyCollector}. */
 public sealed interface PartitionReply extends NodeMessage {
@@ -12,8 +14,21 @@ public sealed interface PartitionReply extends NodeMessage {
    *
    * @param to the end index, exclusive
    * @param isStored whether the topic has already stored a change
+   * @param withOverflow whether the overflow partition has received it too
    */
-  record Expected(int from, int to, boolean isStored) implements PartitionReply {}
+  record Expected(int from, int to, boolean isStored, boolean withOverflow)
+      implements PartitionReply {
+    public Expected(int from, int to, boolean isStored) {
+      this(from, to, isStored, false);
+    }
+
+    public IntStream partitions() {
+      IntStream range = IntStream.range(from, to);
+      return withOverflow
+          ? IntStream.concat(range, IntStream.of(MessageId.OVERFLOW_PARTITION))
+          : range;
+    }
+  }
 
   record Answered(int partition, PartitionResult answer) implements PartitionReply {}
 

@@ -61,7 +61,7 @@ final class AppendWindow {
     if (reply instanceof AppendReply.TopicGone) {
       firstRejectedToken = Math.min(firstRejectedToken, reply.token());
     }
-    answered.append().replyTo().tell(withToken(reply, answered.append().token()));
+    answered.append().replyTo().tell(reply.withToken(answered.append().token()));
     sendNext();
   }
 
@@ -128,16 +128,5 @@ final class AppendWindow {
   private boolean hasCapacityFor(int bytes) {
     return sent.isEmpty()
         || (sent.size() < settings.windowCount() && sentBytes + bytes <= settings.windowBytes());
-  }
-
-  private static AppendReply withToken(AppendReply reply, long token) {
-    if (reply instanceof AppendReply.Appended appended) {
-      return new AppendReply.Appended(token, appended.firstId(), appended.isDuplicate());
-    } else if (reply instanceof AppendReply.Rejected rejected) {
-      return new AppendReply.Rejected(token, rejected.reason());
-    } else if (reply instanceof AppendReply.Unconfirmed unconfirmed) {
-      return new AppendReply.Unconfirmed(token, unconfirmed.reason());
-    }
-    return new AppendReply.TopicGone(token);
   }
 }

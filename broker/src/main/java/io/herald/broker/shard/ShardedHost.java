@@ -44,7 +44,7 @@ final class ShardedHost implements Host {
       agree(state);
       return;
     }
-    for (int index = 0; index < state.partitions(); index++) {
+    for (int index : state.spec().indexes()) {
       shards.tell(name, index, PartitionEntity.Wake.INSTANCE);
     }
   }
@@ -52,7 +52,7 @@ final class ShardedHost implements Host {
   @Override
   public void agree(TopicState state) {
     TopicPartition.Command agree = new TopicPartition.Agree(TopicOutline.of(state));
-    for (int index = 0; index < state.partitions(); index++) {
+    for (int index : state.spec().indexes()) {
       tell(index, agree);
     }
   }

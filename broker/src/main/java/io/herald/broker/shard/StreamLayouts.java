@@ -5,6 +5,7 @@ import io.herald.broker.channel.Channel;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.Deliver;
 import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.partition.AppendTarget;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.broker.wire.WireReader;
@@ -41,6 +42,12 @@ final class StreamLayouts {
 
   private static final int HAS_PARTITION_KEYS = 2;
   private static final int HAS_TIMESTAMPS = 4;
+
+  /** The position of the two bits that hold the {@link AppendTarget}. */
+  private static final int TARGET_SHIFT = 3;
+
+  private static final List<AppendTarget> TARGETS =
+      List.of(AppendTarget.DIRECT, AppendTarget.NORMAL, AppendTarget.OVERFLOW);
 
   /**
    * The layout of one message.
@@ -129,7 +136,7 @@ final class StreamLayouts {
     out.unsigned(append.token());
     out.unsigned(append.count());
     PackedMessages.writeDeferrals(append.deferrals(), 0, out);
-    write(append.metadata(), out);
+    write(append.metadata(), append.target(), out);
     out.newFrames(append.frames(), append.count());
   }
 
@@ -141,19 +148,27 @@ final class StreamLayouts {
     }
     byte[] frames = in.newFrames(count);
     Deferrals deferrals = PackedMessages.readDeferrals(in, count);
-    PublishMetadata metadata = metadata(in, count);
+    String publisher = in.text();
+    int parts = in.unsignedInt();
+    int target = parts >> TARGET_SHIFT;
+    if (target >= TARGETS.size() || (target > 0 && (parts & HAS_DEDUP_KEY) == 0)) {
+      throw new IllegalArgumentException("unknown parts of an append: " + parts);
+    }
+    PublishMetadata metadata = metadata(in, count, publisher, parts);
     int bodyBytes = frames.length - count * MessageFrame.HEADER_BYTES;
-    return new TopicPartition.Append(token, frames, count, bodyBytes, deferrals, metadata, replyTo);
+    return new TopicPartition.Append(
+        token, frames, count, bodyBytes, deferrals, metadata, TARGETS.get(target), replyTo);
   }
 
-  private static void write(PublishMetadata metadata, WireWriter out) {
+  private static void write(PublishMetadata metadata, AppendTarget target, WireWriter out) {
     out.text(metadata.publisher());
     PartitionKeys keys = metadata.headers().keys();
     Timestamps timestamps = metadata.headers().timestamps();
     out.unsigned(
         (metadata.key().isPresent() ? HAS_DEDUP_KEY : 0)
             | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS)
-            | (timestamps.isEmpty() ? 0 : HAS_TIMESTAMPS));
+            | (timestamps.isEmpty() ? 0 : HAS_TIMESTAMPS)
+            | (TARGETS.indexOf(target) << TARGET_SHIFT));
     metadata.key().ifPresent(key -> write(key, out));
     out.text(metadata.audience().map(ChannelName::value).orElse(""));
     out.unsigned(metadata.headers().jsonByOffset().size());
@@ -178,12 +193,8 @@ final class StreamLayouts {
     out.signed(key.low());
   }
 
-  private static PublishMetadata metadata(WireReader in, int messages) {
-    String publisher = in.text();
-    int parts = in.unsignedInt();
-    if (parts > (HAS_DEDUP_KEY | HAS_PARTITION_KEYS | HAS_TIMESTAMPS)) {
-      throw new IllegalArgumentException("unknown parts of an append: " + parts);
-    }
+  private static PublishMetadata metadata(
+      WireReader in, int messages, String publisher, int parts) {
     Optional<DedupKey> key =
         (parts & HAS_DEDUP_KEY) != 0
             ? Optional.of(new DedupKey(in.signed(), in.signed()))

@@ -26,11 +26,12 @@ import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -124,7 +125,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private long incarnation;
   private ActorRef<Topic.Command> topic; // null while no topic actor is watched
   private Topic.Attached latest; // null until the topic has responded
-  private Route[] partitions = new Route[0]; // null if not located
+  private final Map<Integer, Route> partitions = new TreeMap<>(); // by index; null = not located
   private boolean isRetrying;
 
   private TopicGateway(
@@ -269,7 +270,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private boolean isIncomplete() {
-    return topic == null || Arrays.asList(partitions).contains(null);
+    return topic == null || partitions.containsValue(null);
   }
 
   private void retrySoon(Duration after) {
@@ -284,8 +285,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     if (topic == null) {
       attach();
     }
-    for (int index = 0; index < partitions.length; index++) {
-      if (partitions[index] == null) {
+    for (int index : partitions.keySet()) {
+      if (partitions.get(index) == null) {
         locate(index);
       }
     }
@@ -314,10 +315,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private Behavior<Object> begin(Topic.Attached attached) {
-    if (attached.spec().partitions() > partitions.length) {
+    if (attached.spec().indexes().length > partitions.size()) {
       latest = attached;
-      partitions = Arrays.copyOf(partitions, attached.spec().partitions());
-      for (int index = 0; index < partitions.length; index++) {
+      for (int index : attached.spec().indexes()) {
+        partitions.putIfAbsent(index, null);
         shards.follow(TopicOrPartition.of(name, index), getContext().getSelf());
       }
     } else if (attached.revision() > latest.revision()) { // otherwise it is stale
@@ -335,11 +336,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   private void onLocated(Located located) {
     int index = located.index();
-    if (index >= partitions.length || partitions[index] != null) {
+    if (!partitions.containsKey(index) || partitions.get(index) != null) {
       return;
     }
     ActorRef<TopicPartition.Command> actor = located.partition();
-    partitions[index] = new Route(actor, reference(index, actor));
+    partitions.put(index, new Route(actor, reference(index, actor)));
     RemoteWatch.watchWith(getContext(), actor, new PartitionEnded(index, actor));
     publish();
     for (Topic.Subscribe waiting : List.copyOf(unlocated)) {
@@ -371,12 +372,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
         onTopicEnded(topic);
       }
     }
-    for (int index = 0; index < partitions.length; index++) {
+    for (int index : partitions.keySet()) {
       if (shards.shardOf(TopicOrPartition.of(name, index)) == shard) {
-        if (partitions[index] == null) {
+        if (partitions.get(index) == null) {
           locate(index);
-        } else if (shards.isDeposed(shard, partitions[index].actor())) {
-          onPartitionEnded(index, partitions[index].actor());
+        } else if (shards.isDeposed(shard, partitions.get(index).actor())) {
+          onPartitionEnded(index, partitions.get(index).actor());
         }
       }
     }
@@ -392,9 +393,9 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private void onPartitionEnded(int index, ActorRef<TopicPartition.Command> ended) {
-    Route route = partitions[index];
+    Route route = partitions.get(index);
     if (route != null && route.actor().equals(ended)) {
-      partitions[index] = null;
+      partitions.put(index, null);
       publish();
       if (!RemoteWatch.isLocal(ended)) {
         route.local().actor().tell(RemotePartition.Gone.INSTANCE);
@@ -408,8 +409,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** Notifies the topic's users of which partitions are reachable. */
   private void publish() {
     List<PartitionRef> known =
-        Arrays.stream(partitions).filter(Objects::nonNull).map(Route::local).toList();
-    if (!known.isEmpty()) {
+        partitions.values().stream().filter(Objects::nonNull).map(Route::local).toList();
+    if (known.stream().anyMatch(each -> !each.isOverflow())) {
       phase = Phase.OPEN;
       topics.tell(
           new Topics.Opened(
@@ -459,10 +460,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** Subscribes a connection now, or as soon as the partition is located. */
   private void subscribe(Topic.Subscribe subscribe) {
     int index = subscribe.partition();
-    if (index >= partitions.length || partitions[index] == null) {
+    if (partitions.get(index) == null) {
       unlocated.add(subscribe);
     } else {
-      partitions[index]
+      partitions
+          .get(index)
           .local()
           .actor()
           .tell(new TopicPartition.Subscribe(subscribe.channel(), index, subscribe.consumer()));

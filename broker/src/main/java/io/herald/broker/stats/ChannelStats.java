@@ -2,6 +2,7 @@ package io.herald.broker.stats;
 
 import io.herald.config.BrokerSettings;
 import io.herald.config.OrderBy;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.Collection;
@@ -92,6 +93,11 @@ public final class ChannelStats extends PartitionedCounts {
   /** Unfinished messages: waiting, in flight or deferred. */
   public long unfinished() {
     return value(Count.DEPTH) + value(Count.IN_FLIGHT) + value(Count.DEFERRED);
+  }
+
+  /** The part of {@link Count#DEPTH} that has low priority. */
+  public long overflowDepth() {
+    return value(MessageId.OVERFLOW_PARTITION, Count.DEPTH);
   }
 
   /** Unfinished messages in one partition. */

@@ -1,5 +1,7 @@
 package io.herald.broker.stats;
 
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.message.MessageId;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -12,28 +14,34 @@ import java.util.stream.IntStream;
 public abstract class PartitionedCounts {
   private static final Counts[] NONE = {};
 
-  private volatile Counts[] parts = NONE; // by partition; null where there is none
+  private volatile Counts[] parts = NONE; // by TopicSpec.slotOf; null where there is none
 
   PartitionedCounts() {}
 
   /** A partition's counters, created on first use. The writer retains the reference. */
   public final synchronized Counts partition(int index) {
-    Counts[] known = parts;
-    if (index < known.length && known[index] != null) {
-      return known[index];
+    Counts known = find(index);
+    if (known != null) {
+      return known;
     }
-    Counts[] more = Arrays.copyOf(known, Math.max(known.length, index + 1));
-    more[index] = new Counts();
+    int slot = TopicSpec.slotOf(index);
+    Counts[] more = Arrays.copyOf(parts, Math.max(parts.length, slot + 1));
+    more[slot] = new Counts();
     parts = more;
-    return more[index];
+    return more[slot];
+  }
+
+  private Counts find(int index) {
+    Counts[] known = parts;
+    int slot = TopicSpec.slotOf(index);
+    return slot < known.length ? known[slot] : null;
   }
 
   /** Removes a partition that has left this node. */
   synchronized void removePartition(int index) {
-    Counts[] known = parts;
-    if (index < known.length) {
-      Counts[] fewer = known.clone();
-      fewer[index] = null;
+    if (find(index) != null) {
+      Counts[] fewer = parts.clone();
+      fewer[TopicSpec.slotOf(index)] = null;
       parts = Arrays.stream(fewer).allMatch(Objects::isNull) ? NONE : fewer;
     }
   }
@@ -62,8 +70,8 @@ public abstract class PartitionedCounts {
 
   /** The value of a partition; 0 if it is not on this node. */
   public final long value(int partition, Count count) {
-    Counts[] known = parts;
-    return partition < known.length && known[partition] != null ? known[partition].value(count) : 0;
+    Counts known = find(partition);
+    return known == null ? 0 : known.value(count);
   }
 
   /** Whether no partition is on this node. */
@@ -71,20 +79,29 @@ public abstract class PartitionedCounts {
     return parts.length == 0;
   }
 
-  public final IntStream partitions() {
-    Counts[] known = parts;
-    return IntStream.range(0, known.length).filter(partition -> known[partition] != null);
+  /** Whether the overflow partition is on this node. */
+  public final boolean hasOverflow() {
+    return find(MessageId.OVERFLOW_PARTITION) != null;
   }
 
+  /** The indexes of the partitions in ascending order, including the overflow. */
+  public final IntStream partitions() {
+    return IntStream.concat(
+            IntStream.range(0, parts.length - 1), IntStream.of(MessageId.OVERFLOW_PARTITION))
+        .filter(index -> find(index) != null);
+  }
+
+  /** The number of partitions, without the overflow. */
   public final int partitionCount() {
+    Counts[] known = parts;
     int count = 0;
-    for (Counts part : parts) {
-      count += part == null ? 0 : 1;
+    for (int slot = TopicSpec.slotOf(0); slot < known.length; slot++) {
+      count += known[slot] == null ? 0 : 1;
     }
     return count;
   }
 
-  /** The counters of all partitions, in partition order. */
+  /** The counters of all partitions, with the overflow first. */
   public final List<Counts> parts() {
     return Arrays.stream(parts).filter(Objects::nonNull).toList();
   }

@@ -13,8 +13,9 @@ import io.herald.config.TopicSettings;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /** Runs all partitions of a topic on this node, as children of the topic. */
 public final class LocalHost implements Host {
@@ -23,7 +24,7 @@ public final class LocalHost implements Host {
   private final TopicName name;
   private final ActorRef<Topics.Command> topics;
   private final Runnable passivate;
-  private final List<PartitionRef> partitions = new ArrayList<>();
+  private final Map<Integer, PartitionRef> partitions = new TreeMap<>(); // by index
 
   /**
    * Creates the host of one topic actor.
@@ -57,7 +58,10 @@ public final class LocalHost implements Host {
   /** Starts the partitions. If one fails, the topic fails as well and is restarted. */
   @Override
   public void startPartitions(TopicState state) {
-    for (int index = partitions.size(); index < state.partitions(); index++) {
+    for (int index : state.spec().indexes()) {
+      if (partitions.containsKey(index)) {
+        continue;
+      }
       ActorRef<TopicPartition.Command> partition =
           context.spawn(
               TopicPartition.create(
@@ -71,7 +75,7 @@ public final class LocalHost implements Host {
       if (state.isLive()) {
         context.watch(partition);
       }
-      partitions.add(new PartitionRef(index, partition, true));
+      partitions.put(index, new PartitionRef(index, partition, true));
     }
   }
 
@@ -92,7 +96,7 @@ public final class LocalHost implements Host {
             state.spec(),
             OrderingRules.ordersByKey(state),
             TopicSettings.of(state.config().topic().byName()),
-            partitions);
+            List.copyOf(partitions.values()));
     topics.tell(new Topics.Opened(topic, context.getSelf()));
   }
 

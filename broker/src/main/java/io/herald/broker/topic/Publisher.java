@@ -10,6 +10,7 @@ import akka.pattern.StatusReply;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.limit.Demand;
 import io.herald.broker.loop.EventLoops;
+import io.herald.broker.partition.AppendTarget;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.request.BrokerException;
@@ -21,6 +22,7 @@ import io.herald.cluster.node.NodeActors;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -78,9 +80,35 @@ public final class Publisher {
                 DispatcherSelector.fromConfig(dispatcher)));
   }
 
-  /** Messages in the form of frames, ready to be appended. */
+  /**
+   * Messages in the form of frames, ready to be appended.
+   *
+   * @param isExcess whether they are above the topic's publish limit, and go to its overflow
+   */
   public record Layout(
-      byte[] frames, int count, int bodyBytes, Deferrals deferrals, PublishMetadata metadata) {
+      byte[] frames,
+      int count,
+      int bodyBytes,
+      Deferrals deferrals,
+      PublishMetadata metadata,
+      boolean isExcess) {
+    public Layout(
+        byte[] frames, int count, int bodyBytes, Deferrals deferrals, PublishMetadata metadata) {
+      this(frames, count, bodyBytes, deferrals, metadata, false);
+    }
+
+    public Layout asExcess() {
+      return new Layout(frames, count, bodyBytes, deferrals, metadata, true);
+    }
+
+    /**
+     * Whether they belong in the overflow. Dead letters and redriven messages have no publisher.
+     */
+    public boolean isLowPriority(OpenTopic topic) {
+      return isExcess
+          || (!metadata.publisher().isEmpty() && topic.isLowPriority(metadata.headers(), count));
+    }
+
     /** What these messages ask of their topic's publish limit. */
     public Demand demand() {
       return new Demand(
@@ -94,8 +122,11 @@ public final class Publisher {
     }
 
     /** Creates an append for these messages; its reply carries the token. */
-    Append append(long token, ActorRef<AppendReply> replyTo) {
-      return new Append(token, frames, count, bodyBytes, deferrals, metadata, replyTo);
+    Append append(OpenTopic topic, long token, ActorRef<AppendReply> replyTo) {
+      boolean hasKey = metadata.key().isPresent();
+      AppendTarget target =
+          PartitionChoice.target(topic.spec(), hasKey, hasKey && isLowPriority(topic));
+      return new Append(token, frames, count, bodyBytes, deferrals, metadata, target, replyTo);
     }
   }
 
@@ -168,7 +199,7 @@ public final class Publisher {
     }
     CompletableFuture<Published> outcome = new CompletableFuture<>();
     unanswered.put(token, new Unanswered(outcome, detour));
-    target.actor().tell(layout.append(token, answers));
+    target.actor().tell(layout.append(open, token, answers));
     return outcome;
   }
 
@@ -176,7 +207,15 @@ public final class Publisher {
   static PartitionRef partition(
       OpenTopic topic, String key, int wanted, Layout layout, long publisher) {
     PublishOptions options = new PublishOptions(key, layout.metadata().key());
-    return topic.partition(PartitionChoice.forRequest(topic.spec(), options, wanted), publisher);
+    // Only a redrive may name the overflow, to return messages to where they were.
+    boolean isAllowed =
+        wanted != MessageId.OVERFLOW_PARTITION || layout.metadata().publisher().isEmpty();
+    int normal =
+        PartitionChoice.forRequest(topic.spec(), options, isAllowed ? wanted : PartitionChoice.ANY);
+    boolean hasKey = options.once().isPresent();
+    return topic.partition(
+        PartitionChoice.withPriority(topic.spec(), normal, hasKey, layout.isLowPriority(topic)),
+        publisher);
   }
 
   private Behavior<AppendReply> receiving() {
@@ -235,7 +274,7 @@ public final class Publisher {
             context.scheduleOnce(RETRY_DELAY, topics, publish);
             return Behaviors.stopped();
           }
-          partition.actor().tell(layout.append(1, context.getSelf()));
+          partition.actor().tell(layout.append(topic, 1, context.getSelf()));
           return Countdown.one(
               reply -> {
                 if (reply instanceof AppendReply.TopicGone) {

@@ -23,10 +23,14 @@ import io.herald.broker.request.Change.AdoptChannels;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.DeclareTopic;
 import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.request.ListPausedChannels;
+import io.herald.broker.request.ListPausedChannels.PausedChannels;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.LeadershipLostException;
@@ -39,6 +43,7 @@ import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -193,6 +198,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   private record ChannelsKnown(TopicSpec spec, Listing listing) implements Command {}
 
+  /** Continues a request that adds the overflow. */
+  private record PausedFound(Ask ask, StatusReply<PartitionResults> found) implements Command {}
+
   private record PartitionDeleted(int partition) implements Command {}
 
   private record Purged() implements Command {}
@@ -220,6 +228,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private static final int STASH_MAX = 10_000;
 
   private static final String NOT_CONFIRMED = "the store has not confirmed the change";
+
+  private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(10);
 
   /** Interval for resending a deletion, which a partition may miss while it moves. */
   private static final Duration DELETE_RETRY_INTERVAL = Duration.ofSeconds(5);
@@ -284,6 +294,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private final BitSet ready = new BitSet();
   private final BitSet withoutChannels = new BitSet();
   private final BitSet deleted = new BitSet();
+  private Optional<Ask> addingOverflow = Optional.empty(); // until the partition has started
+  private Set<ChannelName> pausedInOverflow = Set.of(); // likewise
   private Phase phase = Phase.RECOVERING;
   private boolean isLeaving;
   private boolean ordersByKey; // as last announced
@@ -343,6 +355,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
       List<Command> waiting = new ArrayList<>(expanding);
+      addingOverflow.ifPresent(waiting::add);
       early.forEach(waiting::add);
       for (Command command : waiting) {
         if (phase != Phase.GONE) {
@@ -387,6 +400,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       }
     } else if (command instanceof ChannelsKnown known) {
       createTopic(known.spec(), known.listing());
+    } else if (command instanceof PausedFound paused) {
+      addOverflow(paused.ask(), paused.found());
     } else if (command instanceof PartitionReady partition) {
       ready.set(partition.partition());
       openWhenReady();
@@ -551,13 +566,16 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
    * themselves.
    */
   private void openWhenReady() {
-    boolean areReady = !host.isLocal() || ready.cardinality() == kept.state().partitions();
+    boolean areReady = !host.isLocal() || ready.cardinality() == indexes().length;
     if (phase == Phase.STARTING && areReady) {
       phase = Phase.OPEN;
+      pauseInOverflow();
       discoverChannels();
       announce();
       expanding.forEach(this::confirm);
       expanding.clear();
+      addingOverflow.ifPresent(ask -> askPartitions(ask, true));
+      addingOverflow = Optional.empty();
     } else if (phase == Phase.DELETING && areReady) {
       deletePartitions();
     }
@@ -627,7 +645,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     List<TopicEvent> events;
     try {
       events = ask.request().events(kept.state());
-      requireHeap(0, newChannels(ask.request(), events) * kept.state().partitions());
+      requireHeap(0, newChannels(ask.request(), events) * indexes().length);
     } catch (BrokerException refusal) {
       ask.refuse(refusal);
       return;
@@ -637,10 +655,63 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       return;
     }
     host.agree(kept.state());
-    kept.persist(
-        events,
-        () -> askPartitions(ask, true),
-        () -> ask.refuse(BrokerException.unknown(NOT_CONFIRMED)));
+    if (!events.contains(TopicEvent.OverflowAdded.INSTANCE)) {
+      kept.persist(
+          events,
+          () -> askPartitions(ask, true),
+          () -> ask.refuse(BrokerException.unknown(NOT_CONFIRMED)));
+    } else if (name.isEphemeral()) {
+      ask.refuse(
+          new BrokerException(
+              Reason.INVALID,
+              "an ephemeral topic cannot use when-limited=overflow, because it has one partition"));
+    } else {
+      whenSettled(ask, () -> findPaused(ask));
+    }
+  }
+
+  /** A paused channel must not resume with the messages of a new overflow. */
+  private void findPaused(Ask ask) {
+    ActorRef<Command> self = getContext().getSelf();
+    ActorRef<StatusReply<PartitionResults>> found =
+        getContext().spawnAnonymous(Countdown.one(reply -> self.tell(new PausedFound(ask, reply))));
+    ActorRef<PartitionReply> collector =
+        getContext().spawnAnonymous(ReplyCollector.create(false, QUERY_TIMEOUT, found));
+    askPartitions(new Ask(new ListPausedChannels(), collector), false);
+  }
+
+  private void pauseInOverflow() {
+    if (!pausedInOverflow.isEmpty() && kept.state().spec().hasOverflow()) {
+      var pause = new AdoptChannels(pausedInOverflow, pausedInOverflow, false);
+      host.tell(
+          MessageId.OVERFLOW_PARTITION,
+          new TopicPartition.Ask(
+              pause, kept.state().revision(), getContext().getSystem().ignoreRef()));
+    }
+    pausedInOverflow = Set.of();
+  }
+
+  /** Stores a change that adds the overflow partition, and starts that partition. */
+  private void addOverflow(Ask ask, StatusReply<PartitionResults> paused) {
+    List<TopicEvent> events;
+    try {
+      if (paused.isError()) {
+        throw BrokerException.notStored(paused.getError().getMessage());
+      }
+      pausedInOverflow = paused.getValue().as(PausedChannels.class).get(0).channels();
+      events = ask.request().events(kept.state()); // an earlier change may have set order-by
+      requireHeap(1, Math.max(kept.state().channels().size(), running().size()));
+    } catch (BrokerException refusal) {
+      ask.refuse(refusal);
+      start();
+      return;
+    }
+    addPartitions(ask, events, () -> addingOverflow = Optional.of(ask));
+  }
+
+  /** The indexes of all partitions, including the overflow. */
+  private int[] indexes() {
+    return kept.state().spec().indexes();
   }
 
   /** The channels that a request would add. Ephemeral channels are tracked only by partitions. */
@@ -668,16 +739,19 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   private void askPartitions(Ask ask, boolean isStored) {
     PartitionRequest request = ask.request().inPartitions(kept.state());
-    int count = kept.state().partitions();
+    TopicSpec spec = kept.state().spec();
     int only = request.partition();
-    if (only >= count) {
-      ask.refuse(BrokerException.noPartition(only, count));
+    boolean isForAll = only == PartitionRequest.ALL;
+    if (!isForAll && !spec.has(only)) {
+      ask.refuse(BrokerException.noPartition(only, spec.partitions()));
       return;
     }
-    int from = only == PartitionRequest.ALL ? 0 : only;
-    int to = only == PartitionRequest.ALL ? count : only + 1;
-    ask.replyTo().tell(new PartitionReply.Expected(from, to, isStored));
-    for (int index = from; index < to; index++) {
+    PartitionReply.Expected expected =
+        isForAll
+            ? new PartitionReply.Expected(0, spec.partitions(), isStored, spec.hasOverflow())
+            : new PartitionReply.Expected(only, only + 1, isStored);
+    ask.replyTo().tell(expected);
+    for (int index : expected.partitions().toArray()) {
       host.tell(index, new TopicPartition.Ask(request, kept.state().revision(), ask.replyTo()));
     }
   }
@@ -695,17 +769,24 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         && (!expand.remapsKeys() || kept.state().spec().keyPartitions() == partitions)) {
       confirm(expand);
     } else {
-      // Later requests wait: a deletion could reach partitions that are still starting, and an
-      // order-by setting must be checked against the new number of partitions.
-      phase = Phase.STARTING;
-      kept.persist( // completes when the outcome of all earlier changes is known
-          List.of(),
-          () -> expand(expand),
-          () -> {
-            expand.refuse(BrokerException.notStored("the topic cannot be read from the store"));
-            start();
-          });
+      whenSettled(expand, () -> expand(expand));
     }
+  }
+
+  /**
+   * Runs a change that adds partitions once the outcome of all earlier changes is known. Later
+   * requests wait: a deletion could reach partitions that are still starting, and an order-by
+   * setting must be checked against the new partitions.
+   */
+  private void whenSettled(Asked asked, Runnable change) {
+    phase = Phase.STARTING;
+    kept.persist(
+        List.of(),
+        change,
+        () -> {
+          asked.refuse(BrokerException.notStored("the topic cannot be read from the store"));
+          start();
+        });
   }
 
   private void expand(Expand expand) {
@@ -720,14 +801,21 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       return;
     }
     boolean keepsKeys = !expand.remapsKeys() && OrderingRules.ordersByKey(state);
-    kept.persist(
+    addPartitions(
+        expand,
         List.of(new TopicEvent.PartitionsAdded(expand.partitions(), keepsKeys)),
+        () -> expanding.add(expand));
+  }
+
+  private void addPartitions(Asked asked, List<TopicEvent> events, Runnable whenStored) {
+    kept.persist(
+        events,
         () -> {
-          expanding.add(expand);
+          whenStored.run();
           startAdded();
         },
         () -> {
-          expand.refuse(BrokerException.unknown(NOT_CONFIRMED));
+          asked.refuse(BrokerException.unknown(NOT_CONFIRMED));
           startWhatIsStored();
         });
   }
@@ -750,9 +838,9 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   }
 
   private void onDrain(Drain drain) {
-    int count = kept.state().partitions();
+    int count = indexes().length;
     ActorRef<Done> counter = getContext().spawnAnonymous(Countdown.create(count, drain.replyTo()));
-    for (int index = 0; index < count; index++) {
+    for (int index : indexes()) {
       host.tell(index, new TopicPartition.Drain(counter));
     }
   }
@@ -820,11 +908,10 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   /** Tells the partitions to delete their data, and retries until all have confirmed. */
   private void deletePartitions() {
-    TopicState state = kept.state();
-    if (deleted.cardinality() == state.partitions()) {
+    if (deleted.cardinality() == indexes().length) {
       return;
     }
-    for (int index = 0; index < state.partitions(); index++) {
+    for (int index : indexes()) {
       if (!deleted.get(index)) {
         host.tell(index, new TopicPartition.Delete(whenDeleted(index)));
       }
@@ -842,7 +929,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   /** A transfer waits for the purge, which could otherwise hit the next leader's new topic. */
   private boolean isPurging() {
-    return phase == Phase.DELETING && deleted.cardinality() == kept.state().partitions();
+    return phase == Phase.DELETING && deleted.cardinality() == indexes().length;
   }
 
   private void onPartitionDeleted(int partition) {

@@ -1,11 +1,16 @@
 package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
+import akka.pattern.StatusReply;
+import io.herald.broker.partition.AppendTarget;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.config.TopicSettings;
+import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Map;
@@ -29,9 +34,9 @@ public final class TopicDirectory {
    * @param spec how publishes are routed to its partitions
    * @param ordersByKey whether the topic or one of its channels is ordered by partition keys
    * @param settings the topic's current settings
-   * @param partitions the available partitions by index; at least one
+   * @param partitions the available partitions by index; at least one besides the overflow
    * @param nearest the available partitions on this node or, if there are none, all available
-   *     partitions
+   *     partitions; never the overflow
    */
   public record OpenTopic(
       TopicName name,
@@ -55,8 +60,14 @@ public final class TopicDirectory {
     }
 
     private static List<PartitionRef> nearest(List<PartitionRef> partitions) {
-      List<PartitionRef> local = partitions.stream().filter(PartitionRef::isLocal).toList();
-      return local.isEmpty() ? List.copyOf(partitions) : local;
+      List<PartitionRef> normal = partitions.stream().filter(each -> !each.isOverflow()).toList();
+      List<PartitionRef> local = normal.stream().filter(PartitionRef::isLocal).toList();
+      return local.isEmpty() ? normal : local;
+    }
+
+    /** Whether a publish asks for the overflow: the topic uses it, and all messages say so. */
+    public boolean isLowPriority(Headers headers, int count) {
+      return settings.whenLimited() == WhenLimited.OVERFLOW && headers.areLowPriority(count);
     }
 
     /**
@@ -88,11 +99,32 @@ public final class TopicDirectory {
    * @param actor the partition, or its proxy on this node
    * @param isLocal whether it is on this node
    */
-  public record PartitionRef(int index, ActorRef<TopicPartition.Command> actor, boolean isLocal) {}
+  public record PartitionRef(int index, ActorRef<TopicPartition.Command> actor, boolean isLocal) {
+    public boolean isOverflow() {
+      return index == MessageId.OVERFLOW_PARTITION;
+    }
+  }
 
   /** The topic, or null if it is not open. */
   public OpenTopic find(TopicName name) {
     return topics.get(name);
+  }
+
+  /**
+   * The overflow partition of a topic, or null if it is not available now. A topic that this node
+   * does not use yet is opened, but never created.
+   *
+   * @param whenOpen receives the outcome of opening it
+   */
+  public ActorRef<TopicPartition.Command> overflowOf(
+      TopicName name, ActorRef<StatusReply<TopicSpec>> whenOpen) {
+    OpenTopic topic = find(name);
+    if (topic == null) {
+      opener.tell(new Topics.FindSpec(name, whenOpen));
+      return null;
+    }
+    PartitionRef overflow = topic.partition(MessageId.OVERFLOW_PARTITION, 0);
+    return overflow == null ? null : overflow.actor();
   }
 
   public ActorRef<Topics.Command> topics() {
@@ -161,6 +193,9 @@ public final class TopicDirectory {
    * <p>A retried publish must reach the partition that holds its deduplication key, over any
    * connection. Only publishes without a deduplication key therefore depend on the connection.
    *
+   * <p>A low-priority publish goes to the overflow. If it has a deduplication key, it gets there
+   * through the partition in this table, where a retry may arrive with normal priority.
+   *
    * <p>Keys and the publishers of an ordered topic use only {@link TopicSpec#keyPartitions}.
    */
   public static final class PartitionChoice {
@@ -206,12 +241,29 @@ public final class TopicDirectory {
      * @return an index, or {@link #ANY}
      */
     public static int forRequest(TopicSpec topic, PublishOptions options, int wanted) {
-      if (wanted >= 0 && wanted < topic.partitions()) {
+      if (topic.has(wanted)) {
         return wanted;
       }
       return options.partitionKey().isEmpty() && topic.isOrdered()
           ? PARTITION_OF_REQUESTS
           : byKeys(topic, options);
+    }
+
+    /**
+     * The partition that receives a publish, considering its priority.
+     *
+     * @param index the partition that it has with normal priority, or {@link #ANY}
+     */
+    public static int withPriority(TopicSpec topic, int index, boolean hasDedupKey, boolean isLow) {
+      return isLow && topic.hasOverflow() && !hasDedupKey ? MessageId.OVERFLOW_PARTITION : index;
+    }
+
+    /** Where the receiving partition stores a publish. */
+    public static AppendTarget target(TopicSpec topic, boolean hasDedupKey, boolean isLow) {
+      if (!hasDedupKey || !topic.hasOverflow()) {
+        return AppendTarget.DIRECT;
+      }
+      return isLow ? AppendTarget.OVERFLOW : AppendTarget.NORMAL;
     }
 
     /**

@@ -77,8 +77,9 @@ final class TopicEntry {
 
   /** Records the topic's properties; returns whether the number of partitions has increased. */
   boolean hasGrownTo(TopicSpec current) {
-    boolean hasGrown = partitions() != 0 && current.partitions() > partitions();
-    spec = current.partitions() >= partitions() ? current : spec;
+    int added = current.indexes().length - spec.indexes().length;
+    boolean hasGrown = partitions() != 0 && added > 0;
+    spec = added >= 0 ? current : spec;
     return hasGrown;
   }
 

@@ -164,9 +164,9 @@ public final class TopicHeap {
     if (topic == null) {
       return 0;
     }
-    long bytes = topic.partitionCount() * PARTITION_BYTES;
+    long bytes = topic.parts().size() * PARTITION_BYTES;
     for (ChannelStats channel : topic.channels().values()) {
-      bytes += channel.partitionCount() * CHANNEL_BYTES;
+      bytes += channel.parts().size() * CHANNEL_BYTES;
     }
     return bytes;
   }

@@ -29,6 +29,7 @@ import io.herald.broker.topic.TopicDirectory.OpenTopic;
 import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -89,6 +90,21 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     public Subscribe(
         TopicName topic, ChannelName channel, Subscriber consumer, IntPredicate reserve) {
       this(topic, channel, ClientCommand.NO_PARTITION, consumer, reserve);
+    }
+
+    /**
+     * The partitions that a consumer gets. One that names partition 0 gets the overflow too,
+     * because clients that subscribe to each partition do not know of it.
+     *
+     * @param named the partition that it names, or {@link ClientCommand#NO_PARTITION}
+     */
+    public static int[] partitionsOf(TopicSpec topic, int named) {
+      if (named == ClientCommand.NO_PARTITION) {
+        return topic.indexes();
+      }
+      return named == 0 && topic.hasOverflow()
+          ? new int[] {0, MessageId.OVERFLOW_PARTITION}
+          : new int[] {named};
     }
 
     private boolean isForAll() {
@@ -493,7 +509,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   /** Rejects a subscriber that has no memory for all partitions of an open topic. */
   private boolean hasMemory(Subscribe subscribe) {
-    int partitions = subscribe.isForAll() ? entries.get(subscribe.topic()).partitions() : 1;
+    TopicSpec spec = entries.get(subscribe.topic()).spec();
+    int partitions = Subscribe.partitionsOf(spec, subscribe.partition()).length;
     boolean fits = subscribe.reserve().test(partitions);
     if (!fits) {
       subscribe
@@ -582,10 +599,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     } else if (entry == null || entry.partitions() == 0) { // deleted in the meantime
       subscribe(subscribe, opened.attemptsLeft());
     } else if (hasPartition(subscribe) && hasMemory(subscribe)) {
-      for (int index = 0; index < entry.partitions(); index++) {
-        if (subscribe.isForAll() || index == subscribe.partition()) {
-          entry.tell(new Topic.Subscribe(subscribe.channel(), index, subscribe.consumer()));
-        }
+      for (int index : Subscribe.partitionsOf(entry.spec(), subscribe.partition())) {
+        entry.tell(new Topic.Subscribe(subscribe.channel(), index, subscribe.consumer()));
       }
     }
   }
@@ -656,9 +671,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     }
     shared.stats().traffic().opened(topic.name(), topic.settings()); // before anyone can publish
     shared.directory().add(topic);
-    int partitions = topic.spec().partitions();
     if (entry.hasGrownTo(topic.spec())) {
-      connections.accept(new ConnectionMessage.TopicExpanded(topic.name(), partitions));
+      connections.accept(new ConnectionMessage.TopicExpanded(topic.name(), topic.spec()));
     }
     entry.opened(actor);
   }

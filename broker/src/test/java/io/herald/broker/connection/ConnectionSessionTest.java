@@ -13,6 +13,7 @@ import ch.qos.logback.core.read.ListAppender;
 import io.herald.broker.connection.ConnectionMessage.TopicExpanded;
 import io.herald.broker.topic.Topics;
 import io.herald.config.HeapBudget;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -37,6 +38,11 @@ class ConnectionSessionTest {
   static void stopKit() {
     kit.shutdownTestKit();
   }
+
+  private static final TopicSpec HUGE =
+      TopicSpec.of(
+          Math.toIntExact(
+              HeapBudget.CONNECTIONS.limitBytes() / ConnectionMemory.PARTITION_BYTES + 1));
 
   private static SessionFixture beginningWith(String magic) {
     return new SessionFixture(kit, Optional.empty(), magic).open("orders");
@@ -86,9 +92,9 @@ class ConnectionSessionTest {
   void aConsumerIsDisconnectedIfItsFilterDoesNotFitIntoNewPartitions() {
     SessionFixture client = beginningWith("  V2");
     client.send(identifyWithFilter(2, "a+"), "SUB orders ch\n");
-    client.session.received(new TopicExpanded(new TopicName("other"), Integer.MAX_VALUE));
+    client.session.received(new TopicExpanded(new TopicName("other"), HUGE));
     assertThat(client.session.isClosing()).isFalse();
-    client.session.received(new TopicExpanded(new TopicName("orders"), Integer.MAX_VALUE));
+    client.session.received(new TopicExpanded(new TopicName("orders"), HUGE));
     assertThat(client.frames()).last().asString().startsWith("E_SUB_FAILED");
     assertThat(client.session.isClosing()).isTrue();
     client.session.ended();
@@ -99,13 +105,11 @@ class ConnectionSessionTest {
   void aConsumerWithoutAFilterAlsoNeedsMemoryForNewPartitions() {
     SessionFixture client = beginningWith("  V2");
     client.send("SUB orders ch\n");
-    int tooMany =
-        Math.toIntExact(HeapBudget.CONNECTIONS.limitBytes() / ConnectionMemory.PARTITION_BYTES + 1);
     var subscribe =
         client.topics.expectMessageClass(Topics.Subscribe.class, SessionFixture.TIMEOUT);
     assertThat(subscribe.reserve().test(2)).isTrue();
-    assertThat(subscribe.reserve().test(tooMany)).isFalse();
-    client.session.received(new TopicExpanded(new TopicName("orders"), tooMany));
+    assertThat(subscribe.reserve().test(HUGE.partitions())).isFalse();
+    client.session.received(new TopicExpanded(new TopicName("orders"), HUGE));
     assertThat(client.frames()).last().asString().startsWith("E_SUB_FAILED");
     client.session.ended();
     client.session.release();

@@ -15,6 +15,7 @@ import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
+import io.herald.broker.topic.TopicDirectory;
 import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ClientMemory;
@@ -58,6 +59,7 @@ class PolledConsumerTest {
         PolledConsumer.create(
             Settings.defaults().broker(),
             new Connections(memory),
+            new TopicDirectory(),
             topics.ref(),
             request,
             64,

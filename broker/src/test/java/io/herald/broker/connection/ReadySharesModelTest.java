@@ -2,6 +2,7 @@ package io.herald.broker.connection;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.protocol.message.MessageId;
 import io.herald.testkit.Volume;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -70,6 +71,7 @@ class ReadySharesModelTest {
     int readyCount;
     int bound; // in-flight limit; exceeds readyCount after RDY was lowered
     int controls;
+    int overflowAt = -1; // the position of the overflow among the channels
 
     World(long seed) {
       random = new SplittableRandom(seed);
@@ -77,22 +79,30 @@ class ReadySharesModelTest {
 
     private void tell(int partition, int count, boolean toBeAnswered) {
       controls++;
-      channels.get(partition).toChannel.add(new Told(count, toBeAnswered, 0));
+      channels
+          .get(partition == MessageId.OVERFLOW_PARTITION ? overflowAt : partition)
+          .toChannel
+          .add(new Told(count, toBeAnswered, 0));
+    }
+
+    /** The partition of the channel at this position. */
+    private int index(int at) {
+      return at == overflowAt ? MessageId.OVERFLOW_PARTITION : at;
     }
 
     void join() {
       channels.add(new ModelChannel());
-      shares.join(channels.size() - 1);
+      shares.join(index(channels.size() - 1));
     }
 
     /** Moves the partition to another channel, where its in-flight messages are requeued. */
     void move(int partition) {
       ModelChannel before = channels.get(partition);
-      shares.leave(partition);
+      shares.leave(index(partition));
       ModelChannel after = new ModelChannel();
       after.waiting = before.waiting + before.inFlight;
       channels.set(partition, after);
-      shares.join(partition);
+      shares.join(index(partition));
     }
 
     void ready(int count) {
@@ -132,11 +142,11 @@ class ReadySharesModelTest {
       }
       if (said.delivered() > 0) {
         channels.get(partition).atClient += said.delivered();
-        shares.delivered(partition);
+        shares.delivered(index(partition), said.delivered());
       } else if (said.isAnswer()) {
-        shares.readySet(partition, said.inFlight(), said.moreWaits());
+        shares.readySet(index(partition), said.inFlight(), said.moreWaits());
       } else {
-        shares.moreWaits(partition);
+        shares.moreWaits(index(partition));
       }
     }
 
@@ -147,7 +157,7 @@ class ReadySharesModelTest {
         channel.stale = Math.max(0, channel.stale - 1);
         channel.atClient -= finished;
         channel.toChannel.add(new Told(-1, false, finished));
-        shares.settling(partition); // may query again, after the finished messages
+        shares.settling(index(partition), finished); // may query again, after the finished messages
       }
     }
 
@@ -248,6 +258,8 @@ class ReadySharesModelTest {
 
   private static void run(World world) {
     int partitions = 1 + world.random.nextInt(6);
+    world.overflowAt = world.random.nextBoolean() ? -1 : world.random.nextInt(partitions);
+    world.shares.overflowShare(world.random.nextInt(3) * 25);
     world.join();
     for (int step = 0; step < STEPS_PER_RUN; step++) {
       if (world.channels.size() < partitions && world.random.nextInt(50) == 0) {

@@ -8,6 +8,7 @@ import io.herald.broker.channel.Channel;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.connection.ConnectionMessage.Failure;
 import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.partition.AppendTarget;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -215,13 +216,15 @@ final class RandomMessages {
     long[] deferred =
         IntStream.range(0, count).filter(n -> random.nextInt(3) == 0).asLongStream().toArray();
     long[] dues = random.longs(deferred.length, 0, 1L << 41).toArray();
+    PublishMetadata metadata = metadata();
     return new TopicPartition.Append(
         random.nextLong() >>> 1,
         frames,
         count,
         bodyBytes,
         new Deferrals(deferred, dues),
-        metadata(),
+        metadata,
+        metadata.key().isEmpty() ? AppendTarget.DIRECT : any(List.of(AppendTarget.values())),
         replyTo);
   }
 

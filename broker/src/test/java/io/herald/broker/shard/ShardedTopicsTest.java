@@ -324,7 +324,9 @@ class ShardedTopicsTest {
         .awaitAssert(
             TIMEOUT, () -> assertThat(shared.directory().find(ORDERS).partitions()).hasSize(3));
     assertThat(shared.directory().find(ORDERS).partitions()).contains(first);
-    assertThat(expansions).containsExactly(new ConnectionMessage.TopicExpanded(ORDERS, 3));
+    assertThat(expansions)
+        .containsExactly(
+            new ConnectionMessage.TopicExpanded(ORDERS, TopicSpec.of(1).expanded(3, false)));
     assertThat(answer(new PauseChannel(ARCHIVE, true)).getValue().as(Applied.class))
         .containsOnlyKeys(0, 1, 2);
 

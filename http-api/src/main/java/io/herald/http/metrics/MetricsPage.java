@@ -100,6 +100,10 @@ public final class MetricsPage implements Iterator<byte[]> {
         "The part of herald_channel_depth above --mem-queue-size, as nsqd counts it.",
         line -> line.channel.backendDepth()),
     gauge(
+        "herald_channel_overflow_depth",
+        "The part of herald_channel_depth that has low priority.",
+        line -> line.channel.overflowDepth()),
+    gauge(
         "herald_channel_in_flight_messages", "Messages delivered but not yet finished.", IN_FLIGHT),
     gauge("herald_channel_deferred_messages", "Deferred messages that are not yet due.", DEFERRED),
     gauge(

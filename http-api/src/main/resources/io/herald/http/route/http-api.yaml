@@ -483,7 +483,7 @@ nsqd:
     summary: Search a topic's retained messages
     query:
       <<: *topic
-      partition?: 0..1023 The only partition to search.
+      partition?: 0..1024 The only partition to search; 1024 is the overflow.
       from?: Position=beginning Where the search starts.
       to?: string The time at which the search ends, in one of the forms of `Position`.
       contains?: string Text that the body must contain; up to 4,096 characters, as for the other filters.
@@ -531,7 +531,7 @@ nsqd:
     summary: Read a partition in bulk
     query:
       <<: *topic
-      partition?: 0..1023=0 The partition.
+      partition?: 0..1024=0 The partition; 1024 is the overflow.
       from?: Position=beginning Where to start.
       keys?: boolean=false Whether messages with a partition key include it, in frames of type 4.
     returns: {application/octet-stream: binary About 1 MiB of message frames.}
@@ -1213,6 +1213,7 @@ schemas:
       finish_count: int64
       oldest_timestamp: int64 When the oldest unfinished message was published, in nanoseconds since 1970; 0 if there is none.
       backlog_bytes: int64
+      overflow_depth?: int64 The part of `depth` that has low priority; present if the topic's overflow is on this node.
       expires_timestamp?: int64 When the channel will be deleted if it stays unused, in nanoseconds since 1970.
       finish_delay?: Latency The time from when a message is published or due until it is finished.
       order_by?: string The effective `order-by` setting. This field and the next four are present if the channel is ordered.

@@ -24,6 +24,11 @@ public sealed interface TopicEvent {
    */
   record PartitionsAdded(int partitions, boolean keepsKeys) implements TopicEvent {}
 
+  /** The topic was given a partition for low-priority messages. */
+  enum OverflowAdded implements TopicEvent {
+    INSTANCE
+  }
+
   /** The topic was paused or unpaused. */
   record TopicPaused(boolean paused) implements TopicEvent {}
 

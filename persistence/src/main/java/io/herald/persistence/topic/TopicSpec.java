@@ -1,5 +1,8 @@
 package io.herald.persistence.topic;
 
+import io.herald.protocol.message.MessageId;
+import java.util.Arrays;
+
 /**
  * A topic's partitions, and how publishes are routed to them.
  *
@@ -9,9 +12,15 @@ package io.herald.persistence.topic;
  * @param pinnedPartitions the number of partitions that keys stayed on when more were added; 0 if
  *     keys use all partitions
  * @param hasMovedKeys whether adding partitions has ever moved keys to other partitions
+ * @param hasOverflow whether there is also a partition for low-priority messages, with the index
+ *     {@link MessageId#OVERFLOW_PARTITION}. It is not counted in {@code partitions}
  */
 public record TopicSpec(
-    int partitions, boolean isOrdered, int pinnedPartitions, boolean hasMovedKeys) {
+    int partitions,
+    boolean isOrdered,
+    int pinnedPartitions,
+    boolean hasMovedKeys,
+    boolean hasOverflow) {
   /** Nothing is specified: the node's defaults apply. */
   public static final TopicSpec UNSPECIFIED = new TopicSpec(0, false);
 
@@ -23,7 +32,7 @@ public record TopicSpec(
 
   /** The options of a new topic. */
   public TopicSpec(int partitions, boolean isOrdered) {
-    this(partitions, isOrdered, 0, false);
+    this(partitions, isOrdered, 0, false, false);
   }
 
   public static TopicSpec of(int partitions) {
@@ -33,8 +42,29 @@ public record TopicSpec(
   /** A copy with {@code total} partitions; unless keys are kept, they are spread over all. */
   public TopicSpec expanded(int total, boolean keepsKeys) {
     return keepsKeys
-        ? new TopicSpec(total, isOrdered, keyPartitions(), hasMovedKeys)
-        : new TopicSpec(total, isOrdered, 0, true);
+        ? new TopicSpec(total, isOrdered, keyPartitions(), hasMovedKeys, hasOverflow)
+        : new TopicSpec(total, isOrdered, 0, true, hasOverflow);
+  }
+
+  public TopicSpec withOverflow() {
+    return new TopicSpec(partitions, isOrdered, pinnedPartitions, hasMovedKeys, true);
+  }
+
+  /** The indexes of all partitions in ascending order, including the overflow. */
+  public int[] indexes() {
+    int[] all = new int[partitions + (hasOverflow ? 1 : 0)];
+    Arrays.setAll(all, n -> n < partitions ? n : MessageId.OVERFLOW_PARTITION);
+    return all;
+  }
+
+  /** Whether a partition with this index exists; it may be the overflow. */
+  public boolean has(int index) {
+    return index == MessageId.OVERFLOW_PARTITION ? hasOverflow : index >= 0 && index < partitions;
+  }
+
+  /** A partition's position in an array, which stays short because the overflow is first. */
+  public static int slotOf(int index) {
+    return index == MessageId.OVERFLOW_PARTITION ? 0 : index + 1;
   }
 
   /** The number of partitions that keys are hashed over. The rest get no messages with a key. */

@@ -46,7 +46,7 @@ public record TopicState(
   public static final TopicState NONE =
       new TopicState(Phase.NONE, 0, Set.of(), false, TopicSpec.UNSPECIFIED, TopicConfig.NONE, 0);
 
-  /** The number of partitions; 0 before the topic is created. */
+  /** The number of partitions, without the overflow; 0 before the topic is created. */
   public int partitions() {
     return spec.partitions();
   }
@@ -79,8 +79,10 @@ public record TopicState(
       return withChannels(fewer, config.withChannel(deleted.channel(), SettingValues.NONE));
     }
     if (event instanceof PartitionsAdded added) {
-      TopicSpec larger = spec.expanded(added.partitions(), added.keepsKeys());
-      return new TopicState(phase, incarnation, channels, paused, larger, config, revision + 1);
+      return withSpec(spec.expanded(added.partitions(), added.keepsKeys()));
+    }
+    if (event == TopicEvent.OverflowAdded.INSTANCE) {
+      return withSpec(spec.withOverflow());
     }
     if (event instanceof TopicPaused topicPaused) {
       return new TopicState(
@@ -103,6 +105,10 @@ public record TopicState(
           Phase.DELETED, incarnation, Set.of(), false, spec, TopicConfig.NONE, revision + 1);
     }
     throw new AssertionError("unhandled " + event);
+  }
+
+  private TopicState withSpec(TopicSpec larger) {
+    return new TopicState(phase, incarnation, channels, paused, larger, config, revision + 1);
   }
 
   TopicState withConfig(TopicConfig changed) {

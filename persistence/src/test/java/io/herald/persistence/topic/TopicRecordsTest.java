@@ -34,6 +34,7 @@ class TopicRecordsTest extends GoldenFilesTest {
         entry("ChannelCreated", new ChannelCreated(A)),
         entry("ChannelDeleted", new ChannelDeleted(new ChannelName("archive.2"))),
         entry("PartitionsAdded", new PartitionsAdded(300, false)),
+        entry("OverflowAdded", TopicEvent.OverflowAdded.INSTANCE),
         entry("TopicPaused", new TopicPaused(true)),
         entry("TopicDeleted", TopicDeleted.INSTANCE),
         entry("TopicConfigured", new TopicConfigured(VALUES)),
@@ -92,7 +93,7 @@ class TopicRecordsTest extends GoldenFilesTest {
                 7,
                 Set.of(A, B),
                 true,
-                new TopicSpec(5, false, 3, false),
+                new TopicSpec(5, false, 3, false, false),
                 TopicConfig.NONE,
                 6));
     assertThat(used.apply(new ChannelDeleted(B)).channels()).containsExactly(A);

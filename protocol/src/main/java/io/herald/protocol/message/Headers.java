@@ -88,6 +88,11 @@ public record Headers(
   /** The header that names a message's publisher, in place of the client that sent it. */
   public static final String PUBLISHER = "herald-publisher";
 
+  /** The header that sends a message to its topic's overflow, if its value is {@link #LOW}. */
+  public static final String PRIORITY = "priority";
+
+  public static final String LOW = "low";
+
   /** Maximum size of a message's headers, because Youzan's clients read a two-byte length. */
   public static final int BYTES_MAX = 0xffff;
 
@@ -301,6 +306,26 @@ public record Headers(
     } catch (IOException notJson) {
       return "";
     }
+  }
+
+  /** Whether a message's headers include {@code priority=low}. */
+  private static boolean isLowPriority(String json) {
+    return json.contains(PRIORITY) && valueIn(json, PRIORITY).equals(LOW);
+  }
+
+  /** Whether all of the {@code count} messages have the header {@code priority=low}. */
+  public boolean areLowPriority(int count) {
+    if (jsonByOffset.size() < count) {
+      return false;
+    }
+    String checked = null; // neighbors usually have the same headers
+    for (String json : jsonByOffset.values()) {
+      if (!json.equals(checked) && !isLowPriority(json)) {
+        return false;
+      }
+      checked = json;
+    }
+    return true;
   }
 
   /** The ID of the trace that a message belongs to (W3C Trace Context); empty = none. */

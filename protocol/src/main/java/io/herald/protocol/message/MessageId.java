@@ -23,6 +23,12 @@ public final class MessageId {
   /** The largest partition index in an ID. */
   public static final int PARTITION_MAX = (1 << 15) - 1;
 
+  /**
+   * The index of the partition that holds a topic's low-priority messages. It is the same in every
+   * topic, and follows the 1,024 partitions that a topic can have.
+   */
+  public static final int OVERFLOW_PARTITION = 1024;
+
   /** The result of {@link #decode} for an ID that is not in Herald's format. */
   public static final long NONE = -1;
 

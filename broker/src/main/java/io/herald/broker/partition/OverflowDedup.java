@@ -1,0 +1,223 @@
+package io.herald.broker.partition;
+
+import akka.actor.typed.ActorRef;
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.PublishMetadata;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * Deduplicates across a normal partition and the overflow, because a retry may be within the
+ * publish limit although the first attempt was not, or the reverse. Every attempt goes to the
+ * normal partition that its key selects, which handles one attempt per key at a time:
+ *
+ * <pre>
+ *   target       the normal partition, if it lacks the key    the overflow, if it lacks the key
+ *   NORMAL       queries the overflow, and then stores it     replies that it is no duplicate
+ *   OVERFLOW     forwards it                                  stores it
+ * </pre>
+ *
+ * <p>Each partition stores only the keys of the messages in it, so nothing more has to be
+ * recovered. The publishers hold the memory for the appends until they have a reply. Not
+ * thread-safe.
+ */
+final class OverflowDedup {
+  /** How long an append waits for either partition; shorter than append-deadline. */
+  static final long WAIT_MILLIS_MAX = 8000;
+
+  /** The content of a query, because an append cannot be empty. It is never stored. */
+  private static final byte[] PLACEHOLDER = placeholder();
+
+  /** The partition that this runs in. */
+  interface Partition {
+    boolean isOverflow();
+
+    /** Whether {@link #firstId} can be trusted now. */
+    boolean knowsKeys();
+
+    /** The ID of the message that is stored with this key, or {@link MessageId#NONE}. */
+    long firstId(DedupKey key);
+
+    void store(Append append);
+
+    /** The topic's overflow; null if it is not available now. */
+    ActorRef<TopicPartition.Command> overflow();
+
+    /** Arranges a call of {@link OverflowDedup#proceed}. */
+    void retrySoon();
+
+    long monotonicMillis();
+  }
+
+  private enum Step {
+    QUERYING,
+    FORWARDING,
+    STORING
+  }
+
+  private static final class Attempt {
+    final Append append;
+    final long deadlineMillis;
+    Step step; // while a reply is expected
+    Attempt next; // with the same key
+
+    Attempt(Append append, long deadlineMillis) {
+      this.append = append;
+      this.deadlineMillis = deadlineMillis;
+    }
+
+    DedupKey key() {
+      return append.metadata().key().orElseThrow();
+    }
+  }
+
+  private final Partition partition;
+  private final ActorRef<AppendReply> replies;
+  private final Map<DedupKey, Attempt> newest = new HashMap<>();
+  private final Map<Long, Attempt> sent = new LinkedHashMap<>(); // by token
+  private final Deque<Attempt> due = new ArrayDeque<>(); // each is the oldest with its key
+  private long lastToken;
+
+  /** The messages to {@code replies} must be passed to {@link #replied}. */
+  OverflowDedup(Partition partition, ActorRef<AppendReply> replies) {
+    this.partition = partition;
+    this.replies = replies;
+  }
+
+  private static byte[] placeholder() {
+    byte[] frame = new byte[MessageFrame.HEADER_BYTES + 1];
+    MessageFrame.layOut(frame, 0, new byte[1], 0, 1);
+    return frame;
+  }
+
+  /** Handles an append that has a deduplication key and is not {@link AppendTarget#DIRECT}. */
+  void add(Append append) {
+    Attempt attempt = new Attempt(append, partition.monotonicMillis() + WAIT_MILLIS_MAX);
+    Attempt earlier = newest.put(attempt.key(), attempt);
+    if (earlier == null) {
+      due.add(attempt);
+      proceed();
+    } else {
+      earlier.next = attempt;
+    }
+  }
+
+  /** Starts the appends that are next for their keys, unless a partition is unavailable. */
+  void proceed() {
+    while (!due.isEmpty()) {
+      Attempt attempt = due.removeFirst();
+      if (partition.monotonicMillis() >= attempt.deadlineMillis) {
+        attempt.append.refuse(
+            "its deduplication key cannot be checked: a partition is not available");
+        release(attempt);
+      } else if (!start(attempt)) {
+        due.addFirst(attempt);
+        partition.retrySoon();
+        return;
+      }
+    }
+  }
+
+  /** Returns false if the attempt has to wait. */
+  private boolean start(Attempt attempt) {
+    if (!partition.knowsKeys()) {
+      return false;
+    }
+    Append append = attempt.append;
+    long firstId = partition.firstId(attempt.key());
+    if (firstId != MessageId.NONE) {
+      finish(attempt, new AppendReply.Appended(0, firstId, true));
+    } else if (!partition.isOverflow()) {
+      return sendToOverflow(attempt);
+    } else if (append.target() == AppendTarget.NORMAL) {
+      finish(attempt, new AppendReply.Appended(0, 0, false));
+    } else {
+      store(attempt);
+    }
+    return true;
+  }
+
+  private boolean sendToOverflow(Attempt attempt) {
+    ActorRef<TopicPartition.Command> overflow = partition.overflow();
+    if (overflow == null) {
+      return false;
+    }
+    if (attempt.append.target() == AppendTarget.OVERFLOW) {
+      overflow.tell(attempt.append.withReplyTo(expect(attempt, Step.FORWARDING), replies));
+    } else {
+      long token = expect(attempt, Step.QUERYING);
+      PublishMetadata key = PublishMetadata.UNKNOWN.once(attempt.key());
+      overflow.tell(
+          new Append(token, PLACEHOLDER, 1, 1, Deferrals.NONE, key, AppendTarget.NORMAL, replies));
+    }
+    return true;
+  }
+
+  private void store(Attempt attempt) {
+    partition.store(attempt.append.withReplyTo(expect(attempt, Step.STORING), replies));
+  }
+
+  private long expect(Attempt attempt, Step step) {
+    attempt.step = step;
+    sent.put(++lastToken, attempt);
+    return lastToken;
+  }
+
+  void replied(AppendReply reply) {
+    Attempt attempt = sent.remove(reply.token());
+    if (attempt == null) {
+      return;
+    }
+    if (attempt.step == Step.QUERYING && reply instanceof AppendReply.Appended found) {
+      if (found.isDuplicate()) {
+        finish(attempt, reply);
+      } else {
+        store(attempt);
+      }
+    } else if (attempt.step == Step.QUERYING
+        || (attempt.step == Step.FORWARDING && reply instanceof AppendReply.TopicGone)) {
+      due.add(attempt); // the overflow is moving, and has stored nothing
+      partition.retrySoon();
+      return;
+    } else {
+      finish(attempt, reply);
+    }
+    proceed();
+  }
+
+  private void finish(Attempt attempt, AppendReply reply) {
+    attempt.append.replyTo().tell(reply.withToken(attempt.append.token()));
+    release(attempt);
+  }
+
+  private void release(Attempt attempt) {
+    if (attempt.next == null) {
+      newest.remove(attempt.key());
+    } else {
+      due.add(attempt.next);
+    }
+  }
+
+  /** Replies to all appends, because the partition has stopped. */
+  void end(String reason) {
+    for (Attempt attempt : sent.values()) {
+      if (attempt.step == Step.QUERYING) {
+        due.add(attempt);
+      } else {
+        finish(attempt, new AppendReply.Unconfirmed(0, reason));
+      }
+    }
+    sent.clear();
+    while (!due.isEmpty()) {
+      finish(due.removeFirst(), new AppendReply.TopicGone(0));
+    }
+  }
+}

@@ -1,0 +1,76 @@
+package io.herald.broker.request;
+
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.config.ChannelSettings;
+import io.herald.config.TopicSettings;
+import io.herald.config.TopicSettings.WhenLimited;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicState;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * When a topic gets its overflow partition. Normal messages overtake those in the overflow, so a
+ * topic cannot have both an overflow and an order. The partition remains when the setting is
+ * changed back, because it may hold messages.
+ */
+final class OverflowRules {
+  private OverflowRules() {}
+
+  /**
+   * Completes a change of settings.
+   *
+   * @return the events, followed by the one that adds the overflow if they call for it
+   * @throws BrokerException with the reason INVALID, if the topic would be ordered and have an
+   *     overflow
+   */
+  static List<TopicEvent> completed(TopicState topic, List<TopicEvent> events) {
+    TopicState after = topic;
+    for (TopicEvent event : events) {
+      if (event instanceof TopicEvent.TopicConfigured) {
+        after = after.apply(event);
+      }
+    }
+    boolean exists = topic.spec().hasOverflow();
+    if (!exists
+        && TopicSettings.of(after.config().topic().byName()).whenLimited()
+            != WhenLimited.OVERFLOW) {
+      return events;
+    }
+    after = topic;
+    for (TopicEvent event : events) {
+      after = after.apply(event);
+    }
+    requireUnordered(after);
+    List<TopicEvent> all = new ArrayList<>(events);
+    if (!exists) {
+      all.add(TopicEvent.OverflowAdded.INSTANCE);
+    }
+    return all;
+  }
+
+  private static void requireUnordered(TopicState topic) {
+    if (topic.spec().isOrdered()) {
+      throw conflict("an ordered topic cannot use when-limited=overflow");
+    }
+    topic
+        .config()
+        .channels()
+        .forEach(
+            (channel, values) -> {
+              if (ChannelSettings.orderByIn(values.byName()).isSet()) {
+                throw conflict(
+                    topic.spec().hasOverflow()
+                        ? "channel %s cannot have order-by on a topic that has used when-limited=overflow"
+                            .formatted(channel)
+                        : "a topic cannot use when-limited=overflow while its channel %s has order-by"
+                            .formatted(channel));
+              }
+            });
+  }
+
+  private static BrokerException conflict(String what) {
+    return new BrokerException(
+        Reason.INVALID, what + ", because later messages overtake those in the overflow");
+  }
+}
