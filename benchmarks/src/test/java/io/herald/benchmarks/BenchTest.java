@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.net.httpserver.HttpServer;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -47,7 +48,8 @@ class BenchTest {
   @ParameterizedTest
   @CsvSource({"200, false", "400, true", "404, true"})
   void aBrokerThatRejectsOrderByIsSkipped(int status, boolean isSkipped) throws Exception {
-    HttpServer broker = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    HttpServer broker =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     broker.createContext(
         "/",
         exchange -> {

@@ -219,8 +219,8 @@ final class Delivery {
     finishesUnwanted = settings.unwanted() == Unwanted.FINISH;
     applyFilters(false);
     order.configure(settings);
-    messagesPerSecond.set(settings.rateLimit());
-    bytesPerSecond.set(settings.rateLimitBytes());
+    messagesPerSecond.set((double) settings.rateLimit());
+    bytesPerSecond.set((double) settings.rateLimitBytes());
     isSkipping = settings.skip();
     envelope = settings.envelope() == Envelope.CLOUDEVENTS ? new CloudEvents(topic) : null;
     hasDeadLetterSettings =

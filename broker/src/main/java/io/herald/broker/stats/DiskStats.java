@@ -18,8 +18,24 @@ public final class DiskStats {
     compression = source;
   }
 
-  public Compression.Counters compression() {
-    return compression.counters();
+  /** The {@link Compression.Counters}, for modules that do not depend on the store. */
+  public record CompressionStats(
+      long files,
+      long originalBytes,
+      long compressedBytes,
+      long incompressibleFiles,
+      long failures,
+      long pendingBytes) {}
+
+  public CompressionStats compression() {
+    Compression.Counters now = compression.counters();
+    return new CompressionStats(
+        now.files(),
+        now.originalBytes(),
+        now.compressedBytes(),
+        now.incompressibleFiles(),
+        now.failures(),
+        now.pendingBytes());
   }
 
   /** Sets the source of {@link #isSlow}. */

@@ -23,7 +23,7 @@ class RateLimitTest {
     for (long perSecond : new long[] {1, 7, 1000, 5_000_000}) {
       long seed = System.nanoTime();
       Random random = new Random(seed);
-      limit.set(perSecond);
+      limit.set((double) perSecond);
       long now = 1_000_000;
       long begun = now;
       limit.left(now);
@@ -48,7 +48,7 @@ class RateLimitTest {
   @Test
   void itStartsImmediatelyAtAnyClockValue() {
     for (long perSecond : new long[] {8 << 20, 10_000_000, Long.MAX_VALUE}) {
-      limit.set(perSecond);
+      limit.set((double) perSecond);
       assertThat(limit.left(1_797_894_183_861L)).isPositive();
     }
   }

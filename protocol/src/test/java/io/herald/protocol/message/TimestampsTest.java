@@ -49,7 +49,7 @@ class TimestampsTest {
       Headers.Builder joined = new Headers.Builder();
       for (int n = 0; n < expected.length; n += 2) {
         if (random.nextBoolean()) {
-          expected[n] = 1 + n + random.nextInt(2);
+          expected[n] = 1L + n + random.nextInt(2);
           expected[n + 1] = expected[n] + 1;
           joined.add(Headers.NONE.with(Timestamps.ofOption(expected[n] + "*2", 2)), n);
         }
