@@ -8,8 +8,8 @@ package io.herald.broker.connection;
  * finishes that many low-priority messages:
  *
  * <ul>
- *   <li>It doubles if the consumer has finished that many messages within two ticks. This is true
- *       of fast consumers and of those that finish in batches.
+ *   <li>It doubles if the consumer has finished twice that many messages within two ticks, as a
+ *       fast consumer does, or that many and then paused, as one that finishes in batches does.
  *   <li>Otherwise, it doubles if the larger of the last two limits gave more throughput, as it does
  *       with slow handlers that run in parallel, and is halved if not.
  * </ul>
@@ -60,6 +60,14 @@ final class OverflowWindow {
 
     boolean isFast() {
       return burst >= limit;
+    }
+
+    /**
+     * Whether the consumer clearly waited for messages. One that is always busy and needs about two
+     * ticks for its limit would only buffer more.
+     */
+    boolean wasStarved() {
+      return burst >= 2L * limit || (isFast() && activeTicks < ticks);
     }
 
     boolean isComplete() {
@@ -128,7 +136,7 @@ final class OverflowWindow {
 
   private void revise(int readyCount) {
     if (round.isComplete()) {
-      boolean grows = round.isFast() || isLargerBetter();
+      boolean grows = round.wasStarved() || isLargerBetter();
       startRound(Math.max(round.burst, grows ? 2L * limit : limit / 2), readyCount);
     } else if (hasSlowedDown()) {
       startRound(round.burst, readyCount);

@@ -6,7 +6,6 @@ import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.SegmentArchive;
-import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.partition.Segment;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -42,11 +41,6 @@ final class FaultyArchive implements SegmentArchive {
   }
 
   @Override
-  public String location() {
-    return real.location();
-  }
-
-  @Override
   public CompletionStage<Uploaded> upload(String persistenceId, Segment segment, String key) {
     CompletableFuture<Done> end = uploadsEnd;
     return isDown
@@ -74,10 +68,5 @@ final class FaultyArchive implements SegmentArchive {
     return isDown
         ? Source.failed(outage())
         : Source.completionStage(listsStart).flatMapConcat(go -> real.list(prefix));
-  }
-
-  @Override
-  public StoreHealth health() {
-    return real.health();
   }
 }

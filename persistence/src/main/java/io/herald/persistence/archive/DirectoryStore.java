@@ -202,7 +202,7 @@ final class DirectoryStore implements ObjectStore {
     } else if (ObjectArchive.isKey(name) && attributes.isDirectory()) {
       collect(path, null, objects, objectsMax);
     } else if (ObjectArchive.isKey(name)) {
-      objects.add(new Listed(root.relativize(path).toString(), attributes.size(), modified));
+      objects.add(new Listed(root.relativize(path).toString(), attributes.size()));
     }
   }
 

@@ -16,7 +16,6 @@ import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.LogBundle;
 import io.herald.persistence.journal.LogBundleReader;
-import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
@@ -56,7 +55,6 @@ public final class ObjectArchive implements SegmentArchive {
   private final Workers reads;
   private final Workers requests;
   private final RangeReader.Shared shared;
-  private final ArchiveHealth health = new ArchiveHealth();
 
   private enum Operation {
     UPLOAD("upload"),
@@ -153,11 +151,6 @@ public final class ObjectArchive implements SegmentArchive {
   }
 
   @Override
-  public String location() {
-    return location;
-  }
-
-  @Override
   public CompletionStage<Uploaded> upload(String persistenceId, Segment segment, String key) {
     checkKey(key);
     CompletableFuture<Uploaded> uploaded =
@@ -172,7 +165,7 @@ public final class ObjectArchive implements SegmentArchive {
       Digest digest = verify(bundle, segment);
       store.put(key, bundle::stream, digest);
       shared.indexes().forget(key);
-      return new Uploaded(digest.bytes(), digest.crc32c());
+      return new Uploaded(digest.bytes());
     }
   }
 
@@ -268,26 +261,19 @@ public final class ObjectArchive implements SegmentArchive {
     return Optional.of(Pair.create(Optional.of(page), page.objects()));
   }
 
-  @Override
-  public StoreHealth health() {
-    return health.current();
-  }
-
   private <T> CompletionStage<T> run(
       Workers workers, Operation operation, String key, Blocking<T> work) {
     return reported(operation, key, workers.submit(work));
   }
 
-  /** Updates the health, and turns any failure into an exception that names the object. */
+  /** Turns any failure into an exception that names the object. */
   private <T> CompletionStage<T> reported(
       Operation operation, String key, CompletableFuture<T> outcome) {
     var result = new CompletableFuture<T>();
-    boolean isUpload = operation == Operation.UPLOAD;
     var unused =
         outcome.whenComplete(
             (value, failure) -> {
               if (failure == null) {
-                health.succeeded(isUpload);
                 result.complete(value);
                 return;
               }
@@ -296,9 +282,6 @@ public final class ObjectArchive implements SegmentArchive {
               String message =
                   "cannot %s %s/%s: %s"
                       .formatted(operation.verb, location, key, FileErrors.describe(cause));
-              if (kind == Kind.UNAVAILABLE || (isUpload && kind != Kind.LOCAL)) {
-                health.failed(isUpload, message);
-              }
               result.completeExceptionally(new ArchiveException(kind, message, cause));
             });
     return result;

@@ -9,7 +9,6 @@ import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
-import java.util.zip.CRC32C;
 
 /**
  * Stores immutable objects by key. All methods block, so they run on {@link Workers}. Any exception
@@ -69,22 +68,19 @@ interface ObjectStore {
    *
    * @param md5 in Base64, as in the Content-MD5 header
    */
-  record Digest(long bytes, int crc32c, String md5) {
+  record Digest(long bytes, String md5) {
     static Digest of(Content content) throws IOException {
-      var crc = new CRC32C();
       MessageDigest md5 = newMd5();
       long bytes = 0;
       var buffer = new byte[64 << 10];
       try (InputStream in = content.open()) {
         for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
-          crc.update(buffer, 0, count);
           md5.update(buffer, 0, count);
           bytes += count;
           Workers.progress();
         }
       }
-      return new Digest(
-          bytes, (int) crc.getValue(), Base64.getEncoder().encodeToString(md5.digest()));
+      return new Digest(bytes, Base64.getEncoder().encodeToString(md5.digest()));
     }
 
     private static MessageDigest newMd5() throws IOException {

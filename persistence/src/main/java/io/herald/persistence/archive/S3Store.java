@@ -195,10 +195,7 @@ final class S3Store implements ObjectStore {
   }
 
   private Listed listed(S3Object object) {
-    return new Listed(
-        object.key().substring(bucket.prefix().length()),
-        object.size(),
-        object.lastModified().toEpochMilli());
+    return new Listed(object.key().substring(bucket.prefix().length()), object.size());
   }
 
   private static <T> T call(Blocking<T> request) throws IOException {

@@ -4,7 +4,6 @@ import akka.Done;
 import akka.NotUsed;
 import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
-import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.partition.Segment;
 import java.util.concurrent.CompletionStage;
 
@@ -12,27 +11,19 @@ import java.util.concurrent.CompletionStage;
  * Stores sealed segments as objects, one object per segment. No method blocks, every operation has
  * a timeout, and a failure is an {@link ArchiveException}. The caller retries. Thread-safe.
  *
- * <p>A key is relative to {@link #location}. It consists of names separated by {@code /}. A name
- * has 1 to 200 characters from {@code A-Za-z0-9._=-} and does not start with a period.
+ * <p>A key is relative to the value of {@code --archive}. It consists of names separated by {@code
+ * /}. A name has 1 to 200 characters from {@code A-Za-z0-9._=-} and does not start with a period.
  */
 public interface SegmentArchive {
   /**
    * An object that has been uploaded and verified.
    *
    * @param bytes the size of the object, which {@link #read} needs
-   * @param checksum the CRC32C of the whole object
    */
-  record Uploaded(long bytes, int checksum) {}
+  record Uploaded(long bytes) {}
 
-  /**
-   * An object in a listing.
-   *
-   * @param modifiedMillis when it was written, in epoch milliseconds by the object store's clock
-   */
-  record Listed(String key, long bytes, long modifiedMillis) {}
-
-  /** The value of {@code --archive}, for messages. */
-  String location();
+  /** An object in a listing. */
+  record Listed(String key, long bytes) {}
 
   /**
    * Uploads the local replica of a sealed segment. When this completes, the object is durable and
@@ -62,10 +53,4 @@ public interface SegmentArchive {
    * @param prefix empty, or names that each end with {@code /}
    */
   Source<Listed, NotUsed> list(String prefix);
-
-  /**
-   * Unhealthy from an operation that failed as unavailable until the next one that succeeds, or for
-   * five minutes. After a failed upload, only an upload counts as a success.
-   */
-  StoreHealth health();
 }

@@ -189,7 +189,6 @@ abstract class ArchiveContract {
     queue.cancel();
 
     Await.until("the read-ahead is released", () -> budget.bytes() == 0);
-    assertThat(archive.health().isHealthy()).isTrue();
   }
 
   @Test
@@ -269,7 +268,7 @@ abstract class ArchiveContract {
 
     assertThat(listed.stream().map(Listed::key).sorted().toList())
         .isEqualTo(keys.stream().sorted().toList());
-    assertThat(listed).allMatch(object -> object.bytes() == 1 && object.modifiedMillis() > 0);
+    assertThat(listed).allMatch(object -> object.bytes() == 1);
   }
 
   @Test
@@ -290,9 +289,7 @@ abstract class ArchiveContract {
     }
 
     assertEvents(await(all(archive.read("outage/1", bytes, ID, 1))), 1, EVENTS);
-    assertThat(archive.health().reason()).startsWith("cannot upload");
     assertThat(upload("outage/2")).isEqualTo(bytes);
-    assertThat(archive.health().isHealthy()).isTrue();
   }
 
   /** Counts the downloads of the object "one", and lists in small pages. */
