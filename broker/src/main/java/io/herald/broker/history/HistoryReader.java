@@ -10,7 +10,7 @@ import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.SinkQueueWithCancel;
 import akka.stream.javadsl.Source;
 import io.herald.broker.archive.NodeArchive;
-import io.herald.config.HeapBudget.Reservation;
+import io.herald.broker.history.ReadMemory.Permit;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
@@ -102,16 +102,16 @@ public final class HistoryReader {
           .thenApply(group -> group.map(all -> all.stream().map(HistoryReader::batch).toList()));
     }
 
-    private CompletionStage<Optional<List<EventEnvelope>>> open(Reservation place) {
+    private CompletionStage<Optional<List<EventEnvelope>>> open(Permit permit) {
       Stream opened = null;
       try {
         synchronized (this) {
-          opened = isCancelled ? null : new Stream(groups(rest, offset), place);
+          opened = isCancelled ? null : new Stream(groups(rest, offset), permit);
           stream = opened;
         }
       } finally {
         if (opened == null) {
-          place.close();
+          permit.close();
         }
       }
       return opened == null ? CompletableFuture.completedStage(Optional.empty()) : opened.pull();
@@ -153,11 +153,11 @@ public final class HistoryReader {
         stream = null;
       }
       closed.queue().cancel();
-      closed.place().close();
+      closed.permit().close();
     }
   }
 
-  private record Stream(SinkQueueWithCancel<List<EventEnvelope>> queue, Reservation place) {
+  private record Stream(SinkQueueWithCancel<List<EventEnvelope>> queue, Permit permit) {
     CompletionStage<Optional<List<EventEnvelope>>> pull() {
       return plain(SinkQueueWithCancel.asScala(queue).pull());
     }

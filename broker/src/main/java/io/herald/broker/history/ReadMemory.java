@@ -35,36 +35,56 @@ final class ReadMemory {
   private final HeapBudget budget;
   private final WaitQueue line;
 
-  /** Leaves half of the budget to local reads, because reads from the archive may hang. */
-  private final WaitQueue archiveLine;
-
-  /**
-   * Limits concurrency rather than memory. A client's scan must be admitted here before it joins
-   * {@link #line}.
-   */
+  // These two limit concurrency rather than memory. Scans are slow and the archive may hang, so
+  // each kind gets half of the streams. A read is admitted here before it joins the common queue.
   private final WaitQueue clientScans;
+  private final WaitQueue archiveReads;
 
   private final Executor starter = new DaemonThread("herald-reads").pool(1);
   private final Set<Runnable> idle = ConcurrentHashMap.newKeySet();
 
+  /** The permission to run one stream. */
+  interface Permit {
+    /** Releases the stream's memory. Idempotent. */
+    void close();
+  }
+
   ReadMemory(HeapBudget budget) {
     this.budget = budget;
     this.line = budget.line(budget.bytesMax());
-    long half = budget.bytesMax() / 2; // the queue always admits at least one scan
-    this.archiveLine = budget.line(half);
+    long half = budget.bytesMax() / 2; // the queue always admits at least one read
+    this.archiveReads = new HeapBudget("archive reads", half).line(half);
     this.clientScans = new HeapBudget("client scans", half).line(half);
   }
 
-  /** Completes with a memory reservation for one stream, which the caller must close. */
-  CompletionStage<Reservation> reserve(ReadReply.Stored stored) {
+  /** Completes with a permit for one stream, which the caller must close. */
+  CompletionStage<Permit> reserve(ReadReply.Stored stored) {
     // Frame headers make an event of small messages many times larger than the original publish.
     long headerBytes = stored.eventMessagesMax() * MessageFrame.HEADER_BYTES;
-    return enter(
-        stored.isEvicted() ? archiveLine : line,
-        Math.max(STREAM_BYTES, STREAM_EVENTS * headerBytes));
+    long bytes = Math.max(STREAM_BYTES, STREAM_EVENTS * headerBytes);
+    return stored.isEvicted()
+        ? enter(archiveReads, bytes).thenCompose(slot -> enterWith(slot, bytes))
+        : enter(line, bytes);
   }
 
-  private CompletionStage<Reservation> enter(WaitQueue queue, long bytes) {
+  /** Joins the common queue. The slot is released with the memory, or if the read is rejected. */
+  private CompletionStage<Permit> enterWith(Permit slot, long bytes) {
+    return enter(line, bytes)
+        .whenComplete(
+            (memory, failure) -> {
+              if (failure != null) {
+                slot.close();
+              }
+            })
+        .thenApply(
+            memory ->
+                () -> {
+                  memory.close();
+                  slot.close();
+                });
+  }
+
+  private CompletionStage<Permit> enter(WaitQueue queue, long bytes) {
     if (queue.waiting() > budget.bytesMax() / WAITING_BYTES) {
       return CompletableFuture.failedStage(
           new IllegalStateException("too many reads from the store are waiting for memory"));
@@ -73,10 +93,10 @@ final class ReadMemory {
     Reservation reservation = queue.enter(bytes, () -> starter.execute(() -> turn.complete(null)));
     if (reservation.isAdmitted()) {
       turn.complete(null);
-    } else if (budget.hasWaiters()) {
+    } else if (hasWaiters()) {
       closeIdle();
     }
-    return turn.thenApply(go -> reservation);
+    return turn.thenApply(go -> reservation::close);
   }
 
   /** Runs a self-terminating read as soon as memory is available. */
@@ -93,24 +113,28 @@ final class ReadMemory {
   }
 
   private static <T> CompletionStage<T> holding(
-      CompletionStage<Reservation> reserved, Supplier<CompletionStage<T>> read) {
+      CompletionStage<Permit> reserved, Supplier<CompletionStage<T>> read) {
     return reserved.thenCompose(
-        reservation ->
-            CompletableFuture.completedStage(reservation)
+        permit ->
+            CompletableFuture.completedStage(permit)
                 .thenCompose(any -> read.get())
-                .whenComplete((done, failure) -> reservation.close()));
+                .whenComplete((done, failure) -> permit.close()));
   }
 
   /** Marks a stream as idle; {@code closer} runs when its memory is needed. */
   void idle(Runnable closer) {
     idle.add(closer);
-    if (budget.hasWaiters()) {
+    if (hasWaiters()) {
       closeIdle();
     }
   }
 
   void notIdle(Runnable closer) {
     idle.remove(closer);
+  }
+
+  private boolean hasWaiters() {
+    return budget.hasWaiters() || archiveReads.waiting() > 0;
   }
 
   private void closeIdle() {

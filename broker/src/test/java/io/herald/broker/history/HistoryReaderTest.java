@@ -146,12 +146,9 @@ class HistoryReaderTest {
 
   @Test
   void readsFromTheArchiveLeaveMemoryForLocalReads() throws Exception {
-    ArchivedCopy copy = new ArchivedCopy(1, 1, 1, true);
-    Segment evicted = new Segment(1, 0, EVENTS, 1, 1, OffsetIndex.EMPTY, 0, copy);
-    var archived = new ReadReply.Stored("evicted", 1, EVENTS, 1, () -> evicted);
     ReadMemory memory = new ReadMemory(budget);
-    HeapBudget.Reservation hanging = result(memory.reserve(archived));
-    CompletionStage<HeapBudget.Reservation> waiting = memory.reserve(archived);
+    ReadMemory.Permit hanging = result(memory.reserve(evicted()));
+    CompletionStage<ReadMemory.Permit> waiting = memory.reserve(evicted());
     assertThat(waiting).isNotDone();
     result(memory.reserve(SEGMENT)).close();
     hanging.close();
@@ -159,16 +156,37 @@ class HistoryReaderTest {
   }
 
   @Test
+  void aReadFromTheArchiveIsNotOvertakenByLaterLocalReads() throws Exception {
+    ReadMemory memory = new ReadMemory(budget);
+    ReadMemory.Permit first = result(memory.reserve(SEGMENT));
+    ReadMemory.Permit second = result(memory.reserve(SEGMENT));
+    CompletionStage<ReadMemory.Permit> archived = memory.reserve(evicted());
+    CompletionStage<ReadMemory.Permit> later = memory.reserve(SEGMENT);
+    first.close();
+    ReadMemory.Permit admitted = result(archived);
+    assertThat(later).isNotDone();
+    admitted.close();
+    second.close();
+    result(later).close();
+  }
+
+  private static ReadReply.Stored evicted() {
+    ArchivedCopy copy = new ArchivedCopy(1, 1, 1, true);
+    Segment segment = new Segment(1, 0, EVENTS, 1, 1, OffsetIndex.EMPTY, 0, copy);
+    return new ReadReply.Stored("evicted", 1, EVENTS, 1, () -> segment);
+  }
+
+  @Test
   void aSegmentWithAHugeEventIsReadByOneStreamAtATime() throws Exception {
     OffsetIndex index = OffsetIndex.EMPTY.with(0, 1).with(10, 2).with(1_000_010, 3);
     Segment segment = new Segment(0, 0, 1_000_020, 35_000_000, 1, index, 0);
     ReadMemory memory = new ReadMemory(budget);
-    HeapBudget.Reservation first =
+    ReadMemory.Permit first =
         result(
             memory.reserve(
                 new ReadReply.Stored(
                     "segment", 1, segment.endOffset(), segment.eventMessagesMax(), () -> segment)));
-    CompletionStage<HeapBudget.Reservation> second = memory.reserve(SEGMENT);
+    CompletionStage<ReadMemory.Permit> second = memory.reserve(SEGMENT);
     assertThat(second).isNotDone();
     first.close();
     result(second).close();

@@ -64,7 +64,7 @@ interface ObjectStore {
   record Page(List<Listed> objects, Optional<String> next) {}
 
   /**
-   * The size and checksums of an object.
+   * The size and checksum of an object.
    *
    * @param md5 in Base64, as in the Content-MD5 header
    */

@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import io.herald.config.DaemonThread;
 import io.herald.config.LogLimit;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -138,6 +139,23 @@ public final class Compressor implements Compression {
     return files.counters(failures, pendingBytes);
   }
 
+  /**
+   * Blocks a bulk writer while more than {@code bytesMax} are waiting to be compressed. Returns
+   * early if compression is failing or the store is closing.
+   */
+  public synchronized void awaitBacklog(long bytesMax, Duration timeout)
+      throws InterruptedIOException {
+    long deadline = System.nanoTime() + timeout.toNanos();
+    try {
+      while (pendingBytes > bytesMax && isPending() && deadline - System.nanoTime() > 0) {
+        TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while waiting for compression");
+    }
+  }
+
   private void run() {
     attempt(null, this::findAll);
     for (Runnable next = next(); next != null; next = next()) {
@@ -160,6 +178,7 @@ public final class Compressor implements Compression {
   /** Waits for the next task; null once the store is closing. */
   private synchronized Runnable next() {
     isWorking = false;
+    notifyAll(); // for awaitBacklog
     while (!isClosed) {
       if (!changed.isEmpty()) {
         String id = changed.iterator().next();

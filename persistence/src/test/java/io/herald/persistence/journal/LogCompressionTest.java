@@ -281,6 +281,22 @@ class LogCompressionTest {
   }
 
   @Test
+  void aBulkWriterWaitsForTheBacklogButNotBeyondItsTimeout() throws Exception {
+    try (RawStore store = open("data")) {
+      write(store, 1, EVENTS);
+      Compressor compressor = store.store().compression();
+      compressor.start(new Everything(), Duration.ofHours(1));
+      Await.until("the log is queued", () -> compressor.counters().pendingBytes() > 0);
+      compressor.awaitBacklog(Long.MAX_VALUE, Duration.ofHours(1));
+      compressor.awaitBacklog(0, Duration.ofMillis(1));
+      assertThat(isCompressed("data")).isFalse();
+      compressor.hurry();
+      compressor.awaitBacklog(0, Duration.ofHours(1));
+      assertThat(isCompressed("data")).isTrue();
+    }
+  }
+
+  @Test
   void smallAndIncompressibleFilesAreLeftAloneAndTriedOnce() throws IOException {
     var noise = new byte[100_000];
     new Random(1).nextBytes(noise);

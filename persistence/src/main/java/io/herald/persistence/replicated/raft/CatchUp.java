@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreCopy;
@@ -8,6 +9,7 @@ import io.herald.persistence.journal.StoreCopy.Position;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -30,7 +32,11 @@ final class CatchUp {
   /** The number of log positions per request. */
   private static final int LOGS_PER_REQUEST = 256;
 
+  /** Shorter than the time after which the other replica considers a catch-up abandoned. */
+  private static final Duration PAUSE_MAX = Duration.ofSeconds(5);
+
   private final EmbeddedStore store;
+  private final DiskSpace disk;
   private final Source source;
   private volatile long bytes;
 
@@ -45,6 +51,7 @@ final class CatchUp {
 
   CatchUp(EmbeddedStore store, Source source) {
     this.store = store;
+    this.disk = DiskSpace.of(store);
     this.source = source;
   }
 
@@ -59,7 +66,9 @@ final class CatchUp {
    * @throws IOException if the other replica fails; local disk errors are thrown as unchecked
    *     exceptions
    */
-  void fetch(List<String> ids) throws IOException {
+  void fetch(List<String> unsorted) throws IOException {
+    // Manifests sort before segments, and tell the compressor which segments are sealed.
+    List<String> ids = unsorted.stream().sorted().toList();
     for (int first = 0; first < ids.size(); first += LOGS_PER_REQUEST) {
       List<Position> wanted = new ArrayList<>();
       for (String id : ids.subList(first, Math.min(ids.size(), first + LOGS_PER_REQUEST))) {
@@ -85,6 +94,8 @@ final class CatchUp {
 
   private void fetchFrom(List<Position> wanted) throws IOException {
     while (!wanted.isEmpty()) {
+      // Events arrive uncompressed, so outrunning the compressor could fill a large enough disk.
+      store.compression().awaitBacklog(disk.freeBytes(), PAUSE_MAX);
       Page page = read(wanted);
       apply(page.changes());
       wanted.subList(0, page.progress().completed()).clear();
