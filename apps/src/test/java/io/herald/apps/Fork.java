@@ -70,8 +70,12 @@ final class Fork implements AutoCloseable {
         "it prints '" + line + "' for the " + times + ". time",
         LIMIT,
         () -> {
-          assertThat(process.isAlive()).as("ended early:%n%s%n%s", lines(), errors()).isTrue();
-          return lines();
+          boolean wasAlive = process.isAlive(); // first, because the line may be its last
+          List<String> lines = lines();
+          assertThat(wasAlive || Collections.frequency(lines, line) >= times)
+              .as("ended early:%n%s%n%s", lines, errors())
+              .isTrue();
+          return lines;
         },
         lines -> Collections.frequency(lines, line) >= times);
     return this;

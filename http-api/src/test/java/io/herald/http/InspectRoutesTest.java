@@ -36,7 +36,7 @@ class InspectRoutesTest {
         "/channel/peek?topic=t&channel=c&state=dead&skip=7|INVALID_ARG|skip: must be the 'next'",
         "/channel/peek?topic=t&channel=c&skip=x|INVALID_ARG|skip: must be the 'next' field of",
         "/message/search|MISSING_ARG_TOPIC|topic: missing",
-        "/message/search?topic=t&partition=1024|INVALID_ARG|partition: must be a number",
+        "/message/search?topic=t&partition=1025|INVALID_ARG|partition: must be a number",
         "/message/search?topic=t&limit=0|INVALID_ARG|limit: must be a number from 1 to 1000",
         "/message/search?topic=t&limit=1001|INVALID_ARG|limit: must be a number from 1 to",
         "/message/search?topic=t&scan=67108865|INVALID_ARG|scan: must be a number from 1 to",
@@ -49,7 +49,7 @@ class InspectRoutesTest {
         "/message/search?topic=t&value=1|INVALID_ARG|field, value: must be given together",
         "/message/search?topic=t&body=all|INVALID_ARG|body: must be one of",
         "/message/read|MISSING_ARG_TOPIC|topic: missing",
-        "/message/read?topic=t&partition=-1|INVALID_ARG|partition: must be a number from 0 to 1023",
+        "/message/read?topic=t&partition=-1|INVALID_ARG|partition: must be a number from 0 to 1024",
         "/message/read?topic=t&from=x|INVALID_ARG|from: must be beginning, end, offset:N",
         "/topic/describe|MISSING_ARG_TOPIC|topic: missing",
         "/topic/describe?topic=a%20b|INVALID_ARG_TOPIC|topic: must be 1 to 64",
@@ -63,8 +63,8 @@ class InspectRoutesTest {
   }
 
   @Test
-  void skipHasOneNumberForEachOfUpTo1024Partitions() {
-    String peek = "/channel/peek?topic=missing&channel=c&skip=" + "0,".repeat(1023);
+  void skipHasOneNumberForEachOfUpTo1024PartitionsAndTheOverflow() {
+    String peek = "/channel/peek?topic=missing&channel=c&skip=" + "0,".repeat(1024);
     assertThat(node.probe().get(peek + "0").code()).isNotIn(400, 500);
     assertThat(node.probe().get(peek + "0,0").code()).isEqualTo(400);
   }
