@@ -188,6 +188,8 @@ class ConsoleTest {
       assertThat(message.text()).isEqualTo("letter 2");
       client.fin(message.id());
 
+      // The dialog keeps the count that the page had when it was opened.
+      assertThat(page.locator("table.reasons td.n").first()).hasText("2");
       button(page, "Redrive all to ch").click();
       assertThat(page.getByRole(AriaRole.DIALOG)).containsText("Redrive 2 messages to ch");
       button(page, "Redrive only one").click();
