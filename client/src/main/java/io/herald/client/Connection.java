@@ -21,8 +21,6 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
@@ -259,9 +257,8 @@ final class Connection implements AutoCloseable {
         throw new IOException(
             e.getCause() instanceof ClassNotFoundException
                 ? "snappy needs org.xerial.snappy:snappy-java on the class path"
-                : "snappy cannot load its native library; start Java with -D"
-                    + Snappy.PURE_JAVA
-                    + "=true",
+                : "snappy cannot load its native library; set java.io.tmpdir to a writable"
+                    + " directory that allows execution, or use deflate",
             e);
       }
       expectOk("snappy");
@@ -290,18 +287,6 @@ final class Connection implements AutoCloseable {
    * snappy is used.
    */
   private static final class Snappy {
-    private static final String PURE_JAVA = "org.xerial.snappy.purejava";
-
-    static {
-      // The library extracts its native code to this directory. If that fails, as on a read-only
-      // container file system, the library is unusable until the JVM restarts.
-      String directory =
-          System.getProperty("org.xerial.snappy.tempdir", System.getProperty("java.io.tmpdir"));
-      if (System.getProperty(PURE_JAVA) == null && !Files.isWritable(Path.of(directory))) {
-        System.setProperty(PURE_JAVA, "true");
-      }
-    }
-
     static void compress(Connection connection) throws IOException {
       connection.out = new SnappyFramedOutputStream(connection.out);
       connection.in = new SnappyFramedInputStream(connection.in, true);

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.protocol.error.ErrorCode;
 import io.herald.testkit.Await;
 import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
@@ -20,6 +21,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -36,6 +38,10 @@ class MalformedInputTest {
   private static final int LIMIT_SECONDS = 90;
   private static final Duration SOON = Duration.ofSeconds(10);
   private static final long MEBIBYTE = 1024 * 1024;
+
+  /** Not only the codes of nsqd, because a mutation can turn a command into an extended one. */
+  private static final List<String> DOCUMENTED =
+      Stream.of(ErrorCode.values()).map(ErrorCode::name).toList();
 
   @Test
   void malformedFramesAreRejectedAndLeakNothing() throws Exception {
@@ -99,7 +105,7 @@ class MalformedInputTest {
       while (true) {
         Frame frame = connection.read();
         if (frame.type() == Frame.ERROR) {
-          assertThat(frame.errorCode()).matches(ErrorCodes::isDocumented, "a documented code");
+          assertThat(frame.errorCode()).isIn(DOCUMENTED);
         } else {
           assertThat(frame.type()).isIn(Frame.RESPONSE, Frame.MESSAGE);
         }

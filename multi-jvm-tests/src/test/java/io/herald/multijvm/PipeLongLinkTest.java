@@ -97,6 +97,16 @@ class PipeLongLinkTest {
   }
 
   @Test
+  void withoutTheNativeSnappyLibraryBothLinksAreStillCompressed() throws Exception {
+    start(List.of(), List.of(), "-Dorg.xerial.snappy.tempdir=/dev/null/unusable");
+    publish(2_000);
+    awaitAllFinished();
+    assertThat(pipe.logTail()).contains("using deflate");
+    assertThat(source.bytesToClients()).isLessThan(publishedBytes / 2);
+    assertThat(destination.bytesToServer()).isLessThan(publishedBytes / 2);
+  }
+
+  @Test
   void theWindowHoldsManySmallMessagesOrFewLargeOnes() throws Exception {
     int window = 8 << 20;
     start(
@@ -144,12 +154,13 @@ class PipeLongLinkTest {
     return channel.path("in_flight_count").asInt() > 5_000;
   }
 
-  private void start(List<String> inputOptions, List<String> outputOptions) throws Exception {
+  private void start(List<String> inputOptions, List<String> outputOptions, String... javaOptions)
+      throws Exception {
     List<String> words = new ArrayList<>(List.of("from", "topic", from, flag(source.address())));
     words.addAll(inputOptions);
     words.addAll(List.of("to", "topic", to, flag(destination.address())));
     words.addAll(outputOptions);
-    pipe = new PipeProcess(words);
+    pipe = new PipeProcess(words, javaOptions);
   }
 
   private static String flag(InetSocketAddress address) {

@@ -9,11 +9,13 @@ final class PipeProcess implements AutoCloseable {
   private static final Duration END_LIMIT = Duration.ofSeconds(60);
 
   private final List<String> words;
+  private final List<String> javaOptions;
   private ChildProcess process;
 
   /** Starts {@code herald pipe} with these arguments. */
-  PipeProcess(List<String> words) throws Exception {
+  PipeProcess(List<String> words, String... javaOptions) throws Exception {
     this.words = words;
+    this.javaOptions = List.of(javaOptions);
     restart();
   }
 
@@ -21,6 +23,7 @@ final class PipeProcess implements AutoCloseable {
   void restart() throws Exception {
     List<String> command = JavaCommand.forHerald();
     command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC"));
+    command.addAll(javaOptions);
     command.addAll(ClassArchive.options());
     command.addAll(List.of("io.herald.apps.Main", "pipe"));
     command.addAll(words);
