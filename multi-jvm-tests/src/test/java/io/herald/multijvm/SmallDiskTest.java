@@ -44,6 +44,8 @@ class SmallDiskTest {
 
   private final List<BrokerProcess> nodes = new CopyOnWriteArrayList<>();
   private Path mount;
+  private LaunchOptions lastOptions;
+  private BrokerProcess last;
   private BrokerProcess node;
   private HttpProbe http;
   private String topic = "orders";
@@ -96,6 +98,7 @@ class SmallDiskTest {
     List<FutureTask<BrokerProcess>> starts = new ArrayList<>();
     for (String seed : seeds) {
       LaunchOptions options = common.withHerald("--cluster-address", seed);
+      lastOptions = options;
       int mebibytes = starts.isEmpty() ? 2000 : COPY_MEBIBYTES;
       var start =
           new FutureTask<>(() -> start(options, mebibytes)); // a single node never becomes ready
@@ -103,7 +106,7 @@ class SmallDiskTest {
       new Thread(start).start();
     }
     for (FutureTask<BrokerProcess> start : starts.subList(1, 3)) {
-      start.get();
+      last = start.get();
     }
     node = starts.get(0).get();
     http = new HttpProbe(node.http());
@@ -200,6 +203,13 @@ class SmallDiskTest {
           node::logTail, LIMIT, () -> http.post("/pub?topic=" + topic, body).status() == 200);
     }
     awaitCompressed(700);
+
+    last.kill9(); // its disk disappears with its namespace, so the next node must catch up
+    HttpProbe fresh = new HttpProbe(start(lastOptions, COPY_MEBIBYTES).http());
+    Await.until(
+        "the new replica is in sync",
+        LIMIT,
+        () -> fresh.get("/metrics").text().contains("\nherald_in_sync_replicas 3"));
     assertThat(nodes).allSatisfy(each -> assertThat(each.logged("stopped replicating")).isEmpty());
   }
 
