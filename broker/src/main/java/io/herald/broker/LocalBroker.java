@@ -513,7 +513,8 @@ public final class LocalBroker implements Broker {
             ? topic.admit(layout.demand(), address, waiting)
             : Verdict.ADMIT;
     if (verdict.kind() != Verdict.Kind.REFUSE) {
-      topic.published(client, address, layout.count(), layout.bodyBytes());
+      topic.published(
+          client, address, layout.metadata().headers(), layout.count(), layout.bodyBytes());
     }
     return verdict;
   }

@@ -156,6 +156,9 @@ abstract class PublishLimitsScenario extends ClientScenario {
           },
           listed -> listed.findValuesAsText("publisher").equals(List.of("loud", "127.0.0.1")));
     }
+    broker.http().post("/pub?header.herald-publisher=behind-proxy&topic=" + topic, "line");
+    JsonNode named = broker.http().get("/topic/publishers?topic=" + topic).json();
+    assertThat(named.findValuesAsText("publisher")).contains("behind-proxy");
     assertThat(broker.http().get("/topic/publishers?topic=no-such-topic").status()).isEqualTo(404);
   }
 

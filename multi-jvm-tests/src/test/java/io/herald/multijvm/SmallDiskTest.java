@@ -207,7 +207,7 @@ class SmallDiskTest {
     last.kill9(); // its disk disappears with its namespace, so the next node must catch up
     HttpProbe fresh = new HttpProbe(start(lastOptions, COPY_MEBIBYTES).http());
     Await.until(
-        "the new replica is in sync",
+        () -> "the new replica is not in sync",
         LIMIT,
         () -> fresh.get("/metrics").text().contains("\nherald_in_sync_replicas 3"));
     assertThat(nodes).allSatisfy(each -> assertThat(each.logged("stopped replicating")).isEmpty());

@@ -208,6 +208,8 @@ class TieredStorageTest {
       awaitFailure(node, "read");
       HttpProbe.Response refused = http.get(READ);
       assertThat(refused.status()).as(refused.text()).isEqualTo(503);
+      assertThat(assertSucceeds("status", "--server=127.0.0.1:" + node.http().getPort()))
+          .contains("cannot use its archive");
       s3.start();
       consume(consumer, seen, published);
     }
@@ -283,9 +285,10 @@ class TieredStorageTest {
     }
   }
 
-  private static void assertSucceeds(String... command) throws Exception {
+  private static String assertSucceeds(String... command) throws Exception {
     HeraldTool.Result result = HeraldTool.result(command);
     assertThat(result.exitCode()).as(result.output()).isZero();
+    return result.output();
   }
 
   @Test

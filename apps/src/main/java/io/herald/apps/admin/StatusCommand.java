@@ -93,6 +93,10 @@ public final class StatusCommand implements Callable<Integer> {
     traffic.responses().byNode().forEach((name, stats) -> nodes.add(NodeRow.of(name, stats)));
     List<String> warnings = new ArrayList<>();
     cluster.ifPresent(known -> warnings.addAll(warnings(known)));
+    traffic
+        .responses()
+        .byNode()
+        .forEach((name, stats) -> archiveWarning(name, stats).ifPresent(warnings::add));
     warnings.addAll(warnings(traffic));
     List<Channel> channels = traffic.channels();
     long deadLetters = total(channels, each -> holdsDeadLetters(each) ? each.depth() : 0);
@@ -117,6 +121,11 @@ public final class StatusCommand implements Callable<Integer> {
         total(traffic.topics(), Topic::bytes),
         nodes,
         warnings);
+  }
+
+  private static Optional<String> archiveWarning(String node, JsonNode stats) {
+    return Optional.ofNullable(stats.path("archive_error").textValue())
+        .map(error -> "Node %s cannot use its archive: %s.".formatted(node, error));
   }
 
   private static boolean holdsDeadLetters(Channel channel) {

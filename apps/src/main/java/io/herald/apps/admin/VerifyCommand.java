@@ -152,10 +152,15 @@ public final class VerifyCommand implements Callable<Integer> {
                 .formatted(row.topic(), row.partition(), row.counts().channel(), text(difference)));
       }
     }
+    long channels =
+        rows.stream()
+            .map(row -> row.node() + " " + row.topic() + " " + row.counts().channel())
+            .distinct()
+            .count();
     lines.add(
         (differences == 0 ? "no differences" : TextTable.count(differences, "difference"))
             + " in "
-            + TextTable.count(rows.size(), "channel"));
+            + TextTable.count(channels, "channel"));
     return lines;
   }
 

@@ -377,6 +377,7 @@ final class Publishing {
   /** Sends the collected messages to their partitions. The input may be reused afterward. */
   void send() {
     for (Collector collector : collectors) {
+      Headers headers = collector.headers.build();
       Append append =
           new Append(
               ++lastToken,
@@ -384,7 +385,7 @@ final class Publishing {
               collector.count,
               collector.bodyBytes,
               collector.deferrals(),
-              collector.metadata.with(collector.headers.build()),
+              collector.metadata.with(headers),
               collector.target,
               self.narrow());
       Route route =
@@ -394,7 +395,7 @@ final class Publishing {
       unansweredBytes += append.sizeBytes() + APPEND_BYTES;
       route.partition.tell(append);
       stats.published(collector.destination.topic(), collector.count);
-      throttle.sent(collector.destination.topic(), collector.count, collector.bodyBytes);
+      throttle.sent(collector.destination.topic(), headers, collector.count, collector.bodyBytes);
     }
     throttle.endChunk();
     collectors.clear();

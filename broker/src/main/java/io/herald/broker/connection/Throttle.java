@@ -8,6 +8,7 @@ import io.herald.broker.limit.Verdict;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.command.ClientCommand.Publish;
+import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.util.concurrent.ThreadLocalRandom;
@@ -115,10 +116,10 @@ final class Throttle {
   }
 
   /** Reports an append. */
-  void sent(TopicName name, int messages, int bodyBytes) {
+  void sent(TopicName name, Headers headers, int messages, int bodyBytes) {
     TopicTraffic topic = traffic.find(name);
     if (topic != null) {
-      topic.published(publisher, address, messages, bodyBytes);
+      topic.published(publisher, address, headers, messages, bodyBytes);
     }
   }
 

@@ -49,8 +49,18 @@ public final class Demand {
     this.sizes = sizes;
   }
 
+  /** The name under which the publish is listed and logged. */
   String publisher() {
-    return publisher;
+    return publisherOf(publisher, headers);
+  }
+
+  /**
+   * The {@code herald-publisher} header of the first message, or else the client's name. Only one
+   * message is examined, because this runs for every append.
+   */
+  static String publisherOf(String client, Headers headers) {
+    String named = headers.isEmpty() ? "" : Headers.valueIn(headers.of(0), Headers.PUBLISHER);
+    return named.isEmpty() ? client : GroupTable.shortened(named);
   }
 
   int messages() {

@@ -8,6 +8,7 @@ import io.herald.config.HeapBudget;
 import io.herald.config.LogLimit;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
+import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.Printable;
 import java.time.Duration;
@@ -153,12 +154,16 @@ public final class TopicTraffic {
   /**
    * Counts messages that are sent to a partition. Call it once per append.
    *
-   * @param publisher the client's ID or, if it has none, its IP address
+   * @param client the client's ID or, if it has none, its IP address
+   * @param headers by zero-based index
    * @param bytes the size of the bodies
    */
-  public synchronized void published(String publisher, String address, int messages, long bytes) {
-    if (!isClosed) {
-      loudest.add(publisher, address, messages, bytes, millis.getAsLong());
+  public void published(String client, String address, Headers headers, int messages, long bytes) {
+    String publisher = Demand.publisherOf(client, headers);
+    synchronized (this) {
+      if (!isClosed) {
+        loudest.add(publisher, address, messages, bytes, millis.getAsLong());
+      }
     }
   }
 

@@ -247,7 +247,7 @@ class PublishTrafficTest {
   void idlePublishersAreForgotten() {
     TopicTraffic topic = limit(node, "publish-rate=100", "publish-limit-by=publisher");
     publish(topic, "a", 1);
-    topic.published("a", "h:1", 1, 1);
+    topic.published("a", "h:1", Headers.NONE, 1, 1);
     assertThat(budget.bytes()).isPositive();
     now += 601_000;
     node.sweep();
@@ -311,8 +311,8 @@ class PublishTrafficTest {
     run(
         25,
         millis -> {
-          topic.published("quiet-" + random.nextInt(5000), "h:1", 5, 500);
-          topic.published("flood", "h:2", 1, 100);
+          topic.published("quiet-" + random.nextInt(5000), "h:1", Headers.NONE, 5, 500);
+          topic.published("flood", "h:2", Headers.NONE, 1, 100);
         });
     assertThat(topic.loudest())
         .hasSize(LoudestPublishers.SIZE_MAX)
