@@ -238,7 +238,8 @@ final class Publishing {
   }
 
   private boolean isLowPriority(Publish command) {
-    OpenTopic topic = command.headers().isEmpty() ? null : directory.find(command.topic());
+    boolean hasHeaders = !command.headers().jsonByOffset().isEmpty(); // not just a key
+    OpenTopic topic = hasHeaders ? directory.find(command.topic()) : null;
     return topic != null && topic.isLowPriority(command.headers(), command.count());
   }
 

@@ -1,5 +1,7 @@
 package io.herald.protocol.message;
 
+import static io.herald.protocol.message.OffsetRun.firstEndingAfter;
+
 import java.util.ArrayList;
 import java.util.List;
 
@@ -16,7 +18,7 @@ public record PartitionKeys(List<Run> runs) {
   private static final int OVERHEAD_BYTES = 80;
 
   /** The messages in {@code [from, to)}, which share a non-empty key. */
-  public record Run(long from, long to, String key) {}
+  public record Run(long from, long to, String key) implements OffsetRun {}
 
   public boolean isEmpty() {
     return runs.isEmpty();
@@ -24,28 +26,14 @@ public record PartitionKeys(List<Run> runs) {
 
   /** The key of a message; empty if it has none. A binary search that allocates nothing. */
   public String of(long offset) {
-    int found = firstEndingAfter(offset);
+    int found = firstEndingAfter(runs, offset);
     return found < runs.size() && runs.get(found).from() <= offset ? runs.get(found).key() : "";
-  }
-
-  private int firstEndingAfter(long offset) {
-    int low = 0;
-    int high = runs.size();
-    while (low < high) {
-      int middle = (low + high) >>> 1;
-      if (runs.get(middle).to() <= offset) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
-    }
-    return low;
   }
 
   /** The keys of the messages in {@code [from, to)}. */
   PartitionKeys within(long from, long to) {
     Builder some = new Builder();
-    for (int n = firstEndingAfter(from); n < runs.size() && runs.get(n).from() < to; n++) {
+    for (int n = firstEndingAfter(runs, from); n < runs.size() && runs.get(n).from() < to; n++) {
       Run run = runs.get(n);
       some.add(Math.max(from, run.from()), Math.min(to, run.to()), run.key());
     }

@@ -1,5 +1,7 @@
 package io.herald.protocol.message;
 
+import static io.herald.protocol.message.OffsetRun.firstEndingAfter;
+
 import java.util.ArrayList;
 import java.util.List;
 
@@ -28,7 +30,7 @@ public record Timestamps(List<Run> runs) {
    *
    * @param firstNanos the timestamp of the first, in nanoseconds since the epoch; positive
    */
-  public record Run(long from, long to, long firstNanos) {
+  public record Run(long from, long to, long firstNanos) implements OffsetRun {
     long nanosOf(long offset) {
       return firstNanos + (offset - from);
     }
@@ -40,7 +42,7 @@ public record Timestamps(List<Run> runs) {
 
   /** The timestamp of a message, or {@code otherwise} if its publisher supplied none. */
   public long of(long offset, long otherwise) {
-    int found = firstEndingAfter(offset);
+    int found = firstEndingAfter(runs, offset);
     return found < runs.size() && runs.get(found).from() <= offset
         ? runs.get(found).nanosOf(offset)
         : otherwise;
@@ -48,7 +50,7 @@ public record Timestamps(List<Run> runs) {
 
   /** Whether any message in {@code [from, to)} has a timestamp. */
   public boolean isAnyWithin(long from, long to) {
-    int found = firstEndingAfter(from);
+    int found = firstEndingAfter(runs, from);
     return found < runs.size() && runs.get(found).from() < to;
   }
 
@@ -58,7 +60,7 @@ public record Timestamps(List<Run> runs) {
    * @param firstOffset the offset of the first frame
    */
   public void applyTo(byte[] frames, long firstOffset) {
-    int run = firstEndingAfter(firstOffset);
+    int run = firstEndingAfter(runs, firstOffset);
     long offset = firstOffset;
     for (int at = 0; at < frames.length && run < runs.size(); at = MessageFrame.next(frames, at)) {
       Run current = runs.get(run);
@@ -70,27 +72,13 @@ public record Timestamps(List<Run> runs) {
     }
   }
 
-  private int firstEndingAfter(long offset) {
-    int low = 0;
-    int high = runs.size();
-    while (low < high) {
-      int middle = (low + high) >>> 1;
-      if (runs.get(middle).to() <= offset) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
-    }
-    return low;
-  }
-
   /** The timestamps of the messages in {@code [from, to)}. */
   Timestamps within(long from, long to) {
     if (isEmpty()) {
       return NONE;
     }
     Builder some = new Builder();
-    for (int n = firstEndingAfter(from); n < runs.size() && runs.get(n).from() < to; n++) {
+    for (int n = firstEndingAfter(runs, from); n < runs.size() && runs.get(n).from() < to; n++) {
       Run run = runs.get(n);
       long first = Math.max(from, run.from());
       some.add(first, Math.min(to, run.to()), run.nanosOf(first));
