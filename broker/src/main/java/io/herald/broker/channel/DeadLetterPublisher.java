@@ -245,7 +245,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
         Publisher.layOut(bodies, 0, PublishMetadata.UNKNOWN.with(headers.build()));
     var keep = new CreateChannel(DeadLetterTopic.REDRIVE, List.of());
     String key = spec.partition().toString();
-    return this.<Done>ask(replyTo -> new Topics.CreateTopic(to, TopicSpec.UNSPECIFIED, replyTo))
+    return this.<Done>ask(
+            replyTo -> new Topics.CreateTopic(to, TopicSpec.UNSPECIFIED, true, replyTo))
         .thenCompose(
             done -> this.<PartitionResults>ask(replyTo -> new Topics.Ask(to, keep, replyTo)))
         .thenCompose(

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * Queues appends while a batch is being written. All waiting appends form the next batch. An append
@@ -61,6 +62,11 @@ final class AppendQueue {
   /** An upper bound for the size of the next batch; the queue must not be empty. */
   long nextBytesMax() {
     return Math.max(batchBytesMax, waiting.getFirst().sizeBytes());
+  }
+
+  /** Whether the next batch starts with an internal append; the queue must not be empty. */
+  boolean isNextInternal() {
+    return waiting.getFirst().isInternal();
   }
 
   /** Whether the append has a known deduplication key and need not be stored. */
@@ -150,12 +156,12 @@ final class AppendQueue {
     return refused;
   }
 
-  /** Rejects the waiting appends, except duplicates; returns their message count. */
-  long rejectNew(String reason, long nowMillis) {
+  /** Rejects the waiting appends that fail a test; returns their message count. */
+  long rejectUnless(String reason, Predicate<Append> stays) {
     long refused = 0;
     for (int left = waiting.size(); left > 0; left--) {
       Append append = waiting.removeFirst();
-      if (isDuplicate(append, nowMillis)) {
+      if (stays.test(append)) {
         waiting.addLast(append);
       } else {
         append.refuse(reason);

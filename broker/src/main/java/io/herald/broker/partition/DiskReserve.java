@@ -11,9 +11,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /**
- * Reserves disk space, so that channels can still store their progress when publishers have filled
- * the rest. Every partition calls {@link #roomFor} before it writes messages. {@link DiskKeeper}
- * frees space when the disk is filling up.
+ * Reserves disk space, so that channels can still store their progress and dead letters when
+ * publishers have filled the rest. Every partition calls {@link #roomFor} before it writes
+ * messages. {@link DiskKeeper} frees space when the disk is filling up.
  *
  * <p>With replication, low space on {@link PeerDisks} also causes messages to be deleted and
  * publishes to be rejected.
@@ -97,6 +97,16 @@ public final class DiskReserve {
       return Room.ENOUGH;
     }
     return writable >= 0 ? Room.SHORT : Room.NONE;
+  }
+
+  /** Whether messages that a consumer's progress depends on fit, if need be in the reserve. */
+  boolean hasRoomForProgress(long bytes) {
+    return disk.absence().isEmpty() && progressBytes() >= bytes;
+  }
+
+  private long progressBytes() {
+    return least(own(), others.needed(), Comparator.comparingLong(Level::progressBytes))
+        .progressBytes();
   }
 
   /** Sets whether {@link #roomFor} returns {@link Room#SOON}. */

@@ -523,16 +523,19 @@ final class PartitionLog {
     return isDown && isUnreadable;
   }
 
-  /** Why the store is currently rejecting appends, or null. */
-  String refusal() {
+  /** Why the store rejects this append, or null. */
+  String refusal(TopicPartition.Append append) {
     if (isUnavailable()) {
       return UNREADABLE;
     }
-    return isEphemeral ? null : reserve.refusal();
+    String full = isEphemeral ? null : reserve.refusal();
+    boolean fits =
+        full == null || (append.isInternal() && reserve.hasRoomForProgress(append.sizeBytes()));
+    return fits ? sizeRefusal(append) : full;
   }
 
   /** Why the store can never accept this append, or null. A large append is a separate event. */
-  String sizeRefusal(TopicPartition.Append append) {
+  private String sizeRefusal(TopicPartition.Append append) {
     if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
       return null;
     }

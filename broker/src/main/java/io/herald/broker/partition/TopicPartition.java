@@ -111,6 +111,22 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       this(token, frames, count, bodyBytes, deferrals, metadata, AppendTarget.DIRECT, replyTo);
     }
 
+    /**
+     * Whether the broker itself moves these messages between topics, as dead letters or by a
+     * redrive. Their source cannot be deleted before that, so they may use the disk reserve.
+     */
+    boolean isInternal() {
+      return metadata.publisher().isEmpty();
+    }
+
+    /**
+     * Whether the messages return from a dead-letter topic. They may exceed the size limit, because
+     * a full topic may itself be waiting for room in that dead-letter topic.
+     */
+    private boolean isRedriven() {
+      return metadata.audience().isPresent();
+    }
+
     /** Approximate memory usage. */
     public int sizeBytes() {
       return frames.length + metadata.headers().sizeBytes();
@@ -476,11 +492,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       append.redirect();
       return;
     }
-    String refusal =
-        append.metadata().publisher().isEmpty() || directory.refusal() == null
-            ? log.refusal()
-            : directory.refusal(); // the node itself may still store dead letters
-    refusal = refusal == null ? log.sizeRefusal(append) : refusal;
+    String refusal = append.isInternal() ? null : directory.refusal();
+    refusal = refusal == null ? log.refusal(append) : refusal;
     if (refusal == null && !waitsForSpace) {
       refusal = refusalWhenFull();
       if (refusal != null && isFreeingSpace()) {
@@ -488,6 +501,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         timers.startSingleTimer(FullTimeout.INSTANCE, FULL_WAIT);
         refusal = null;
       }
+      refusal = append.isRedriven() ? null : refusal;
     }
     if (refusal != null && !appends.isDuplicate(append, NodeClock.millis())) {
       append.refuse(refusal);
@@ -526,7 +540,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     waitsForSpace = false;
     timers.cancel(FullTimeout.INSTANCE);
     if (refusal != null) {
-      stats.add(REFUSED, appends.rejectNew(refusal, NodeClock.millis()));
+      long now = NodeClock.millis();
+      stats.add(
+          REFUSED,
+          appends.rejectUnless(
+              refusal, each -> each.isRedriven() || appends.isDuplicate(each, now)));
     }
     writeNext();
   }
@@ -563,7 +581,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       return !isWaitingForRoom;
     }
     DiskReserve.Room room = reserve.roomFor(appends.nextBytesMax());
-    if (room == DiskReserve.Room.SHORT) {
+    if (room == DiskReserve.Room.SHORT || (room == DiskReserve.Room.NONE && fitsInReserve())) {
       reserve.free();
     } else if (room == DiskReserve.Room.SOON) {
       isWaitingForRoom = true;
@@ -573,6 +591,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       reserve.freeFor(getContext().getSelf());
     }
     return !isWaitingForRoom;
+  }
+
+  private boolean fitsInReserve() {
+    return appends.isNextInternal() && reserve.hasRoomForProgress(appends.nextBytesMax());
   }
 
   private void retryWrite() {
@@ -667,7 +689,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         && !appends.isEmpty()
         && log.isWritable()
         && reserve.roomFor(appends.nextBytesMax()) == DiskReserve.Room.NONE) {
-      reject(reserve.explanation());
+      boolean hasReserve = reserve.hasRoomForProgress(appends.nextBytesMax());
+      stats.add(
+          REFUSED,
+          appends.rejectUnless(reserve.explanation(), each -> hasReserve && each.isInternal()));
     }
     writeNext();
   }

@@ -129,9 +129,20 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
    *
    * @param spec its properties; if they specify an ordered topic, an existing topic must be ordered
    *     as well
+   * @param isForDeadLetters whether a channel needs the topic to make progress, so that it may use
+   *     the disk reserve
    */
-  public record CreateTopic(TopicName topic, TopicSpec spec, ActorRef<StatusReply<Done>> replyTo)
-      implements Command {}
+  public record CreateTopic(
+      TopicName topic,
+      TopicSpec spec,
+      boolean isForDeadLetters,
+      ActorRef<StatusReply<Done>> replyTo)
+      implements Command {
+    /** Creates a topic for a client. */
+    public CreateTopic(TopicName topic, TopicSpec spec, ActorRef<StatusReply<Done>> replyTo) {
+      this(topic, spec, false, replyTo);
+    }
+  }
 
   public record DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo)
       implements Command {}
@@ -359,16 +370,29 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
    * actions runs, now or later.
    */
   private void use(TopicName name, TopicSpec spec, Runnable onOpen, Consumer<String> onRefused) {
+    use(name, spec, false, onOpen, onRefused);
+  }
+
+  private void use(
+      TopicName name,
+      TopicSpec spec,
+      boolean mayUseReserve,
+      Runnable onOpen,
+      Consumer<String> onRefused) {
     attempt(
         name,
         onRefused,
         () -> {
           String refusal = refusal(name, spec);
+          String full = mayUseReserve || name.isEphemeral() ? null : shared.reserve().refusal();
           if (refusal != null) {
             onRefused.accept(refusal);
+          } else if (full != null) { // consumers must reach a topic that is not open here yet
+            useExisting(name, entry -> onOpen.run(), onRefused, () -> onRefused.accept(full));
           } else {
             TopicEntry entry = entries.computeIfAbsent(name, topic -> start(topic, true, spec));
-            Runnable again = () -> use(name, spec, onOpen, onRefused); // it has been deleted
+            Runnable again =
+                () -> use(name, spec, mayUseReserve, onOpen, onRefused); // once deleted
             whenOpen(name, entry, onOpen, onRefused, again);
           }
         });
@@ -437,7 +461,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     return actor;
   }
 
-  /** Why the topic cannot be used now, or null. A new topic needs memory and free disk space. */
+  /** Why the topic cannot be used now, or null. A new topic needs memory. */
   private String refusal(TopicName topic, TopicSpec spec) {
     if (isDraining) {
       return EXITING;
@@ -445,10 +469,9 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     if (entries.containsKey(topic) || unopened.contains(topic)) {
       return null;
     }
-    String full = topic.isEphemeral() ? null : shared.reserve().refusal();
     int partitions = topic.isEphemeral() ? 1 : spec.orDefault(defaultPartitions).partitions();
     // With a shared store, only the topic's own node can determine whether it is new.
-    return full != null || isShared ? full : shared.heap().refusal(topic, partitions, 0);
+    return isShared ? null : shared.heap().refusal(topic, partitions, 0);
   }
 
   private void onOpen(Open open) {
@@ -628,6 +651,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     use(
         create.topic(),
         create.spec(),
+        create.isForDeadLetters(),
         () -> create.replyTo().tell(created(create)),
         reason ->
             create

@@ -163,6 +163,7 @@ class DeadLetterPublisherTest {
   private static Topics.Publish expectLetter(TestProbe<Topics.Command> topics) {
     Topics.CreateTopic create = topics.expectMessageClass(Topics.CreateTopic.class, TIMEOUT);
     assertThat(create.topic().value()).isEqualTo("orders.c.dead");
+    assertThat(create.isForDeadLetters()).isTrue();
     create.replyTo().tell(StatusReply.ack());
     Topics.Ask ask = topics.expectMessageClass(Topics.Ask.class, TIMEOUT);
     assertThat(ask.request()).isEqualTo(new CreateChannel(DeadLetterTopic.REDRIVE, List.of()));

@@ -207,7 +207,21 @@ public final class PartitionWorld implements AutoCloseable {
     replace(archive, shared.restoredMillis());
   }
 
+  /** Gives the node a disk and its keeper, effective from the next start. */
+  public void storeOn(DiskSpace disk) {
+    DiskReserve reserve = new DiskReserve(disk, PeerDisks.NONE, 0);
+    reserve.keptBy(
+        kit.spawn(
+            DiskKeeper.create(
+                reserve, shared.stats().disk(), shared.directory()::localPartitions)));
+    replace(reserve, shared.archive(), shared.restoredMillis());
+  }
+
   private void replace(NodeArchive archive, LongSupplier restoredMillis) {
+    replace(shared.reserve(), archive, restoredMillis);
+  }
+
+  private void replace(DiskReserve reserve, NodeArchive archive, LongSupplier restoredMillis) {
     shared =
         new TopicContext(
             shared.broker(),
@@ -219,7 +233,7 @@ public final class PartitionWorld implements AutoCloseable {
             shared.stats(),
             shared.heap(),
             shared.cacheBudget(),
-            shared.reserve(),
+            reserve,
             shared.history(),
             archive,
             shared.listener(),

@@ -17,8 +17,10 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.connection.ConnectionMessage;
+import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.partition.RevocableOwnership;
+import io.herald.broker.partition.SimulatedDisk;
 import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Applied;
@@ -62,7 +64,6 @@ import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
 import io.herald.lookup.announce.Listing;
 import io.herald.persistence.PersistencePlugins;
-import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.status.PeerDisks;
@@ -109,6 +110,7 @@ class ShardedTopicsTest {
   private final List<ConnectionMessage> expansions = new CopyOnWriteArrayList<>();
   private final ManualLeadership leadership = new ManualLeadership();
   private final AnnouncedTopics announced = new AnnouncedTopics();
+  private final SimulatedDisk disk = new SimulatedDisk();
   private volatile Optional<String> storeTrouble = Optional.empty();
 
   @BeforeEach
@@ -140,7 +142,7 @@ class ShardedTopicsTest {
             new TopicHeap(
                 new BrokerStats(Instant.EPOCH, 10_000), new HeapBudget("topics", 16 << 20), true),
             new HeapBudget("cache", 1 << 20),
-            new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
+            new DiskReserve(disk, PeerDisks.NONE, 0),
             PersistenceQuery.get(kit.system())
                 .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
             NodeArchive.none(new ArchiveStats()),
@@ -199,6 +201,26 @@ class ShardedTopicsTest {
     expectReason(answer(DeclareTopic.of(0, Map.of(), channels)), Reason.NOT_STORED);
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
     publish("what exists is served");
+  }
+
+  @Test
+  void aFullDiskRejectsOnlyNewTopicsThatNoConsumerNeeds() {
+    TopicName dead = new TopicName("orders.archive.dead");
+    var spec = TopicSpec.of(1);
+    disk.free(5);
+    kit.spawn(DiskKeeper.create(shared.reserve(), shared.stats().disk(), List::of));
+    Await.until("the disk is full", () -> shared.reserve().refusal() != null);
+
+    StatusReply<Done> rejected = ask(replyTo -> new Topics.CreateTopic(ORDERS, spec, replyTo));
+    expectReason(rejected, Reason.NOT_STORED);
+    assertThat(rejected.getError()).hasMessageContaining("the disk is full");
+    expectDone(replyTo -> new Topics.CreateTopic(dead, spec, true, replyTo));
+
+    var otherNode = kit.spawn(Topics.create(shared, shards, true, 3, expansions::add));
+    TestProbe<StatusReply<Done>> opened = kit.createTestProbe();
+    otherNode.tell(new Topics.CreateTopic(dead, spec, opened.ref()));
+    opened.expectMessage(TIMEOUT, StatusReply.ack());
+    kit.stop(otherNode, TIMEOUT);
   }
 
   @Test

@@ -24,8 +24,9 @@ public interface DiskSpace {
    * How full a disk is.
    *
    * <pre>
-   * free:   all ─────────────── reserve ───────────────────────── last ─────────────── 0
-   *         messages are stored │ finished ones are deleted early │ only cursors are stored
+   * free: all ────────── reserve ────────────────── last ───────────── last / 4 ────────── 0
+   *       messages are   │ finished ones are        │ only dead letters │ only cursors and
+   *       stored         │ deleted early            │ and redrives      │ manifests
    * </pre>
    *
    * @param node the cluster address of its node; empty for this node
@@ -49,6 +50,14 @@ public interface DiskSpace {
     }
 
     /**
+     * The space still available for dead letters and redriven messages. When publishes stop, it is
+     * about one segment, which is how far a channel must advance before anything can be deleted.
+     */
+    public long progressBytes() {
+      return freeBytes - lastBytes() / 4;
+    }
+
+    /**
      * The number of bytes to free, or 0 if the reserve is intact. The target is twice the reserve,
      * so that deletion is not triggered constantly.
      */
@@ -56,7 +65,7 @@ public interface DiskSpace {
       return freeBytes >= reserveBytes ? 0 : 2 * reserveBytes - freeBytes;
     }
 
-    /** Whether little space is left beyond what is reserved for channel cursors. */
+    /** Whether little space is left beyond what is reserved for the progress of channels. */
     public boolean isExhausted() {
       return writableBytes() < lastBytes() / 4;
     }

@@ -1,0 +1,78 @@
+package io.herald.broker.partition;
+
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.Change.ApplyConfig;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.TopicConfig;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Await;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A real partition and {@link DiskKeeper} on a simulated disk. */
+class FullDiskTest {
+  private static final PublishMetadata CLIENT = PublishMetadata.of("10.0.0.7:53124");
+  private static final PublishMetadata DEAD_LETTER = PublishMetadata.UNKNOWN;
+  private static final PublishMetadata REDRIVEN = DEAD_LETTER.to(new ChannelName("c"));
+
+  private final SimulatedDisk disk = new SimulatedDisk();
+  @TempDir private Path directory;
+  private PartitionWorld world;
+
+  @BeforeEach
+  void start() {
+    world = PartitionWorld.embedded(directory, "t", new Limits(4_000, 1, Duration.ofDays(1), 0));
+    world.storeOn(disk);
+    world.start(false, "c");
+  }
+
+  @AfterEach
+  void close() {
+    world.close();
+  }
+
+  private boolean isStored(PublishMetadata from) {
+    world.append(0, List.of("m"), from);
+    return world.publisher.receiveMessage(TIMEOUT) instanceof AppendReply.Appended;
+  }
+
+  private void fillDisk() {
+    disk.free(5);
+    Await.until("publishes are rejected", () -> world.shared.reserve().refusal() != null);
+  }
+
+  private void configure(Map<String, String> values) {
+    world.apply(new ApplyConfig(Set.of(), new TopicConfig(SettingValues.of(values), Map.of())));
+  }
+
+  @Test
+  void aFullTopicAcceptsRedrivesSoThatItsDeadLetterTopicCanDrain() {
+    configure(Map.of("limit-bytes", "2000"));
+    world.publish("x".repeat(3_000));
+    assertThat(isStored(CLIENT)).isFalse();
+    assertThat(isStored(REDRIVEN)).isTrue();
+  }
+
+  @Test
+  void deadLettersAndRedrivesUseTheReserveExceptTheSpaceForCursors() {
+    fillDisk();
+    assertThat(isStored(CLIENT)).isFalse();
+    assertThat(isStored(DEAD_LETTER)).isTrue();
+    assertThat(isStored(REDRIVEN)).isTrue();
+
+    disk.free(2);
+    assertThat(isStored(DEAD_LETTER)).isFalse();
+  }
+}
