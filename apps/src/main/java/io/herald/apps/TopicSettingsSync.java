@@ -21,6 +21,7 @@ import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
+import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -75,6 +76,7 @@ public record TopicSettingsSync(
               (channel, values) -> {
                 // The topic may reject order-by, which must not affect the other settings.
                 Map<String, String> others = new TreeMap<>(values.byName());
+                others.keySet().removeAll(ChannelSettings.pausing(false).keySet()); // see above
                 String orderBy = others.remove(ORDER_BY);
                 if (orderBy != null) {
                   changes.add(new ConfigChange(Optional.of(channel), Map.of(ORDER_BY, orderBy)));

@@ -14,6 +14,8 @@ import java.util.regex.Pattern;
  *
  * @param unusedSince when the channel lost its last consumer, or the epoch if it has a consumer or
  *     {@code expireUnused} is not set. It is stored with the settings but hidden from users
+ * @param paused whether the channel is paused; also hidden. Empty if it has never been paused or
+ *     unpaused, or only by a release that stored this in the cursor
  */
 public record ChannelSettings(
     Optional<Integer> maxAttempts,
@@ -27,7 +29,8 @@ public record ChannelSettings(
     Duration expireUnused,
     OrderBy orderBy,
     OnFailure orderOnFailure,
-    Instant unusedSince) {
+    Instant unusedSince,
+    Optional<Boolean> paused) {
   /** The attempt limit for failures with a reported reason, unless max-attempts is set. */
   public static final int FAILURES_MAX = 10;
 
@@ -120,9 +123,11 @@ public record ChannelSettings(
   static final Setting<Instant> UNUSED_SINCE =
       Setting.of("unused-since", ValueType.TIME, Instant.EPOCH);
 
+  static final Setting<Boolean> PAUSED = Setting.of("paused", ValueType.SWITCH, false);
+
   static final List<Setting<?>> ALL =
       Setting.of(ChannelSettings.class).stream()
-          .filter(setting -> !setting.equals(UNUSED_SINCE))
+          .filter(setting -> !setting.equals(UNUSED_SINCE) && !setting.equals(PAUSED))
           .toList();
 
   public static final ChannelSettings DEFAULTS = of(Map.of());
@@ -141,7 +146,8 @@ public record ChannelSettings(
         EXPIRE_UNUSED.valueIn(values),
         ORDER_BY.valueIn(values),
         ORDER_ON_FAILURE.valueIn(values),
-        UNUSED_SINCE.valueIn(values));
+        UNUSED_SINCE.valueIn(values),
+        PAUSED.findIn(values));
   }
 
   /** Parses only {@code order-by}. */
@@ -159,6 +165,11 @@ public record ChannelSettings(
    */
   public static Map<String, String> unusedSince(Instant time) {
     return Map.of(UNUSED_SINCE.name(), time.equals(Instant.EPOCH) ? "" : UNUSED_SINCE.write(time));
+  }
+
+  /** The settings change that pauses or unpauses the channel. */
+  public static Map<String, String> pausing(boolean isPaused) {
+    return Map.of(PAUSED.name(), PAUSED.write(isPaused));
   }
 
   /** What happens to messages that match no connected consumer's filter. */

@@ -75,6 +75,7 @@ class RuntimeSettingsTest {
                 Duration.ZERO,
                 OrderBy.NONE,
                 ChannelSettings.OnFailure.SKIP,
-                Instant.EPOCH));
+                Instant.EPOCH,
+                Optional.empty()));
   }
 }

@@ -148,7 +148,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       }
       PublishOptions keys = parameters.options();
       PublishMetadata from = PublishMetadata.of(exchange.remoteAddress());
-      int partition = (int) exchange.query().number("partition", 0, MessageId.PARTITION_MAX, -1);
+      int partition =
+          (int) exchange.query().number("partition", 0, MessageId.OVERFLOW_PARTITION - 1, -1);
       if (partition >= 0 && (deferMillis > 0 || !keys.equals(PublishOptions.NONE))) {
         throw new HttpError(400, "BAD_OPTION - partition: not allowed with key, once or defer");
       }

@@ -199,6 +199,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   private final TimelineRecorder timeline;
   private final Requests requests = new Requests();
   private final Queue<Ask> asked = new ArrayDeque<>(); // includes requests that still await a reply
+  private final boolean isPausedInCursor; // by an earlier release
   private Phase phase = Phase.DELIVERING;
   private long droppedTo;
   private long tickAtMillis = Long.MAX_VALUE;
@@ -226,7 +227,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         new Delivery(parts, ledger, opening.foreign, opening.deferred, opened.replayedTo(), stats);
     this.deadLetters = new DeadLetterPublisher(parts, ledger);
     this.timeline = new TimelineRecorder(parts, ledger, delivery);
-    stats.paused(opened.paused());
+    this.isPausedInCursor = opened.paused();
+    if (isPausedInCursor && opening.config.channel().paused().isEmpty()) {
+      parts.partition().tell(new TopicPartition.PausedInCursor(spec.name()));
+    }
   }
 
   /**
@@ -557,6 +561,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   private void configure(Configured config) {
+    boolean isPaused = config.channel().paused().orElse(isPausedInCursor);
+    ledger.pause(isPaused || phase != Phase.DELIVERING);
+    stats.paused(isPaused);
     deadLetters.configure(config.channel());
     delivery.configure(config.channel());
     // After the order, which decides whether a message over the limit is blocked.
@@ -755,17 +762,6 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     public Map<Long, ClientStats> clients() {
       return delivery.consumers().stream()
           .collect(Collectors.toMap(Subscriber::id, Subscriber::stats));
-    }
-
-    @Override
-    public void pause(boolean paused, Consumer<StatusReply<Done>> done) {
-      if (!isOwner()) {
-        done.accept(StatusReply.error(notNow()));
-        return;
-      }
-      ledger.pause(paused);
-      stats.paused(paused);
-      cursor.setPaused(paused, done);
     }
 
     @Override

@@ -13,7 +13,6 @@ import io.herald.broker.request.StoredCursor;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
-import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
@@ -28,10 +27,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * Stores the progress of a channel on one partition: which messages are finished, how often the
- * others were delivered, and whether the channel is paused. Changes are batched and flushed at most
- * once per interval, one flush at a time. For a volatile channel nothing is stored, and flushes
- * succeed immediately. Runs in its {@link Channel}.
+ * Stores the progress of a channel on one partition: which messages are finished, and how often the
+ * others were delivered. Changes are batched and flushed at most once per interval, one flush at a
+ * time. For a volatile channel nothing is stored, and flushes succeed immediately. Runs in its
+ * {@link Channel}.
  *
  * <p>A write is valid only if this node still owns the partition when it completes, because another
  * node may have loaded the cursor in the meantime. While ownership is uncertain, changes are held
@@ -260,14 +259,6 @@ final class ChannelCursor {
   /** Returns the given reply, or an error if this node may have lost the partition. */
   private StatusReply<Done> ifOwned(StatusReply<Done> answer) {
     return ownership.isValid() ? answer : StatusReply.error(NOT_OWNER);
-  }
-
-  void setPaused(boolean paused, Consumer<StatusReply<Done>> done) {
-    if (kept != null && !kept.isWriting() && !kept.isInDoubt() && kept.state().paused() == paused) {
-      done.accept(StatusReply.ack());
-    } else {
-      store(new ChannelPaused(paused), done);
-    }
   }
 
   void empty(long upTo, Consumer<StatusReply<Done>> done) {

@@ -11,11 +11,16 @@ import io.herald.broker.channel.ChannelSpec;
 import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.request.AskPaused;
+import io.herald.broker.request.AskPaused.Paused;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.ConfigChange;
 import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.request.Change.MigratePause;
 import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Count;
@@ -38,6 +43,7 @@ import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -62,6 +68,7 @@ import java.util.stream.Collectors;
 final class PartitionChannels {
   private static final long NOT_HELD = -1;
   private static final Duration NEEDED_LIMIT = Duration.ofSeconds(10);
+  private static final Duration PAUSED_QUERY_TIMEOUT = Duration.ofSeconds(2);
 
   private final ActorContext<TopicPartition.Command> context;
   private final TopicContext shared;
@@ -73,6 +80,7 @@ final class PartitionChannels {
   private final LongSupplier registryVersion;
   private final Set<ChannelName> wanted;
   private final Map<ChannelName, PartitionChannel> channels = new TreeMap<>();
+  private final Map<ChannelName, Boolean> ephemeralPauses = new HashMap<>();
   private final boolean isOrdered;
   private long revision; // the latest topic revision that this partition has seen
   private TopicConfig config;
@@ -246,7 +254,7 @@ final class PartitionChannels {
     boolean isLate = isDiscovering() && !name.isEphemeral();
     long startOffset =
         PartitionOffset.of(id.index(), from)
-            .orElse(isLate ? log.firstKept() : Math.max(next, log.firstKept()));
+            .orElse(isLate || isInHistory ? log.firstKept() : Math.max(next, log.firstKept()));
     if (isInHistory && startOffset < log.firstKept()) {
       done.accept(StatusReply.error(log.positionDeleted()));
       return;
@@ -258,7 +266,12 @@ final class PartitionChannels {
           opened(name, startOffset, isInHistory ? next : 0);
           done.accept(StatusReply.ack());
         };
-    if (isVolatile(name)) {
+    if (name.isEphemeral() && id.index() != 0 && !isInHistory) {
+      opening.waiting.add(
+          () -> done.accept(isEnding ? StatusReply.error(ending()) : StatusReply.ack()));
+      inheritPause(name, () -> opened(name, startOffset, 0));
+      return;
+    } else if (isVolatile(name)) {
       opened.run();
       return;
     }
@@ -284,6 +297,29 @@ final class PartitionChannels {
     } else {
       store.run();
     }
+  }
+
+  /**
+   * Copies an ephemeral channel's pause, which the topic does not store, from the first partition.
+   * If that partition is unavailable, it has lost the channel and its pause.
+   */
+  private void inheritPause(ChannelName name, Runnable next) {
+    ActorRef<TopicPartition.Command> self = context.getSelf();
+    Consumer<StatusReply<PartitionResults>> inherit =
+        reply -> {
+          if (reply.isSuccess() && reply.getValue().as(Paused.class).get(0).isPaused()) {
+            ephemeralPauses.putIfAbsent(name, true); // a request since then takes precedence
+          }
+          next.run();
+        };
+    ActorRef<StatusReply<PartitionResults>> answered =
+        context.spawnAnonymous(
+            Countdown.one(
+                reply -> self.tell(new TopicPartition.Resumed(() -> inherit.accept(reply)))));
+    topic.tell(
+        new Topic.Ask(
+            new AskPaused(name),
+            context.spawnAnonymous(ReplyCollector.create(false, PAUSED_QUERY_TIMEOUT, answered))));
   }
 
   /**
@@ -363,8 +399,14 @@ final class PartitionChannels {
   }
 
   private Channel.Configured configured(ChannelName name) {
-    return new Channel.Configured(
-        TopicSettings.of(config.topic().byName()), ChannelSettings.of(config.of(name).byName()));
+    return new Channel.Configured(TopicSettings.of(config.topic().byName()), settings(name));
+  }
+
+  private ChannelSettings settings(ChannelName name) {
+    return ChannelSettings.of(
+        name.isEphemeral()
+            ? ChannelSettings.pausing(ephemeralPauses.getOrDefault(name, false))
+            : config.of(name).byName());
   }
 
   private List<String> persistenceIds(ChannelName name, PartitionChannel channel) {
@@ -460,6 +502,10 @@ final class PartitionChannels {
     return isPaused;
   }
 
+  boolean isPaused(ChannelName name) {
+    return settings(name).paused().orElse(false);
+  }
+
   TopicConfig config() {
     return config;
   }
@@ -474,12 +520,17 @@ final class PartitionChannels {
   }
 
   void close(ChannelName name, Consumer<StatusReply<Done>> done) {
+    config = config.without(name); // a new channel with this name must not inherit them
+    closeWhenRunning(name, done);
+  }
+
+  private void closeWhenRunning(ChannelName name, Consumer<StatusReply<Done>> done) {
     PartitionChannel channel = channels.get(name);
     if (channel == null || isEnding) {
       done.accept(StatusReply.error(isEnding ? ending() : BrokerException.noChannel()));
       return;
     }
-    channel.afterwards(() -> close(name, done), () -> close(name, channel, done));
+    channel.afterwards(() -> closeWhenRunning(name, done), () -> close(name, channel, done));
   }
 
   private void close(ChannelName name, PartitionChannel channel, Consumer<StatusReply<Done>> done) {
@@ -525,6 +576,7 @@ final class PartitionChannels {
 
   private void purged(ChannelName name) {
     PartitionChannel channel = channels.remove(name);
+    ephemeralPauses.remove(name);
     if (stats.close(name, id.index())) {
       shared.listener().channelDeleted(id.topic(), name);
     }
@@ -569,6 +621,20 @@ final class PartitionChannels {
     isPaused = paused;
     stats.paused(paused);
     hold();
+  }
+
+  void pause(ChannelName name, boolean paused) {
+    if (name.isEphemeral()) {
+      ephemeralPauses.put(name, paused);
+    } else {
+      config = config.with(name, ChannelSettings.pausing(paused));
+    }
+    Optional.ofNullable(channels.get(name)).ifPresent(channel -> channel.tell(configured(name)));
+  }
+
+  /** If the request is lost, the cursor keeps the channel paused, and it asks at its next start. */
+  void migratePause(ChannelName name) {
+    askTopic(new MigratePause(name));
   }
 
   /**
@@ -751,7 +817,11 @@ final class PartitionChannels {
   }
 
   boolean areStopped() {
-    return channels.values().stream().noneMatch(each -> each.hasActor() || each.isOpening());
+    return channels.entrySet().stream()
+        .noneMatch(
+            each ->
+                each.getValue().hasActor()
+                    || (each.getValue().isOpening() && !each.getKey().isEphemeral()));
   }
 
   /**

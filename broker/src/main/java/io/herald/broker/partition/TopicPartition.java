@@ -222,6 +222,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** An ephemeral channel that was about to be closed has a consumer again. */
   public record ChannelInUse(ChannelName channel) implements Command {}
 
+  /** A channel is paused by its cursor, which an earlier release wrote. */
+  public record PausedInCursor(ChannelName channel) implements Command {}
+
   /** A channel has stopped as requested. */
   record ChannelStopped(ChannelName channel) implements Command {}
 
@@ -445,6 +448,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       channels.deserted(deserted.channel());
     } else if (command instanceof ChannelInUse inUse) {
       channels.inUse(inUse.channel());
+    } else if (command instanceof PausedInCursor paused) {
+      channels.migratePause(paused.channel());
     } else if (command instanceof Ask ask) {
       requests.handle(ask);
     } else if (command instanceof Resumed resumed) {
@@ -879,6 +884,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
 
     @Override
+    public boolean isPaused(ChannelName channel) {
+      return channels.isPaused(channel);
+    }
+
+    @Override
     public OrderBy orderBy(ChannelName channel) {
       return channels.orderBy(channel);
     }
@@ -923,6 +933,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     @Override
     public void pause(boolean paused) {
       channels.pause(paused);
+    }
+
+    @Override
+    public void pause(ChannelName channel, boolean paused) {
+      channels.pause(channel, paused);
     }
 
     @Override

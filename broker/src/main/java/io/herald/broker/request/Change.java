@@ -4,6 +4,7 @@ import akka.Done;
 import akka.pattern.StatusReply;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.config.ChannelSettings;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicEvent;
@@ -180,7 +181,7 @@ public interface Change extends TopicRequest {
    * only in the partitions.
    *
    * @param from first offset in each partition, in which case the channel must not exist yet; empty
-   *     = the next message
+   *     = the next message. A partition that has been added since starts at its oldest message
    * @param partition {@link PartitionRequest#ALL}, or the only partition of an ephemeral channel
    */
   record CreateChannel(ChannelName channel, List<PartitionOffset> from, int partition)
@@ -228,6 +229,7 @@ public interface Change extends TopicRequest {
       channels.stream()
           .filter(channel -> !topic.channels().contains(channel))
           .forEach(channel -> events.add(new TopicEvent.ChannelCreated(channel)));
+      paused.forEach(channel -> events.add(PauseChannel.event(channel, true)));
       return events;
     }
 
@@ -236,20 +238,8 @@ public interface Change extends TopicRequest {
       if (pausesTopic) {
         partition.pause(true);
       }
-      List<CompletableFuture<StatusReply<Done>>> parts = new ArrayList<>();
-      CompletableFuture<StatusReply<Done>> opened = new CompletableFuture<>();
-      parts.add(opened);
-      partition.openAll(channels, opened::complete);
-      for (ChannelName name : paused) { // each waits until its channel is open
-        parts.add(
-            partition.visit(name, replyTo, (channel, done) -> channel.pause(true, done::complete)));
-      }
-      partition.when(
-          CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
-          replyTo,
-          all ->
-              replyTo.settle(
-                  EmptyTopic.worst(parts.stream().map(CompletableFuture::join).toList())));
+      paused.forEach(channel -> partition.pause(channel, true));
+      partition.openAll(channels, replyTo::settle);
     }
   }
 
@@ -268,12 +258,53 @@ public interface Change extends TopicRequest {
     }
   }
 
-  /** Pauses or unpauses a channel. */
+  /**
+   * Pauses or unpauses a channel. The topic stores this with the channel's settings, so a partition
+   * that is added or restarted knows it before it delivers. An ephemeral channel is paused only in
+   * the memory of its partitions.
+   */
   record PauseChannel(ChannelName channel, boolean paused)
       implements ChannelRequest, Change, Retryable {
+    /** The event that stores the paused state of a durable channel. */
+    public static TopicEvent event(ChannelName channel, boolean paused) {
+      return new TopicEvent.ChannelConfigured(
+          channel, SettingValues.of(ChannelSettings.pausing(paused)));
+    }
+
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      return topic.channels().contains(channel) ? List.of(event(channel, paused)) : List.of();
+    }
+
+    @Override
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+      if (partition.channels().contains(channel)) {
+        partition.pause(channel, paused);
+      }
+      partition.ask(this, replyTo);
+    }
+
+    /** The channel receives this after its new settings. */
     @Override
     public void handle(ChannelAccess access, ReplyTarget replyTo) {
-      access.pause(paused, replyTo::settle);
+      replyTo.answer(Applied.INSTANCE);
+    }
+  }
+
+  /**
+   * Moves a pause that an earlier release stored in a cursor to the topic, unless it is outdated.
+   */
+  record MigratePause(ChannelName channel) implements Change {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      return ChannelSettings.of(topic.config().of(channel).byName()).paused().isPresent()
+          ? List.of()
+          : new PauseChannel(channel, true).events(topic);
+    }
+
+    @Override
+    public PartitionRequest inPartitions(TopicState topic) {
+      return new ApplyConfig(Set.of(), topic.config());
     }
   }
 

@@ -63,9 +63,6 @@ public interface ChannelAccess {
   /** Calls back with the stored cursor once all pending writes have completed. */
   void stored(Consumer<StoredCursor> then);
 
-  /** Pauses or resumes delivery. {@code done} runs once the change is persisted. */
-  void pause(boolean paused, Consumer<StatusReply<Done>> done);
-
   /**
    * Drops all readable messages below {@code upTo}. {@code done} runs once the change is persisted.
    */

@@ -41,6 +41,9 @@ public interface PartitionAccess {
 
   boolean isPaused();
 
+  /** Whether a channel has been told to pause. */
+  boolean isPaused(ChannelName channel);
+
   /** What a channel is ordered by: its own setting, or the default of an ordered topic. */
   OrderBy orderBy(ChannelName channel);
 
@@ -67,6 +70,9 @@ public interface PartitionAccess {
   void close(ChannelName channel, Consumer<StatusReply<Done>> done);
 
   void pause(boolean paused);
+
+  /** Pauses or unpauses a channel that exists or is about to be opened. Stores nothing. */
+  void pause(ChannelName channel, boolean paused);
 
   /** Drops the messages that a paused topic holds; completes once the change is persisted. */
   CompletableFuture<StatusReply<Done>> dropHeld();

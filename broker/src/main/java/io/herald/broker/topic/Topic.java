@@ -19,18 +19,14 @@ import io.herald.broker.partition.TopicOutline;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.AdoptChannels;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.DeclareTopic;
 import io.herald.broker.request.Change.DeleteChannel;
-import io.herald.broker.request.ListPausedChannels;
-import io.herald.broker.request.ListPausedChannels.PausedChannels;
+import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.PartitionResults;
-import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.LeadershipLostException;
@@ -43,15 +39,17 @@ import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
-import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -198,9 +196,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
 
   private record ChannelsKnown(TopicSpec spec, Listing listing) implements Command {}
 
-  /** Continues a request that adds the overflow. */
-  private record PausedFound(Ask ask, StatusReply<PartitionResults> found) implements Command {}
-
   private record PartitionDeleted(int partition) implements Command {}
 
   private record Purged() implements Command {}
@@ -228,8 +223,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private static final int STASH_MAX = 10_000;
 
   private static final String NOT_CONFIRMED = "the store has not confirmed the change";
-
-  private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(10);
 
   /** Interval for resending a deletion, which a partition may miss while it moves. */
   private static final Duration DELETE_RETRY_INTERVAL = Duration.ofSeconds(5);
@@ -291,11 +284,12 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   private final KeptState<TopicEvent, TopicState> kept;
   private final StashBuffer<Command> early;
   private final List<Expand> expanding = new ArrayList<>();
+  private final Deque<Ask> changes = new ArrayDeque<>(); // wait for the write in progress
   private final BitSet ready = new BitSet();
   private final BitSet withoutChannels = new BitSet();
   private final BitSet deleted = new BitSet();
   private Optional<Ask> addingOverflow = Optional.empty(); // until the partition has started
-  private Set<ChannelName> pausedInOverflow = Set.of(); // likewise
+
   private Phase phase = Phase.RECOVERING;
   private boolean isLeaving;
   private boolean ordersByKey; // as last announced
@@ -356,6 +350,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     if (signal == PostStop.instance()) {
       List<Command> waiting = new ArrayList<>(expanding);
       addingOverflow.ifPresent(waiting::add);
+      waiting.addAll(changes);
       early.forEach(waiting::add);
       for (Command command : waiting) {
         if (phase != Phase.GONE) {
@@ -374,18 +369,25 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   @Override
   public Behavior<Command> onMessage(Command command) {
     Phase before = phase;
+    attempt(command, this::execute);
+    while (phase == Phase.OPEN && !isLeaving && !kept.isWriting() && !changes.isEmpty()) {
+      attempt(changes.remove(), this::onAsk);
+    }
+    if (phase == Phase.GONE || (isLeaving && !kept.isWriting() && !isPurging())) {
+      return Behaviors.stopped();
+    }
+    return phase == Phase.OPEN && before != Phase.OPEN ? early.unstashAll(this) : this;
+  }
+
+  private <C extends Command> void attempt(C command, Consumer<C> handler) {
     try {
-      execute(command);
+      handler.accept(command);
     } catch (RuntimeException failure) {
       if (!UndeliveredResponder.failed(command)) {
         throw failure;
       }
       getContext().getLog().error("topic {}: failed to handle a request", name, failure);
     }
-    if (phase == Phase.GONE || (isLeaving && !kept.isWriting() && !isPurging())) {
-      return Behaviors.stopped();
-    }
-    return phase == Phase.OPEN && before != Phase.OPEN ? early.unstashAll(this) : this;
   }
 
   private void execute(Command command) {
@@ -400,8 +402,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
       }
     } else if (command instanceof ChannelsKnown known) {
       createTopic(known.spec(), known.listing());
-    } else if (command instanceof PausedFound paused) {
-      addOverflow(paused.ask(), paused.found());
+
     } else if (command instanceof PartitionReady partition) {
       ready.set(partition.partition());
       openWhenReady();
@@ -524,7 +525,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
   }
 
   private void createTopic(TopicSpec spec, Listing listing) {
-    Set<ChannelName> channels = listing.channels();
+    Set<ChannelName> channels = new TreeSet<>(listing.channels());
+    channels.addAll(listing.pausedChannels());
     long partitions = name.isEphemeral() ? 1 : spec.partitions();
     long unreserved = host.isLocal() ? 0 : partitions; // see Topics.refusal
     String refusal = shared.heap().refusal(name, unreserved, partitions * channels.size());
@@ -541,8 +543,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     if (listing.isPaused()) {
       events.add(new TopicEvent.TopicPaused(true));
     }
-    // Only the partitions store that a channel is paused; discovery waits until they have.
-    if (!listing.isComplete() || !listing.pausedChannels().isEmpty()) {
+    listing.pausedChannels().forEach(channel -> events.add(PauseChannel.event(channel, true)));
+    if (!listing.isComplete()) {
       events.add(new TopicEvent.TopicConfigured(SettingValues.of(TopicSettings.discovering(true))));
       firstListing = Optional.of(listing);
     }
@@ -569,7 +571,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     boolean areReady = !host.isLocal() || ready.cardinality() == indexes().length;
     if (phase == Phase.STARTING && areReady) {
       phase = Phase.OPEN;
-      pauseInOverflow();
       discoverChannels();
       announce();
       expanding.forEach(this::confirm);
@@ -611,11 +612,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     if (!isDiscovering() || discovery.isPresent()) {
       return;
     }
-    Set<ChannelName> paused = firstListing.map(Listing::pausedChannels).orElse(Set.of());
-    if (!paused.isEmpty()) { // must reach the partitions before the first consumer does
-      onAsk(
-          new Ask(new AdoptChannels(paused, paused, false), getContext().getSystem().ignoreRef()));
-    }
     Behavior<ChannelDiscovery.Command> behavior =
         ChannelDiscovery.create(
             name,
@@ -634,6 +630,8 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
    * Stores the changes that the request makes to the topic, and then forwards it to the partitions.
    * If a partition missed an earlier change, it receives that change first. Otherwise, a re-created
    * channel could receive the backlog of a deleted one with the same name.
+   *
+   * <p>Changes are stored one at a time, and each is checked against the result of the one before.
    */
   private void onAsk(Ask ask) {
     if (ask.request() instanceof CreateChannel || ask.request() instanceof DeclareTopic) {
@@ -645,6 +643,10 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     List<TopicEvent> events;
     try {
       events = ask.request().events(kept.state());
+      if (!events.isEmpty() && kept.isWriting()) {
+        awaitTurn(ask);
+        return;
+      }
       requireHeap(0, newChannels(ask.request(), events) * indexes().length);
     } catch (BrokerException refusal) {
       ask.refuse(refusal);
@@ -666,39 +668,21 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
               Reason.INVALID,
               "an ephemeral topic cannot use when-limited=overflow, because it has one partition"));
     } else {
-      whenSettled(ask, () -> findPaused(ask));
+      whenSettled(ask, () -> addOverflow(ask));
     }
   }
 
-  /** A paused channel must not resume with the messages of a new overflow. */
-  private void findPaused(Ask ask) {
-    ActorRef<Command> self = getContext().getSelf();
-    ActorRef<StatusReply<PartitionResults>> found =
-        getContext().spawnAnonymous(Countdown.one(reply -> self.tell(new PausedFound(ask, reply))));
-    ActorRef<PartitionReply> collector =
-        getContext().spawnAnonymous(ReplyCollector.create(false, QUERY_TIMEOUT, found));
-    askPartitions(new Ask(new ListPausedChannels(), collector), false);
-  }
-
-  private void pauseInOverflow() {
-    if (!pausedInOverflow.isEmpty() && kept.state().spec().hasOverflow()) {
-      var pause = new AdoptChannels(pausedInOverflow, pausedInOverflow, false);
-      host.tell(
-          MessageId.OVERFLOW_PARTITION,
-          new TopicPartition.Ask(
-              pause, kept.state().revision(), getContext().getSystem().ignoreRef()));
+  private void awaitTurn(Ask ask) {
+    if (changes.size() >= STASH_MAX) {
+      throw BrokerException.notStored("topic " + name + " has too many changes in progress");
     }
-    pausedInOverflow = Set.of();
+    changes.add(ask);
   }
 
   /** Stores a change that adds the overflow partition, and starts that partition. */
-  private void addOverflow(Ask ask, StatusReply<PartitionResults> paused) {
+  private void addOverflow(Ask ask) {
     List<TopicEvent> events;
     try {
-      if (paused.isError()) {
-        throw BrokerException.notStored(paused.getError().getMessage());
-      }
-      pausedInOverflow = paused.getValue().as(PausedChannels.class).get(0).channels();
       events = ask.request().events(kept.state()); // an earlier change may have set order-by
       requireHeap(1, Math.max(kept.state().channels().size(), running().size()));
     } catch (BrokerException refusal) {

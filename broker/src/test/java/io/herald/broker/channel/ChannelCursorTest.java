@@ -23,7 +23,6 @@ import io.herald.broker.request.StoredCursor;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.PersistencePlugins;
-import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
@@ -142,8 +141,9 @@ class ChannelCursorTest {
       return answers.expectMessageClass(StatusReply.class, TIMEOUT);
     }
 
-    void pause() {
-      cursor.setPaused(true, answers.ref()::tell);
+    /** Stores an event that changes nothing. */
+    void write() {
+      cursor.empty(0, answers.ref()::tell);
     }
 
     void stop() {
@@ -189,7 +189,7 @@ class ChannelCursorTest {
               life.ledger.finish(1, 1);
               life.ledger.requeue(1, 2, 50_000, now);
             }));
-    assertThat(first.change(Life::pause)).isEqualTo(StatusReply.ack());
+
     first.finishTo(12);
     CursorState stored = first.stored().cursor().orElseThrow();
     first.stop();
@@ -198,7 +198,7 @@ class ChannelCursorTest {
     CursorState recovered = second.state();
     second.stop();
     assertThat(recovered).isEqualTo(stored);
-    assertThat(recovered.paused()).isTrue();
+
     assertThat(recovered.readTo()).isEqualTo(12);
     assertThat(recovered.unfinished()).isEqualTo(OffsetRanges.of(0, 1, 2, 3));
     assertThat(recovered.pending().size()).as("the requeued one has a due time").isEqualTo(1);
@@ -223,29 +223,6 @@ class ChannelCursorTest {
     life.finishTo(count);
     assertThat(life.stored().cursor().orElseThrow().acked().rangeCount()).isEqualTo(count / 2);
     assertThat(JOURNAL.persistedInStorage(id)).as("the opening and three parts").hasSize(4);
-    life.stop();
-  }
-
-  @Test
-  void pausingTwiceWritesOnce() {
-    Life life = start(0, 100);
-    life.state();
-    assertThat(life.change(Life::pause)).isEqualTo(StatusReply.ack());
-    assertThat(life.change(Life::pause)).isEqualTo(StatusReply.ack());
-    assertThat(JOURNAL.persistedInStorage(id)).hasSize(2);
-    life.stop();
-  }
-
-  /** In a shared store, the failed pause write may still arrive. */
-  @Test
-  void unpausingIsWrittenAfterAFailedPause() {
-    Life life = new Life(0, 100, new RevocableOwnership(5));
-    life.state();
-    JOURNAL.failNextPersisted(id);
-    assertThat(life.change(Life::pause).isError()).isTrue();
-    assertThat(life.change(it -> it.cursor.setPaused(false, it.answers.ref()::tell)))
-        .isEqualTo(StatusReply.ack());
-    assertThat(JOURNAL.persistedInStorage(id)).contains(new CursorEvent.ChannelPaused(false));
     life.stop();
   }
 
@@ -307,9 +284,9 @@ class ChannelCursorTest {
     Life life = start(0, 100);
     life.state();
     JOURNAL.failNextPersisted(id);
-    assertThat(life.change(Life::pause).isError()).isTrue();
+    assertThat(life.change(Life::write).isError()).isTrue();
     assertThat(life.stored().cursor()).contains(CursorState.startingAt(0));
-    assertThat(life.change(Life::pause)).isEqualTo(StatusReply.ack());
+    assertThat(life.change(Life::write)).isEqualTo(StatusReply.ack());
     life.stop();
   }
 
@@ -339,7 +316,7 @@ class ChannelCursorTest {
     ownership.valid(false);
     life.finishTo(10); // completes, because no valid write is possible now
     assertThat(life.progress.get()).isZero();
-    assertThat(life.change(Life::pause).isError()).isTrue();
+    assertThat(life.change(Life::write).isError()).isTrue();
     ownership.valid(true);
     life.finishTo(20);
     assertThat(life.progress.get()).isEqualTo(20);
@@ -351,7 +328,7 @@ class ChannelCursorTest {
     Life life = start(0, 100);
     life.state();
     JOURNAL.rejectNextPersisted(id);
-    assertThat(life.change(Life::pause).isError()).isTrue();
+    assertThat(life.change(Life::write).isError()).isTrue();
     life.stop();
   }
 
@@ -368,7 +345,7 @@ class ChannelCursorTest {
           return ProcessingSuccess.getInstance();
         });
     try {
-      life.actor.tell(new Run(Life::pause));
+      life.actor.tell(new Run(Life::write));
       life.answers.expectNoMessage(Duration.ofMillis(50));
       life.stop();
       assertThat(StoreErrorLog.count()).isEqualTo(failures);

@@ -126,15 +126,11 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aPausedChannelDeliversNothingAndStaysPausedAcrossARestart() {
+  void aPausedChannelDeliversNothing() {
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(9);
     pauseChannel(true);
     world.publish("one");
-    c.expectNothing();
-    world.stop();
-    world.start(false, "c");
-    c = world.subscribe("c", LONG).ready(9);
     c.expectNothing();
     assertThat(world.stats("c").paused()).isTrue();
     pauseChannel(false);

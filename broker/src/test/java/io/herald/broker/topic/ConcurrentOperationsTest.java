@@ -40,6 +40,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
@@ -140,6 +141,43 @@ class ConcurrentOperationsTest {
     var ordered = send(to -> new Topics.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
     assertThat(ordered.receiveMessage(TIMEOUT).toString()).contains("one partition, not 3");
     assertThat(check()).hasSize(3);
+  }
+
+  @Test
+  void aDeclarationSeesADeletionThatIsStillBeingStored() {
+    create();
+    ChannelName channel = CHANNELS.get(0);
+    ask(new Change.CreateChannel(channel, List.of()));
+    send(to -> new Topics.Ask(TOPIC, new Change.DeleteChannel(channel), to.narrow()));
+    ask(Change.DeclareTopic.of(1, Map.of(), Map.of(channel, Map.of("rate-limit", "5"))));
+
+    send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow())).receiveMessage(TIMEOUT);
+    assertThat(check()).containsExactly(List.of(channel), List.of(channel));
+  }
+
+  @Test
+  void aMigratedPauseDoesNotUndoAnUnpause() {
+    create();
+    ChannelName channel = CHANNELS.get(0);
+    ask(new Change.CreateChannel(channel, List.of()));
+    ask(new Change.MigratePause(channel));
+    assertThat(pauses(channel)).containsExactly(true);
+
+    send(to -> new Topics.Ask(TOPIC, new Change.PauseChannel(channel, false), to.narrow()));
+    ask(new Change.MigratePause(channel));
+    Await.until("it is unpaused", () -> pauses(channel), List.of(false)::equals);
+  }
+
+  /** Whether a channel is paused, in each partition that has it. */
+  private List<Boolean> pauses(ChannelName channel) {
+    return ask(new DescribePartition())
+        .as(DescribePartition.PartitionDescription.class)
+        .values()
+        .stream()
+        .flatMap(partition -> partition.contents().channels().stream())
+        .filter(each -> each.channel().equals(channel))
+        .map(each -> each.isPaused())
+        .toList();
   }
 
   private static TopicRequest orderedBy(String key) {
@@ -318,6 +356,7 @@ class ConcurrentOperationsTest {
                         .toList())
             .toList();
     assertThat(channels).containsOnly(channels.get(0));
+    channels.get(0).forEach(name -> assertThat(Set.copyOf(pauses(name))).as("paused").hasSize(1));
     return channels;
   }
 }

@@ -24,7 +24,7 @@ import java.util.Objects;
  *     before they were read, and parked ones
  * @param readTo the first offset never read at the last flush
  * @param pending attempts and due times of unfinished messages below {@code readTo}
- * @param paused whether the channel is paused
+ * @param paused whether an earlier release paused the channel; the topic now stores that
  * @param retired messages that count as finished although no client finished them
  * @param replayedTo messages below this offset are replayed, or older than the channel; their age
  *     does not reflect delivery latency

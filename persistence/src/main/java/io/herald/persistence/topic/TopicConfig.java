@@ -23,6 +23,16 @@ public record TopicConfig(SettingValues topic, Map<ChannelName, SettingValues> c
     return channels.getOrDefault(channel, SettingValues.NONE);
   }
 
+  /** A copy with some of a channel's settings changed; an empty string removes a setting. */
+  public TopicConfig with(ChannelName channel, Map<String, String> changes) {
+    return withChannel(channel, of(channel).with(changes));
+  }
+
+  /** A copy without a channel's settings. */
+  public TopicConfig without(ChannelName channel) {
+    return withChannel(channel, SettingValues.NONE);
+  }
+
   TopicConfig withTopic(SettingValues values) {
     return new TopicConfig(values, channels);
   }

@@ -76,7 +76,7 @@ public record TopicState(
     if (event instanceof ChannelDeleted deleted) {
       Set<ChannelName> fewer = new TreeSet<>(channels);
       fewer.remove(deleted.channel());
-      return withChannels(fewer, config.withChannel(deleted.channel(), SettingValues.NONE));
+      return withChannels(fewer, config.without(deleted.channel()));
     }
     if (event instanceof PartitionsAdded added) {
       return withSpec(spec.expanded(added.partitions(), added.keepsKeys()));
@@ -95,10 +95,7 @@ public record TopicState(
       if (!channels.contains(configured.channel())) { // its deletion was being written concurrently
         return withConfig(config);
       }
-      return withConfig(
-          config.withChannel(
-              configured.channel(),
-              config.of(configured.channel()).with(configured.values().byName())));
+      return withConfig(config.with(configured.channel(), configured.values().byName()));
     }
     if (event == TopicDeleted.INSTANCE) {
       return new TopicState(
