@@ -65,6 +65,7 @@ import io.herald.config.TlsSettings;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.archive.StoreId;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
 import io.herald.persistence.topic.TopicSpec;
@@ -223,7 +224,9 @@ public final class LocalBroker implements Broker {
       storeId = () -> own;
     }
     LongSupplier owner = () -> ObjectKeys.owner(storeId.get(), store.restoredMillis().getAsLong());
-    return new NodeArchive(objects, owner, Materializer.matFromSystem(system), stats.archive());
+    PeerArchives peers = store.parts().map(RaftGroups::peerArchives).orElse(PeerArchives.NONE);
+    return new NodeArchive(
+        objects, owner, peers, Materializer.matFromSystem(system), stats.archive());
   }
 
   /** Sweeps periodically. After a failure, the tombstones remain for the next sweep. */

@@ -71,6 +71,7 @@ final class ArchiveHealth {
       case UPLOAD -> "upload to";
       case READ -> "read from";
       case DELETE -> "delete from";
+      case CHECK -> "verify a segment in";
     };
   }
 
@@ -79,6 +80,7 @@ final class ArchiveHealth {
       case UPLOAD -> "Retrying; segments stay on the disk, and publishing continues while it lasts";
       case READ -> "Retrying; channels that need archived messages wait, and nothing is skipped";
       case DELETE -> "Obsolete objects will be deleted later";
+      case CHECK -> "Retrying; segments stay on the disk until their objects are verified";
     };
   }
 }

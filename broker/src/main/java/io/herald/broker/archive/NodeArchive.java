@@ -2,17 +2,21 @@ package io.herald.broker.archive;
 
 import akka.Done;
 import akka.NotUsed;
+import akka.actor.Scheduler;
 import akka.persistence.query.EventEnvelope;
 import akka.stream.Materializer;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.ArchiveStats.Operation;
+import io.herald.config.LogLimit;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.replicated.status.PeerArchives;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -22,6 +26,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The archive, as all partitions of a node use it. It counts and logs failures; the callers retry.
@@ -31,34 +37,59 @@ public final class NodeArchive {
   /** How long a request waits for archived data that it can do without. */
   public static final Duration OPTIONAL_WAIT = Duration.ofSeconds(5);
 
+  private static final Logger LOG = LoggerFactory.getLogger(NodeArchive.class);
   private static final int CONCURRENT_DELETES = 4;
 
   /** During an outage, further reads fail at once when a read has been waiting this long. */
   private static final long HANGING_NANOS = Duration.ofSeconds(1).toNanos();
 
+  /** After the archive has failed to verify an object, evictions pause for this long. */
+  private static final long EVICTION_PAUSE_NANOS = Duration.ofSeconds(3).toNanos();
+
   private final SegmentArchive objects; // null without --archive
+  private final ArchiveMonitor monitor;
   private final LongSupplier owner;
   private final Materializer materializer;
   private final ArchiveHealth uploads;
   private final ArchiveHealth reads;
   private final ArchiveHealth deletes;
+  private final ArchiveHealth checks;
   private final ArchiveStats stats;
+  private final LogLimit repairLines = new LogLimit(Duration.ofSeconds(10));
+  private volatile long evictsFromNanos = System.nanoTime();
   private final AtomicReference<Probe> probe = new AtomicReference<>();
   private CompletableFuture<?> lastCleanup = CompletableFuture.completedFuture(null);
 
   /** A read that started during an outage and has no result yet. */
   private record Probe(long startNanos) {}
 
-  /** Creates the archive; {@code owner} supplies {@link ObjectKeys#owner}. */
+  /** Creates the archive of a node without replicas. */
   public NodeArchive(
       SegmentArchive objects, LongSupplier owner, Materializer materializer, ArchiveStats stats) {
+    this(objects, owner, PeerArchives.NONE, materializer, stats);
+  }
+
+  /** Creates the archive and starts probing it; {@code owner} supplies {@link ObjectKeys#owner}. */
+  public NodeArchive(
+      SegmentArchive objects,
+      LongSupplier owner,
+      PeerArchives peers,
+      Materializer materializer,
+      ArchiveStats stats) {
     this.objects = objects;
+    this.monitor = new ArchiveMonitor(objects, peers, stats, System::nanoTime);
     this.owner = owner;
     this.materializer = materializer;
     this.stats = stats;
     this.uploads = new ArchiveHealth(Operation.UPLOAD, stats);
     this.reads = new ArchiveHealth(Operation.READ, stats);
     this.deletes = new ArchiveHealth(Operation.DELETE, stats);
+    this.checks = new ArchiveHealth(Operation.CHECK, stats);
+    if (objects != null) {
+      Scheduler scheduler = materializer.system().scheduler();
+      scheduler.scheduleWithFixedDelay(
+          Duration.ZERO, ArchiveMonitor.TICK, monitor::tick, materializer.executionContext());
+    }
   }
 
   /** For a node without {@code --archive}. */
@@ -104,6 +135,94 @@ public final class NodeArchive {
     return stats;
   }
 
+  /** The ID that is stored in the archive; 0 while it cannot be read. */
+  public int id() {
+    return monitor.access().archiveId();
+  }
+
+  /**
+   * Whether a partition may evict segments now: the archive responds, and every replica has proved
+   * that it can read it. A replica that has been down for 20 seconds does not count. Each object
+   * must still pass {@link #verify}.
+   */
+  public boolean canEvict(PartitionId id) {
+    return objects != null
+        && System.nanoTime() - evictsFromNanos >= 0
+        && objects.stall().isEmpty()
+        && monitor.isReadableByReplicas(id.manifestPersistenceId());
+  }
+
+  /** Downloads the object of an archived segment and verifies its content. */
+  public CompletionStage<Done> verify(PartitionId id, Segment segment) {
+    String log = id.segmentPersistenceId(segment.number());
+    return checked(id, objects.verify(ObjectKeys.of(id, segment), segment.archived().bytes(), log));
+  }
+
+  /** Verifies that the object of an archived segment exists and has the right size. */
+  public CompletionStage<Done> verifySize(PartitionId id, Segment segment) {
+    return checked(id, objects.verifySize(ObjectKeys.of(id, segment), segment.archived().bytes()));
+  }
+
+  /** Verifies that this node has all messages of a sealed segment on its disk. */
+  public CompletionStage<Done> verifyLocal(PartitionId id, Segment segment) {
+    return objects.verifyLocal(id.segmentPersistenceId(segment.number()), segment);
+  }
+
+  /** Reports an outage. The caller reports a bad object, because it knows the consequences. */
+  private CompletionStage<Done> checked(PartitionId id, CompletionStage<Done> check) {
+    return check.whenComplete(
+        (done, failure) -> {
+          if (failure == null) {
+            checks.succeeded();
+            return;
+          }
+          monitor.suspect(); // a missing object may mean a different archive
+          if (isLost(failure)) {
+            stats.failed(Operation.CHECK);
+          } else {
+            evictsFromNanos = System.nanoTime() + EVICTION_PAUSE_NANOS;
+            checks.failed(id, classify(failure), "");
+          }
+        });
+  }
+
+  /** Logs that a segment is uploaded again, because its object is missing or corrupt. */
+  public void reportRepair(PartitionId id, Segment segment, Throwable failure) {
+    String suffix = repairLines.suffix(System.nanoTime());
+    if (suffix != null) {
+      LOG.warn(
+          "partition {}: {}. {}The segment is still on the disk, and is uploaded again{}",
+          id,
+          classify(failure).getMessage(),
+          isElsewhere(segment) ? "It was uploaded to a different archive. " : "",
+          suffix);
+    }
+  }
+
+  /** Whether a segment is known to have been uploaded to an archive with another ID. */
+  private boolean isElsewhere(Segment segment) {
+    int uploadedTo = segment.archived().archiveId();
+    return uploadedTo != 0 && id() != 0 && uploadedTo != id();
+  }
+
+  /** Whether a failure means that an object is missing or corrupt, as opposed to an outage. */
+  public static boolean isLost(Throwable failure) {
+    Kind kind = classify(failure).kind();
+    return kind == Kind.MISSING || kind == Kind.CORRUPT;
+  }
+
+  /** Fails unless the latest probe could write and read, so that useless objects never pile up. */
+  private CompletionStage<Integer> writableId() {
+    return monitor
+        .probed()
+        .thenCompose(
+            access ->
+                access.canUpload()
+                    ? CompletableFuture.completedStage(access.archiveId())
+                    : CompletableFuture.failedStage(
+                        new ArchiveException(Kind.UNAVAILABLE, access.problem())));
+  }
+
   /** Whether the object store failed the last upload on this node. */
   public boolean isFailingUploads() {
     return uploads.outage() != null;
@@ -112,21 +231,32 @@ public final class NodeArchive {
   /**
    * Uploads and verifies a sealed segment. The caller passes a failure to {@link #uploadFailed}.
    */
-  public CompletionStage<SegmentArchive.Uploaded> upload(
-      PartitionId id, Segment segment, String key) {
-    return objects
-        .upload(id.segmentPersistenceId(segment.number()), segment, key)
-        .thenApply(
-            uploaded -> {
-              uploads.succeeded();
-              stats.addUploadedBytes(uploaded.bytes());
-              return uploaded;
-            });
+  public CompletionStage<ArchivedCopy> upload(PartitionId id, Segment segment, long attempt) {
+    long own = owner();
+    String key = ObjectKeys.of(id, segment.baseOffset(), own, attempt);
+    String log = id.segmentPersistenceId(segment.number());
+    return writableId()
+        .thenCompose(
+            archiveId ->
+                objects
+                    .upload(log, segment, key)
+                    .thenApply(
+                        uploaded ->
+                            uploaded(
+                                new ArchivedCopy(
+                                    own, attempt, uploaded.bytes(), false, archiveId))));
+  }
+
+  private ArchivedCopy uploaded(ArchivedCopy copy) {
+    uploads.succeeded();
+    stats.addUploadedBytes(copy.bytes());
+    return copy;
   }
 
   /** Reports the failed upload of a segment that still exists, and returns the kind of failure. */
   public Kind uploadFailed(PartitionId id, Throwable failure) {
     ArchiveException reason = classify(failure);
+    monitor.suspect();
     uploads.failed(id, reason, "The segment stays on the disk, and the upload is retried later");
     return reason.kind();
   }
@@ -194,6 +324,7 @@ public final class NodeArchive {
                 where.topic(),
                 where.index(),
                 segment.endOffset());
+    monitor.suspect();
     reads.failed(where, reason, advice);
   }
 

@@ -4,6 +4,7 @@ import io.herald.broker.archive.LocalRetention;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
 import io.herald.broker.history.SegmentAges;
+import io.herald.broker.partition.ObjectChecker.Verdict;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.ManifestEvent;
@@ -15,10 +16,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.BiConsumer;
 import java.util.function.LongConsumer;
 
 /**
@@ -26,7 +24,9 @@ import java.util.function.LongConsumer;
  * actor {@link TopicPartition}, so only the leader does this.
  *
  * <pre>
- * sealed ─upload─► (orphan) ─SegmentArchived─► archived ─purge─► ─SegmentEvicted─► evicted
+ * sealed ─upload─► (orphan) ─SegmentArchived─► archived ─verify─► ─purge─► ─SegmentEvicted─► evicted
+ *    ▲                                           │
+ *    └────────────── SegmentUnarchived ──────────┘  the object is missing or corrupt
  * </pre>
  *
  * <p>The next step follows from the manifest alone, so a restart or failover repeats at most one
@@ -44,6 +44,7 @@ final class Tiering {
   private final PartitionLog log;
   private final NodeArchive archive;
   private final ObjectCleaner objects;
+  private final ObjectChecker checker;
 
   /** The keys by segment number, until their manifest events have succeeded or failed. */
   private final Map<Long, String> uploading = new HashMap<>();
@@ -60,6 +61,7 @@ final class Tiering {
     this.log = log;
     this.archive = log.shared.archive();
     this.objects = new ObjectCleaner(log, uploading.values());
+    this.checker = new ObjectChecker(log, objects::sweepSoon);
   }
 
   void configure(LocalRetention rules) {
@@ -78,6 +80,10 @@ final class Tiering {
     isRunning = false;
     objects.stop();
     countPending(0);
+  }
+
+  boolean isRunning() {
+    return isRunning;
   }
 
   void housekeep() {
@@ -109,7 +115,7 @@ final class Tiering {
       }
     }
     // During an outage, only a full disk justifies making messages unreadable.
-    if (evicting.isEmpty() && !archive.isFailingUploads()) {
+    if (evicting.isEmpty() && !local.evictable().isEmpty() && !archive.isFailingUploads()) {
       SegmentAges ages = log.ages();
       long bytes = bytes(local.pending()) + bytes(local.evictable()) + log.openBytes();
       evict(
@@ -132,7 +138,9 @@ final class Tiering {
       for (Segment each : log.manifest().segments()) {
         if (!each.isEvicted() && each.bytes() > 0 && isWanted(each)) {
           boolean isOwn = each.isArchived() && each.archived().owner() == owner;
-          (isOwn ? local.evictable() : local.pending()).add(each);
+          if (!isOwn || !damaged.contains(each.number())) {
+            (isOwn ? local.evictable() : local.pending()).add(each);
+          }
         }
       }
     }
@@ -169,12 +177,12 @@ final class Tiering {
     String key = ObjectKeys.of(log.id, segment.baseOffset(), owner, attempt);
     uploading.put(segment.number(), key);
     log.when(
-        archive.upload(log.id, segment, key),
-        (uploaded, failure) -> {
+        archive.upload(log.id, segment, attempt),
+        (copy, failure) -> {
           if (!isRunning) {
             uploading.remove(segment.number());
           } else if (failure == null) {
-            record(segment, key, new ArchivedCopy(owner, attempt, uploaded.bytes(), false));
+            record(segment, key, copy);
           } else {
             uploadFailed(segment, failure);
           }
@@ -202,12 +210,16 @@ final class Tiering {
     if (log.current(segment) == null || log.cleaner().isBeingDeleted(segment)) {
       objects.sweepSoon();
     } else if (archive.uploadFailed(log.id, failure) == Kind.LOCAL) {
-      damaged.add(segment.number());
-      after(DAMAGED_RETRY_MILLIS, () -> damaged.remove(segment.number()));
+      leaveOut(segment);
     } else {
       backOff();
     }
     proceed();
+  }
+
+  private void leaveOut(Segment segment) {
+    damaged.add(segment.number());
+    after(DAMAGED_RETRY_MILLIS, () -> damaged.remove(segment.number()));
   }
 
   private void backOff() {
@@ -241,7 +253,9 @@ final class Tiering {
 
   /** The oldest archived segments that still have a local copy, whether finished or not. */
   List<Segment> evictable() {
-    return local().evictable().stream().limit(EVICTIONS_MAX).toList();
+    return archive.canEvict(log.id)
+        ? local().evictable().stream().limit(EVICTIONS_MAX).toList()
+        : List.of();
   }
 
   /**
@@ -254,37 +268,69 @@ final class Tiering {
     evict(evictable().stream().filter(each -> each.endOffset() <= belowOffset).toList(), freed);
   }
 
-  /** Purges first and records it afterwards, so that a crash leaves no forgotten files. */
   private void evict(List<Segment> due, LongConsumer freed) {
     List<Segment> batch = due.stream().limit(EVICTIONS_MAX).toList();
-    if (batch.isEmpty()) {
+    if (batch.isEmpty() || !archive.canEvict(log.id)) {
       freed.accept(0);
       return;
     }
     batch.forEach(each -> evicting.add(each.number()));
-    Runnable done = () -> batch.forEach(each -> evicting.remove(each.number()));
-    BiConsumer<Void, Throwable> purged =
-        (any, failure) -> {
-          freed.accept(failure == null ? bytes(batch) : 0);
-          if (failure == null && isRunning) {
-            log.persist(batch.stream().map(Tiering::evicted).toList(), done, done);
-          } else {
-            done.run(); // retried by the next housekeeping run
+    List<Long> sizes = new ArrayList<>();
+    LongConsumer ended =
+        bytes -> {
+          sizes.add(bytes);
+          if (sizes.size() == batch.size()) {
+            freed.accept(sizes.stream().mapToLong(Long::longValue).sum());
           }
         };
     // With --durability=process, a power loss could otherwise keep the purge and lose the object.
     log.when(
         log.shared.eventWriter().orElseThrow().sync(),
-        (synced, failure) ->
-            log.when(
-                failure == null ? purge(batch) : CompletableFuture.failedStage(failure), purged));
+        (synced, failure) -> {
+          for (Segment each : batch) {
+            if (failure == null) {
+              checker.beforeEviction(each, verdict -> checked(each, verdict, ended));
+            } else {
+              checked(each, Verdict.KEEP, ended);
+            }
+          }
+        });
   }
 
-  private CompletionStage<Void> purge(List<Segment> batch) {
-    return CompletableFuture.allOf(
-        batch.stream()
-            .map(each -> log.cleaner().purge(log.id.segmentPersistenceId(each.number())))
-            .toArray(CompletableFuture<?>[]::new));
+  /** A segment that is kept is retried by the next housekeeping run. */
+  private void checked(Segment segment, Verdict verdict, LongConsumer freed) {
+    if (verdict == Verdict.EVICT) {
+      purge(segment, freed);
+      return;
+    } else if (verdict == Verdict.DAMAGED) {
+      leaveOut(segment);
+    }
+    evicting.remove(segment.number());
+    freed.accept(0);
+  }
+
+  /** Purges first and records it afterwards, so that a crash leaves no forgotten files. */
+  private void purge(Segment segment, LongConsumer freed) {
+    Runnable done =
+        () -> {
+          checker.unlock(segment);
+          evicting.remove(segment.number());
+        };
+    if (!isRunning) {
+      done.run();
+      freed.accept(0);
+      return;
+    }
+    log.when(
+        log.cleaner().purge(log.id.segmentPersistenceId(segment.number())),
+        (purged, failure) -> {
+          freed.accept(failure == null ? segment.bytes() : 0);
+          if (failure == null && isRunning) {
+            log.persist(List.of(evicted(segment)), done, done);
+          } else {
+            done.run();
+          }
+        });
   }
 
   private static ManifestEvent evicted(Segment segment) {

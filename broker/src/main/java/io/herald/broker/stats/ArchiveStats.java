@@ -2,7 +2,9 @@ package io.herald.broker.stats;
 
 import java.time.Duration;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReferenceArray;
@@ -11,11 +13,12 @@ import java.util.stream.IntStream;
 /** Statistics for this node's use of the archive since it started. Thread-safe. */
 @SuppressWarnings("EnumOrdinal") // only an index in arrays that are never stored
 public final class ArchiveStats {
-  /** A kind of request to the archive; deleting includes listing. */
+  /** A kind of request to the archive; deleting includes listing, and checking includes probes. */
   public enum Operation {
     UPLOAD,
     READ,
-    DELETE;
+    DELETE,
+    CHECK;
 
     /** The name in metrics. */
     public String label() {
@@ -32,6 +35,7 @@ public final class ArchiveStats {
       new AtomicReferenceArray<>(Operation.values().length);
   private final AtomicLongArray successes = new AtomicLongArray(Operation.values().length);
   private final AtomicLongArray failures = new AtomicLongArray(Operation.values().length);
+  private final Map<Object, String> problems = new ConcurrentHashMap<>();
   private final AtomicLong uploadedBytes = new AtomicLong();
   private final AtomicLong pendingBytes = new AtomicLong();
 
@@ -40,13 +44,32 @@ public final class ArchiveStats {
     lastFailures.set(operation.ordinal(), null);
   }
 
+  /** Counts a failure that {@link #setProblem} describes. */
+  public void failed(Operation operation) {
+    failures.incrementAndGet(operation.ordinal());
+  }
+
   public void failed(Operation operation, String reason) {
     failures.incrementAndGet(operation.ordinal());
     lastFailures.set(operation.ordinal(), new Failure(reason, System.nanoTime()));
   }
 
-  /** Why the latest operation of some kind has failed recently; empty if none has. */
+  /**
+   * Sets a problem that lasts until it is replaced; an empty string ends it.
+   *
+   * @return whether this is a change
+   */
+  public boolean setProblem(Object subject, String problem) {
+    String before = problem.isEmpty() ? problems.remove(subject) : problems.put(subject, problem);
+    return !problem.equals(before == null ? "" : before);
+  }
+
+  /** A lasting problem, or why the latest operation of some kind has failed recently. */
   public Optional<String> error() {
+    return problems.values().stream().sorted().findFirst().or(this::recentFailure);
+  }
+
+  private Optional<String> recentFailure() {
     return IntStream.range(0, lastFailures.length())
         .mapToObj(lastFailures::get)
         .filter(last -> last != null && System.nanoTime() - last.nanos() < ERROR_NANOS)
@@ -54,7 +77,7 @@ public final class ArchiveStats {
         .findFirst();
   }
 
-  /** The number of objects that were uploaded, opened for reading, or deleted. */
+  /** The number of objects that were uploaded, opened for reading, deleted or checked. */
   public long successes(Operation operation) {
     return successes.get(operation.ordinal());
   }

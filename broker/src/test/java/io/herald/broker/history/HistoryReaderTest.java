@@ -171,7 +171,7 @@ class HistoryReaderTest {
   }
 
   private static ReadReply.Stored evicted() {
-    ArchivedCopy copy = new ArchivedCopy(1, 1, 1, true);
+    ArchivedCopy copy = new ArchivedCopy(1, 1, 1, true, 1);
     Segment segment = new Segment(1, 0, EVENTS, 1, 1, OffsetIndex.EMPTY, 0, copy);
     return new ReadReply.Stored("evicted", 1, EVENTS, 1, () -> segment);
   }

@@ -7,9 +7,12 @@ import akka.stream.javadsl.Source;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.partition.Segment;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 
 /** A real archive with injectable outages and delays. */
 final class FaultyArchive implements SegmentArchive {
@@ -40,6 +43,56 @@ final class FaultyArchive implements SegmentArchive {
     return new ArchiveException(ArchiveException.Kind.UNAVAILABLE, "access denied");
   }
 
+  private <T> CompletionStage<T> unlessDown(Supplier<CompletionStage<T>> request) {
+    return isDown ? CompletableFuture.failedStage(outage()) : request.get();
+  }
+
+  @Override
+  public String location() {
+    return real.location();
+  }
+
+  @Override
+  public CompletionStage<Access> probe() {
+    return isDown
+        ? CompletableFuture.completedStage(
+            new Access(0, "", Set.of(Permission.values()), outage().getMessage()))
+        : real.probe();
+  }
+
+  @Override
+  public CompletionStage<Done> verifyProof(String proof) {
+    return unlessDown(() -> real.verifyProof(proof));
+  }
+
+  @Override
+  public Optional<ArchiveException> stall() {
+    return readsStart.isDone()
+        ? real.stall()
+        : Optional.of(
+            new ArchiveException(ArchiveException.Kind.UNAVAILABLE, "it has not responded"));
+  }
+
+  @Override
+  public CompletionStage<Done> verify(String key, long bytes, String persistenceId) {
+    return unlessDown(() -> real.verify(key, bytes, persistenceId));
+  }
+
+  @Override
+  public CompletionStage<Done> verifySize(String key, long bytes) {
+    return unlessDown(() -> real.verifySize(key, bytes));
+  }
+
+  @Override
+  public CompletionStage<Done> verifyLocal(String persistenceId, Segment segment) {
+    return real.verifyLocal(persistenceId, segment);
+  }
+
+  @Override
+  public CompletionStage<Done> copy(String key, long bytes, String newKey) {
+    return unlessDown(() -> real.copy(key, bytes, newKey));
+  }
+
   @Override
   public CompletionStage<Uploaded> upload(String persistenceId, Segment segment, String key) {
     CompletableFuture<Done> end = uploadsEnd;
@@ -59,7 +112,7 @@ final class FaultyArchive implements SegmentArchive {
 
   @Override
   public CompletionStage<Done> delete(String key) {
-    return isDown ? CompletableFuture.failedStage(outage()) : real.delete(key);
+    return unlessDown(() -> real.delete(key));
   }
 
   @Override

@@ -167,6 +167,25 @@ class TieringTest {
     awaitObjects(0);
   }
 
+  private static void corrupt(Path object) throws IOException {
+    byte[] content = Files.readAllBytes(object);
+    content[content.length / 2] ^= 1;
+    Files.write(object, content);
+  }
+
+  @Test
+  void anObjectThatIsMissingOrCorruptIsUploadedAgainBeforeTheEviction() throws Exception {
+    publish();
+    awaitRecorded();
+    Files.delete(objects().get(0));
+    corrupt(objects().get(1));
+    configure(AT_ONCE);
+    awaitLocal(0);
+    assertThat(stats.successes(UPLOAD)).isEqualTo(SEALED + 2);
+    restartAs(1);
+    assertDeliversAll();
+  }
+
   @Test
   void localRetentionKeepsTheNewestSegments() throws Exception {
     configure(Map.of("archive", "false", "local-retention-age", "0"));

@@ -2,7 +2,6 @@ package io.herald.cluster.membership;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.config.ArchiveSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
 import io.herald.protocol.text.GoDuration;
@@ -26,7 +25,6 @@ public final class ClusterAgreement {
           "cluster-name",
           VERSION,
           "store",
-          "archive",
           "cassandra-keyspace",
           "lease-duration",
           "max-msg-size",
@@ -65,10 +63,6 @@ public final class ClusterAgreement {
     // A message accepted by one node may be delivered by another.
     points.put("max-msg-size", Integer.toString(settings.broker().maxMsgSize()));
     points.put("max-body-size", Integer.toString(settings.broker().maxBodySize()));
-    // A new leader reads what its predecessor uploaded. A node without an archive is accepted, so
-    // that a rolling restart can add one.
-    ArchiveSettings archive = settings.archive();
-    points.put("archive", archive.isEnabled() ? archive.location() : WITHOUT);
     if (!settings.store().store().isShared()) {
       points.replaceAll((point, value) -> WITHOUT);
     }

@@ -34,13 +34,9 @@ class ClusterAgreementTest {
   }
 
   @Test
-  void replicasShareOneArchiveButMayAddItOneByOne() {
-    Config first = replica("s3://logs/a");
-    assertThat(joins(first, replica("s3://logs/a/"))).isTrue();
-    assertThat(joins(first, replica(""))).isTrue();
-    assertThat(joins(replica(""), first)).isTrue();
-    assertThat(joins(first, replica("s3://logs/b"))).isFalse();
-    assertThat(told).containsExactly("archive is s3://logs/a here and s3://logs/b");
+  void replicasMayReachTheirArchiveUnderDifferentNames() {
+    assertThat(joins(replica("/mnt/a"), replica("/mnt/b"))).isTrue();
+    assertThat(joins(replica("/mnt/a"), replica(""))).isTrue();
   }
 
   private Config replica(String archive) {

@@ -22,6 +22,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -31,7 +32,8 @@ import java.util.stream.Stream;
  *
  * <p>An unmounted file system looks like a missing or empty directory. The root is therefore never
  * created, and it gets a marker file on first use. Once a node has seen the marker, which it
- * records in its data directory, the store is unavailable without it.
+ * records in its data directory, the store is unavailable without it. The exception is the very
+ * directory that had the marker, by device and inode: that one is mounted and has been emptied.
  */
 final class DirectoryStore implements ObjectStore {
   static final String MARKER = ".herald-archive";
@@ -48,12 +50,12 @@ final class DirectoryStore implements ObjectStore {
   private final Path root;
   private final Path seen;
   private final Object directories = new Object(); // held to create or remove one
-  private volatile boolean hasSeenMarker;
+  private String recorded; // the content of that file; null until it has been read
 
   /**
    * Creates the store without accessing the directory.
    *
-   * @param seen the local file that names the root once its marker has been seen
+   * @param seen the local file that has the root's path and identity once its marker has been seen
    */
   DirectoryStore(Path root, Path seen) {
     this.root = root;
@@ -126,7 +128,7 @@ final class DirectoryStore implements ObjectStore {
       }
       return range.array();
     } catch (NoSuchFileException e) {
-      requireMarker();
+      isInitialized(); // fails if the file may only be out of reach
       throw ObjectStore.missing();
     }
   }
@@ -225,25 +227,38 @@ final class DirectoryStore implements ObjectStore {
     if (!Files.isDirectory(root)) {
       throw new IOException("the directory does not exist; mount or create it");
     }
+    Object identity = identity();
     boolean hasMarker = Files.exists(root.resolve(MARKER));
-    if (hasMarker && !hasSeenMarker) {
-      recordMarker();
-    } else if (!hasMarker && (hasSeenMarker || isRecorded())) {
+    if (!Objects.equals(identity, identity())) {
+      throw new IOException("the directory is being mounted or unmounted");
+    }
+    String current = root + "\n" + identity;
+    boolean isSame = current.equals(recorded());
+    if (hasMarker && !isSame) {
+      record(current);
+    } else if (!hasMarker
+        && (!isSame || identity == null)
+        && (recorded() + "\n").startsWith(root + "\n")) {
       throw notMounted();
     }
     return hasMarker;
   }
 
-  private synchronized void recordMarker() throws IOException {
-    if (!isRecorded()) {
-      PrivateDirectory.replace(seen, root.toString().getBytes(StandardCharsets.UTF_8));
-      PrivateDirectory.sync(seen.getParent());
-    }
-    hasSeenMarker = true;
+  private Object identity() throws IOException {
+    return Files.readAttributes(root, BasicFileAttributes.class).fileKey();
   }
 
-  private boolean isRecorded() throws IOException {
-    return Files.exists(seen) && Files.readString(seen).equals(root.toString());
+  private synchronized void record(String current) throws IOException {
+    PrivateDirectory.replace(seen, current.getBytes(StandardCharsets.UTF_8));
+    PrivateDirectory.sync(seen.getParent());
+    recorded = current;
+  }
+
+  private synchronized String recorded() throws IOException {
+    if (recorded == null) {
+      recorded = Files.exists(seen) ? Files.readString(seen) : "";
+    }
+    return recorded;
   }
 
   private IOException notMounted() {

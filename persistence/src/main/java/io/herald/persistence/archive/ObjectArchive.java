@@ -1,5 +1,7 @@
 package io.herald.persistence.archive;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import akka.Done;
 import akka.NotUsed;
 import akka.actor.ClassicActorSystemProvider;
@@ -20,18 +22,20 @@ import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Archives the segments of the {@link EmbeddedStore} in an {@link ObjectStore}, each as one {@link
@@ -39,10 +43,11 @@ import org.slf4j.LoggerFactory;
  * kind does not delay the others.
  */
 public final class ObjectArchive implements SegmentArchive {
-  private static final Logger LOG = LoggerFactory.getLogger(ObjectArchive.class);
-
   /** How long an operation may make no progress. */
   private static final String TIMEOUT = "herald.archive.timeout";
+
+  /** A request without progress for this long counts as hanging, well before it times out. */
+  private static final Duration STALL = Duration.ofSeconds(5);
 
   private static final int PAGE_OBJECTS = 1000;
 
@@ -53,12 +58,15 @@ public final class ObjectArchive implements SegmentArchive {
   private final ObjectStore store;
   private final Workers uploads;
   private final Workers reads;
+  private final Workers checks;
   private final Workers requests;
+  private final ArchiveProbe probe;
   private final RangeReader.Shared shared;
 
   private enum Operation {
     UPLOAD("upload"),
     READ("read"),
+    COPY("copy"),
     DELETE("delete"),
     LIST("list");
 
@@ -80,7 +88,12 @@ public final class ObjectArchive implements SegmentArchive {
     this.store = store;
     this.uploads = new Workers("herald-archive-upload", 4, timeout);
     this.reads = new Workers("herald-archive-read", 8, timeout);
+    this.checks = new Workers("herald-archive-check", 4, timeout);
     this.requests = new Workers("herald-archive", 4, timeout);
+    String node = StoreId.ofNode(EmbeddedStore.of(system).dataDirectory().path());
+    this.probe =
+        new ArchiveProbe(
+            store, requests, location, UUID.nameUUIDFromBytes(node.getBytes(UTF_8)).toString());
     this.shared =
         new RangeReader.Shared(
             store,
@@ -108,9 +121,8 @@ public final class ObjectArchive implements SegmentArchive {
         settings.directory().isPresent()
             ? new DirectoryStore(settings.directory().orElseThrow(), seen)
             : s3(settings, timeout);
-    var archive = new ObjectArchive(system, settings.location(), store, timeout, HeapBudget.READS);
-    archive.checkAccess();
-    return Optional.of(archive);
+    return Optional.of(
+        new ObjectArchive(system, settings.location(), store, timeout, HeapBudget.READS));
   }
 
   private static ObjectStore s3(ArchiveSettings settings, Duration timeout) {
@@ -124,20 +136,29 @@ public final class ObjectArchive implements SegmentArchive {
     }
   }
 
-  /** Reports a wrong setting at startup, rather than when the first segment is sealed. */
-  private void checkAccess() {
-    var unused =
-        requests
-            .submit(() -> store.list("access-check/", Optional.empty(), 1))
-            .exceptionally(
-                failure -> {
-                  LOG.warn(
-                      "The archive {} is unavailable: {}. Segments stay on the local disk until it"
-                          + " is available",
-                      location,
-                      FileErrors.describe(unwrap(failure)));
-                  return null;
-                });
+  @Override
+  public String location() {
+    return location;
+  }
+
+  @Override
+  public CompletionStage<Access> probe() {
+    return probe.run();
+  }
+
+  @Override
+  public CompletionStage<Done> verifyProof(String proof) {
+    return run(requests, Operation.READ, proof.split(" ", -1)[0], () -> probe.verify(proof));
+  }
+
+  @Override
+  public Optional<ArchiveException> stall() {
+    return Stream.of(reads, checks, requests)
+        .map(Workers::silence)
+        .max(Comparator.naturalOrder())
+        .filter(silence -> silence.compareTo(STALL) >= 0)
+        .map(silence -> "%s has not responded for %d s".formatted(location, silence.toSeconds()))
+        .map(message -> new ArchiveException(Kind.UNAVAILABLE, message));
   }
 
   static boolean isKey(String key) {
@@ -154,15 +175,19 @@ public final class ObjectArchive implements SegmentArchive {
   public CompletionStage<Uploaded> upload(String persistenceId, Segment segment, String key) {
     checkKey(key);
     CompletableFuture<Uploaded> uploaded =
-        LogBundle.of(system, persistenceId)
-            .exceptionallyCompose(failure -> CompletableFuture.failedFuture(local(failure)))
+        bundle(persistenceId)
             .thenCompose(bundle -> uploads.submit(() -> upload(bundle, segment, key)));
     return reported(Operation.UPLOAD, key, uploaded);
   }
 
+  private CompletableFuture<LogBundle> bundle(String persistenceId) {
+    return LogBundle.of(system, persistenceId)
+        .exceptionallyCompose(failure -> CompletableFuture.failedFuture(local(failure)));
+  }
+
   private Uploaded upload(LogBundle bundle, Segment segment, String key) throws IOException {
     try (bundle) {
-      Digest digest = verify(bundle, segment);
+      Digest digest = load(bundle, segment);
       store.put(key, bundle::stream, digest);
       shared.indexes().forget(key);
       return new Uploaded(digest.bytes());
@@ -170,7 +195,7 @@ public final class ObjectArchive implements SegmentArchive {
   }
 
   /** Reads the local segment and checks that it has every message that the manifest lists. */
-  private static Digest verify(LogBundle bundle, Segment segment) throws ArchiveException {
+  private static Digest load(LogBundle bundle, Segment segment) throws ArchiveException {
     var found = new AtomicLong();
     try {
       bundle.load(
@@ -194,6 +219,66 @@ public final class ObjectArchive implements SegmentArchive {
     Throwable cause = unwrap(failure);
     return new ArchiveException(
         Kind.LOCAL, "the local segment is unusable: " + FileErrors.describe(cause), cause);
+  }
+
+  @Override
+  public CompletionStage<Done> verifyLocal(String persistenceId, Segment segment) {
+    return bundle(persistenceId)
+        .thenCompose(bundle -> uploads.submit(() -> verifyLocal(bundle, segment)));
+  }
+
+  private static Done verifyLocal(LogBundle bundle, Segment segment) throws IOException {
+    try (bundle) {
+      var unused = load(bundle, segment);
+      return Done.getInstance();
+    }
+  }
+
+  @Override
+  public CompletionStage<Done> verify(String key, long bytes, String persistenceId) {
+    checkKey(key);
+    return run(checks, Operation.READ, key, () -> verify(shared, key, bytes, persistenceId));
+  }
+
+  static Done verify(RangeReader.Shared shared, String key, long bytes, String persistenceId)
+      throws IOException {
+    shared.indexes().forget(key); // the cache proves nothing about the object
+    try (var ranges = new RangeReader(shared, key, bytes)) {
+      LogBundleReader.verify(ranges, persistenceId);
+      return Done.getInstance();
+    } catch (LogBundleReader.CorruptException e) {
+      throw new ArchiveException(Kind.CORRUPT, e.getMessage(), e);
+    } finally {
+      shared.indexes().forget(key);
+    }
+  }
+
+  @Override
+  public CompletionStage<Done> verifySize(String key, long bytes) {
+    checkKey(key);
+    return run(
+        requests,
+        Operation.READ,
+        key,
+        () -> {
+          store.get(key, bytes, 0, 1);
+          return Done.getInstance();
+        });
+  }
+
+  @Override
+  public CompletionStage<Done> copy(String key, long bytes, String newKey) {
+    checkKey(key);
+    checkKey(newKey);
+    ObjectStore.Content content = () -> new Download(store, key, bytes);
+    return run(
+        uploads,
+        Operation.COPY,
+        key,
+        () -> {
+          store.put(newKey, content, Digest.of(content));
+          return Done.getInstance();
+        });
   }
 
   @Override
@@ -294,8 +379,50 @@ public final class ObjectArchive implements SegmentArchive {
   }
 
   private void close() {
-    Stream.of(uploads, reads, requests, shared.ahead()).forEach(Workers::close);
+    Stream.of(uploads, reads, checks, requests, shared.ahead()).forEach(Workers::close);
     store.close();
     shared.indexes().clear();
+  }
+
+  /** The bytes of an object, one range at a time. */
+  private static final class Download extends InputStream {
+    private static final int RANGE_BYTES = 1000 << 10;
+
+    private final ObjectStore store;
+    private final String key;
+    private final long bytes;
+    private ByteBuffer range = ByteBuffer.allocate(0);
+    private long position; // of the next range
+
+    Download(ObjectStore store, String key, long bytes) {
+      this.store = store;
+      this.key = key;
+      this.bytes = bytes;
+    }
+
+    private boolean advance() throws IOException {
+      if (!range.hasRemaining() && position < bytes) {
+        range =
+            ByteBuffer.wrap(
+                store.get(key, bytes, position, (int) Math.min(RANGE_BYTES, bytes - position)));
+        position += range.remaining();
+      }
+      return range.hasRemaining();
+    }
+
+    @Override
+    public int read() throws IOException {
+      return advance() ? Byte.toUnsignedInt(range.get()) : -1;
+    }
+
+    @Override
+    public int read(byte[] target, int offset, int length) throws IOException {
+      if (!advance()) {
+        return -1;
+      }
+      int count = Math.min(length, range.remaining());
+      range.get(target, offset, count);
+      return count;
+    }
   }
 }

@@ -4,6 +4,7 @@ import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.AccessDeniedException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
@@ -48,6 +49,20 @@ interface ObjectStore {
     if (actual != expected) {
       throw new ArchiveException(
           Kind.CORRUPT, "the object has %d bytes instead of %d".formatted(actual, expected));
+    }
+  }
+
+  /** Whether a request failed for lack of a permission. */
+  static boolean isDenied(Throwable failure) {
+    return failure instanceof DeniedException || failure instanceof AccessDeniedException;
+  }
+
+  /** The server rejected the credentials, or they lack a permission. */
+  final class DeniedException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    DeniedException(String message, Throwable cause) {
+      super(message, cause);
     }
   }
 

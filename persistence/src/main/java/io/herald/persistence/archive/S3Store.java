@@ -40,6 +40,7 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  * does not load it.
  */
 final class S3Store implements ObjectStore {
+  private static final int FORBIDDEN = 403;
   private static final int RANGE_NOT_SATISFIABLE = 416;
 
   private final Bucket bucket;
@@ -190,8 +191,12 @@ final class S3Store implements ObjectStore {
             .map(this::listed)
             .filter(object -> ObjectArchive.isKey(object.key()))
             .toList();
-    return new Page(
-        objects, Optional.ofNullable(page.nextContinuationToken()).filter(next -> !next.isEmpty()));
+    Optional<String> next =
+        Optional.ofNullable(page.nextContinuationToken()).filter(text -> !text.isEmpty());
+    if (next.isEmpty() ? Boolean.TRUE.equals(page.isTruncated()) : next.equals(token)) {
+      throw new IOException("the listing is incomplete, and the server does not continue it");
+    }
+    return new Page(objects, next);
   }
 
   private Listed listed(S3Object object) {
@@ -222,7 +227,10 @@ final class S3Store implements ObjectStore {
             .map(AwsErrorDetails::errorMessage)
             .map(message -> code + ": " + message)
             .orElse("check the bucket, the region, the credentials and their permissions");
-    return new IOException("HTTP %d, %s".formatted(error.statusCode(), reason), error);
+    String message = "HTTP %d, %s".formatted(error.statusCode(), reason);
+    return error.statusCode() == FORBIDDEN
+        ? new DeniedException(message, error)
+        : new IOException(message, error);
   }
 
   /** The SDK wraps both network errors and failures to read the content. */

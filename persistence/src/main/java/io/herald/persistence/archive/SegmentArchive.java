@@ -5,6 +5,8 @@ import akka.NotUsed;
 import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
 import io.herald.persistence.partition.Segment;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -24,6 +26,69 @@ public interface SegmentArchive {
 
   /** An object in a listing. */
   record Listed(String key, long bytes) {}
+
+  /** A permission that Herald needs, named as in an S3 policy. */
+  enum Permission {
+    PUT("s3:PutObject"),
+    GET("s3:GetObject"),
+    LIST("s3:ListBucket"),
+    DELETE("s3:DeleteObject");
+
+    final String action;
+
+    Permission(String action) {
+      this.action = action;
+    }
+  }
+
+  /**
+   * The result of a {@link #probe}.
+   *
+   * @param archiveId a random number that is stored in the archive; 0 if it cannot be read
+   * @param proof names an object that this process has written and has just read, for {@link
+   *     #verifyProof} on other nodes; empty if there is none
+   * @param failed the kinds of request that failed
+   * @param problem what failed and why, including any missing permissions; empty if nothing did
+   */
+  record Access(int archiveId, String proof, Set<Permission> failed, String problem) {
+    public boolean canRead() {
+      return archiveId != 0 && !failed.contains(Permission.GET);
+    }
+
+    /** Uploading requires reading, because an object that cannot be read is of no use. */
+    public boolean canUpload() {
+      return canRead() && !failed.contains(Permission.PUT);
+    }
+  }
+
+  /** The value of {@code --archive}, for messages. */
+  String location();
+
+  /** Tries each kind of request, and gives an archive without an ID a new one. Never fails. */
+  CompletionStage<Access> probe();
+
+  /**
+   * Verifies that another node uses this archive. Fails with {@code MISSING} if it does not, and
+   * with {@code CORRUPT} if the node has restarted since.
+   *
+   * @param proof the node's {@link Access#proof}
+   */
+  CompletionStage<Done> verifyProof(String proof);
+
+  /** Describes the hang if a request has been waiting for a response for several seconds. */
+  Optional<ArchiveException> stall();
+
+  /** Downloads an object and verifies that all events of the log can be read from it. */
+  CompletionStage<Done> verify(String key, long bytes, String persistenceId);
+
+  /** Verifies that an object exists and has this size, with one small request. */
+  CompletionStage<Done> verifySize(String key, long bytes);
+
+  /** Verifies that the local replica of a segment could be uploaded; fails with {@code LOCAL}. */
+  CompletionStage<Done> verifyLocal(String persistenceId, Segment segment);
+
+  /** Copies an object of this size to a new key. */
+  CompletionStage<Done> copy(String key, long bytes, String newKey);
 
   /**
    * Uploads the local replica of a sealed segment. When this completes, the object is durable and

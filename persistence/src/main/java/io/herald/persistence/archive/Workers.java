@@ -7,9 +7,11 @@ import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.protocol.text.GoDuration;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -34,6 +36,7 @@ final class Workers {
 
   private final ThreadPoolExecutor pool;
   private final Duration timeout;
+  private final Set<Call<?>> running = ConcurrentHashMap.newKeySet();
   private volatile long progressNanos = System.nanoTime();
   private volatile boolean isClosed;
 
@@ -65,6 +68,13 @@ final class Workers {
     var unused = call.result.whenComplete((value, failure) -> call.finish());
     pool.execute(call);
     return call.result;
+  }
+
+  /** The longest time for which a running call has made no progress. */
+  Duration silence() {
+    long now = System.nanoTime();
+    return Duration.ofNanos(
+        running.stream().mapToLong(call -> now - call.ownProgressNanos).max().orElse(0));
   }
 
   /** Waits for another call, and counts its completion as progress. */
@@ -129,6 +139,7 @@ final class Workers {
         checkIsWanted();
         ownProgressNanos = System.nanoTime();
         isStarted = true;
+        running.add(this);
         T value = work.run();
         progressNanos = System.nanoTime();
         CURRENT.remove();
@@ -136,6 +147,8 @@ final class Workers {
       } catch (Throwable failure) {
         CURRENT.remove();
         result.completeExceptionally(failure);
+      } finally {
+        running.remove(this);
       }
     }
 
@@ -167,6 +180,7 @@ final class Workers {
     }
 
     void finish() {
+      running.remove(this); // its thread may stay blocked forever
       Future<?> scheduled = check;
       if (scheduled != null) {
         scheduled.cancel(false);

@@ -26,7 +26,7 @@ public final class LogBundleReader {
   /** A bundle of a 1 GiB segment has 17 parts. */
   private static final int PARTS_MAX = 1 << 16;
 
-  private final LogRecord.Converter converter;
+  private final LogRecord.Converter converter; // null if the records are only verified
   private final Bytes source;
   private final String persistenceId;
   private final long fromSequenceNr;
@@ -57,10 +57,43 @@ public final class LogBundleReader {
   /** Creates a reader without reading anything. */
   public LogBundleReader(
       ClassicActorSystemProvider system, Bytes source, String persistenceId, long fromSequenceNr) {
-    this.converter = new LogRecord.Converter((ExtendedActorSystem) system.classicSystem());
+    this(
+        new LogRecord.Converter((ExtendedActorSystem) system.classicSystem()),
+        source,
+        persistenceId,
+        fromSequenceNr);
+  }
+
+  private LogBundleReader(
+      LogRecord.Converter converter, Bytes source, String persistenceId, long fromSequenceNr) {
+    this.converter = converter;
     this.source = source;
     this.persistenceId = persistenceId;
     this.fromSequenceNr = fromSequenceNr;
+  }
+
+  /**
+   * Reads a whole bundle and verifies the checksums of its records, which also cover the log's ID.
+   *
+   * @throws CorruptException if an event cannot be read
+   */
+  public static void verify(Bytes source, String persistenceId) throws IOException {
+    var reader = new LogBundleReader((LogRecord.Converter) null, source, persistenceId, 1);
+    reader.table = reader.readTable();
+    try {
+      while (reader.table.hasRemaining()) {
+        reader.openNextPart();
+        while (reader.records != null && reader.records.next() != null) {
+          reader.records.body();
+        }
+      }
+    } catch (DamagedException e) {
+      throw corruptRecord(e);
+    }
+  }
+
+  private static CorruptException corruptRecord(DamagedException cause) {
+    return new CorruptException("the object is damaged or belongs to another segment", cause);
   }
 
   /** The next events; empty only at the end of the bundle. */
@@ -144,7 +177,7 @@ public final class LogBundleReader {
         }
       }
     } catch (DamagedException e) {
-      throw new CorruptException("the object is damaged or belongs to another segment", e);
+      throw corruptRecord(e);
     }
   }
 

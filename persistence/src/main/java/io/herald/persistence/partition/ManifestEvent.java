@@ -66,6 +66,14 @@ public sealed interface ManifestEvent {
   /** The local copy of an archived segment was deleted; see {@link SegmentArchived}. */
   record SegmentEvicted(long segment, long baseOffset) implements ManifestEvent {}
 
+  /**
+   * The object of an archived segment is missing or corrupt, and its local copy is intact, so it
+   * needs another upload. Has no effect if the segment has been evicted or uploaded again.
+   *
+   * @param attempt identifies the object; see {@link ArchivedCopy}
+   */
+  record SegmentUnarchived(long segment, long baseOffset, long attempt) implements ManifestEvent {}
+
   /** The data of a segment was deleted. */
   record SegmentDeleted(long segment) implements ManifestEvent {}
 

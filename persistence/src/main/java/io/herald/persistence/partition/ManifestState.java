@@ -187,6 +187,12 @@ public record ManifestState(
     if (event instanceof ManifestEvent.SegmentEvicted evicted) {
       return withCopy(evicted.segment(), evicted.baseOffset(), ArchivedCopy::evicted);
     }
+    if (event instanceof ManifestEvent.SegmentUnarchived lost) {
+      return withCopy(
+          lost.segment(),
+          lost.baseOffset(),
+          old -> old.isEvicted() || old.attempt() != lost.attempt() ? old : ArchivedCopy.NONE);
+    }
     if (event instanceof CarryOverStarted started) {
       return carryOverStarted(started.segment());
     }

@@ -31,6 +31,7 @@ import io.herald.persistence.replicated.raft.SlowDiskDetector;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
+import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
 import java.io.IOException;
@@ -62,7 +63,7 @@ import org.slf4j.LoggerFactory;
  * sharded across a few Raft groups, each with its own leader. Only the leader changes a group's
  * data ({@link RaftLeadership}). {@link Placement} determines the members.
  */
-public final class Replicas implements Replication, RaftGroups, AutoCloseable {
+public final class Replicas implements Replication, RaftGroups, PeerArchives, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
 
   private static final long SYNC_MILLIS = 5000;
@@ -111,6 +112,8 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   private final ScheduledExecutorService comparing = thread("herald-replica-compare");
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
   private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
+  private final ArchiveProofs archiveProofs = new ArchiveProofs();
+  private volatile String archiveProof = "";
   private volatile DiskIdentity identity;
   private volatile String obstacle = "Waiting for the other nodes";
   private int joins; // sync thread only, like the next two
@@ -229,7 +232,7 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
                 .filter(LocalReplica::isQuarantined)
                 .map(LocalReplica::number)
                 .collect(Collectors.toSet()))
-        .with(leadership.localLeaders(), contacts.count(), contacts.unstable());
+        .with(leadership.localLeaders(), contacts.count(), contacts.unstable(), archiveProof);
   }
 
   private void createGroups(Cluster cluster) {
@@ -371,7 +374,10 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   }
 
   private Map<Endpoint, NodeStatus> peers(Map<Endpoint, NodeStatus> answers) {
-    return Admission.peers(settings.cluster(), identity.cluster().orElseThrow(), answers);
+    var peers = Admission.peers(settings.cluster(), identity.cluster().orElseThrow(), answers);
+    long now = System.nanoTime();
+    peers.forEach((node, status) -> archiveProofs.received(node, status.archiveProof(), now));
+    return peers;
   }
 
   private void logObstacle() {
@@ -572,6 +578,28 @@ public final class Replicas implements Replication, RaftGroups, AutoCloseable {
   @Override
   public PeerDisks peerDisks() {
     return disk;
+  }
+
+  @Override
+  public PeerArchives peerArchives() {
+    return this;
+  }
+
+  @Override
+  public Map<Endpoint, String> exchange(String ownProof) {
+    archiveProof = ownProof;
+    List<Endpoint> others =
+        groups.stream()
+            .flatMap(group -> group.nodes().stream())
+            .distinct()
+            .filter(node -> !node.equals(settings.self()))
+            .toList();
+    return archiveProofs.of(others, System.nanoTime());
+  }
+
+  @Override
+  public Collection<Endpoint> replicasOf(String persistenceId) {
+    return group(persistenceId).nodes();
   }
 
   void diskHasFailed(Throwable failure) {

@@ -41,7 +41,12 @@ class LargeManifestTest {
                   new ManifestEvent.SegmentArchived(
                       number,
                       base,
-                      new ArchivedCopy(Long.MIN_VALUE, Long.MAX_VALUE - number, 7 << 20, true)));
+                      new ArchivedCopy(
+                          Long.MIN_VALUE,
+                          Long.MAX_VALUE - number,
+                          7 << 20,
+                          true,
+                          ArchivedCopy.ARCHIVE_ID_MAX)));
     }
   }
 

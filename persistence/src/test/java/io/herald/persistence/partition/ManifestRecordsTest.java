@@ -44,8 +44,9 @@ class ManifestRecordsTest extends GoldenFilesTest {
             "SegmentSealed", new SegmentSealed(BASE + 2500, 300_000, 1_800_000_000_000L, INDEX)),
         Map.entry(
             "SegmentArchived",
-            new ManifestEvent.SegmentArchived(3, BASE, new ArchivedCopy(5, 9, 40_000, false))),
+            new ManifestEvent.SegmentArchived(3, BASE, new ArchivedCopy(5, 9, 40_000, false, 0))),
         Map.entry("SegmentEvicted", new ManifestEvent.SegmentEvicted(3, BASE)),
+        Map.entry("SegmentUnarchived", new ManifestEvent.SegmentUnarchived(3, BASE, 9)),
         Map.entry("SegmentDeleted", new SegmentDeleted(3)),
         Map.entry(
             "SegmentsCarriedOver",

@@ -109,7 +109,8 @@ public record DiskIdentity(
         quarantined,
         Map.of(),
         0,
-        Set.of());
+        Set.of(),
+        "");
   }
 
   /**

@@ -19,6 +19,7 @@ import java.util.Set;
  * @param leaders the leaders that its replicas know of, by group
  * @param contacts the number of nodes that it reaches on both ports
  * @param unstable the nodes to which its connections keep breaking
+ * @param archiveProof shows which archive it can read; empty if it has none or cannot read it
  */
 public record NodeStatus(
     String name,
@@ -31,13 +32,16 @@ public record NodeStatus(
     Set<Integer> quarantined,
     Map<Integer, KnownLeader> leaders,
     int contacts,
-    Set<Endpoint> unstable) {
-  /** Accepts the status of a node that does not report unstable links. */
+    Set<Endpoint> unstable,
+    String archiveProof) {
+  /** Accepts the status of a node that does not report unstable links or its archive. */
   public NodeStatus {
     unstable = unstable == null ? Set.of() : unstable;
+    archiveProof = archiveProof == null ? "" : archiveProof;
   }
 
-  public NodeStatus with(Map<Integer, KnownLeader> known, int count, Set<Endpoint> breaking) {
+  public NodeStatus with(
+      Map<Integer, KnownLeader> known, int count, Set<Endpoint> breaking, String proof) {
     return new NodeStatus(
         name,
         self,
@@ -49,7 +53,8 @@ public record NodeStatus(
         quarantined,
         known,
         count,
-        breaking);
+        breaking,
+        proof);
   }
 
   /** The statuses of the replicas of one group. */

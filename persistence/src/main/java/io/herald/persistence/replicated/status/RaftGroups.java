@@ -10,6 +10,8 @@ public interface RaftGroups {
 
   PeerDisks peerDisks();
 
+  PeerArchives peerArchives();
+
   /** The cluster's unique ID; empty until this node has bootstrapped or discovered its cluster. */
   Optional<String> clusterId();
 

@@ -76,7 +76,8 @@ class AdmissionTest {
                 Set.of(),
                 Map.of(),
                 0,
-                Set.of()));
+                Set.of(),
+                ""));
 
     assertThat(Admission.next(self, Optional.of(own), List.of(theirs), true)).isEqualTo(Step.LEAVE);
     assertThat(Admission.peers("herald", cluster, answers)).isEmpty();
@@ -139,7 +140,8 @@ class AdmissionTest {
         quarantined,
         Map.of(),
         0,
-        Set.of());
+        Set.of(),
+        "");
   }
 
   private static RaftMember member(int number) {

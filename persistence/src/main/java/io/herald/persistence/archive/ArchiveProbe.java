@@ -1,0 +1,164 @@
+package io.herald.persistence.archive;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import akka.Done;
+import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.ObjectStore.Content;
+import io.herald.persistence.archive.ObjectStore.Digest;
+import io.herald.persistence.archive.SegmentArchive.Access;
+import io.herald.persistence.archive.SegmentArchive.Permission;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.persistence.journal.FileErrors;
+import io.herald.persistence.partition.ArchivedCopy;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
+
+/**
+ * Tries each kind of request that Herald needs, and identifies the archive. Thread-safe.
+ *
+ * <pre>
+ * archive-id     a random number, written by the first node that finds none
+ * probes/NODE    a random number for each run of a node
+ * </pre>
+ *
+ * <p>A copy of an archive has the same ID, so that an archive can be moved. Nodes therefore prove
+ * that they share one by reading each other's probe objects.
+ */
+final class ArchiveProbe {
+  private static final String ID_KEY = "archive-id";
+  private static final String PROBES = "probes/";
+  private static final HexFormat HEX = HexFormat.of();
+
+  /** Eight hexadecimal digits and a line feed. */
+  private static final int NUMBER_BYTES = 9;
+
+  private final ObjectStore store;
+  private final Workers workers;
+  private final String location;
+  private final String key;
+  private final int nonce = ThreadLocalRandom.current().nextInt(1, Integer.MAX_VALUE);
+
+  /** Creates a probe; {@code node} is a valid name in a key, and the same in every run. */
+  ArchiveProbe(ObjectStore store, Workers workers, String location, String node) {
+    this.store = store;
+    this.workers = workers;
+    this.location = location;
+    this.key = PROBES + node;
+  }
+
+  CompletableFuture<Access> run() {
+    Map<Permission, Throwable> failures = new ConcurrentSkipListMap<>();
+    var listed = attempt(Permission.LIST, failures, this::list);
+    var deleted = attempt(Permission.DELETE, failures, this::delete);
+    var written = attempt(Permission.PUT, failures, () -> write(key, nonce));
+    var own = written.thenCompose(any -> attempt(Permission.GET, failures, () -> read(key)));
+    var id =
+        written.thenCompose(put -> attempt(Permission.GET, failures, () -> identify(put != 0)));
+    return CompletableFuture.allOf(listed, deleted, own, id)
+        .thenApply(
+            all -> {
+              if (written.join() != 0 && own.join() == 0) {
+                failures.putIfAbsent(
+                    Permission.GET,
+                    new IOException("an object that was just written cannot be read"));
+              }
+              String proof = own.join() == nonce ? key + " " + nonce : "";
+              return new Access(
+                  id.join(), proof, Set.copyOf(failures.keySet()), describe(failures));
+            });
+  }
+
+  /** Completes with 0 after a failure. */
+  private CompletableFuture<Integer> attempt(
+      Permission permission, Map<Permission, Throwable> failures, Blocking<Integer> request) {
+    return workers
+        .submit(request)
+        .exceptionally(
+            failure -> {
+              failures.putIfAbsent(permission, failure);
+              return 0;
+            });
+  }
+
+  private int list() throws IOException {
+    return store.list(PROBES, Optional.empty(), 1).objects().size();
+  }
+
+  /** The permission is checked even if the object does not exist. */
+  private int delete() throws IOException {
+    store.delete(PROBES + "none");
+    return 0;
+  }
+
+  /** Reads the ID again after writing it, because another node may have done the same. */
+  private int identify(boolean canWrite) throws IOException {
+    int id = read(ID_KEY);
+    if (id != 0 || !canWrite) {
+      return id;
+    }
+    write(ID_KEY, ThreadLocalRandom.current().nextInt(1, ArchivedCopy.ARCHIVE_ID_MAX + 1));
+    return read(ID_KEY);
+  }
+
+  private int write(String name, int number) throws IOException {
+    byte[] bytes = (HEX.toHexDigits(number) + "\n").getBytes(US_ASCII);
+    Content content = () -> new ByteArrayInputStream(bytes);
+    store.put(name, content, Digest.of(content));
+    return number;
+  }
+
+  /** Returns 0 if the object is missing or corrupt. */
+  private int read(String name) throws IOException {
+    try {
+      String text = new String(store.get(name, NUMBER_BYTES, 0, NUMBER_BYTES), US_ASCII);
+      return text.matches("[0-9a-f]{8}\n") ? HexFormat.fromHexDigits(text.strip()) : 0;
+    } catch (ArchiveException e) {
+      if (e.kind() == Kind.UNAVAILABLE) {
+        throw e;
+      }
+      return 0;
+    }
+  }
+
+  /** See {@link SegmentArchive#verifyProof}; blocks. */
+  Done verify(String proof) throws IOException {
+    String[] parts = proof.split(" ", -1);
+    int found = ObjectArchive.isKey(parts[0]) ? read(parts[0]) : 0;
+    if (found == 0) {
+      throw ObjectStore.missing();
+    } else if (!proof.equals(parts[0] + " " + found)) {
+      throw new ArchiveException(Kind.CORRUPT, "the object is from another run of the node");
+    }
+    return Done.getInstance();
+  }
+
+  private String describe(Map<Permission, Throwable> failures) {
+    if (failures.isEmpty()) {
+      return "";
+    }
+    List<Permission> denied =
+        failures.keySet().stream()
+            .filter(each -> ObjectStore.isDenied(failures.get(each)))
+            .toList();
+    List<Permission> named = denied.isEmpty() ? List.copyOf(failures.keySet()) : denied;
+    String verbs = named.stream().map(Permission::name).collect(Collectors.joining(", "));
+    Throwable first = failures.get(named.get(0));
+    String reason = FileErrors.describe(first);
+    if (denied.isEmpty()) {
+      return "%s requests to the archive %s fail: %s".formatted(verbs, location, reason);
+    }
+    String actions = denied.stream().map(each -> each.action).collect(Collectors.joining(", "));
+    String advice = first instanceof ObjectStore.DeniedException ? "; grant " + actions : "";
+    return "the archive %s denies %s requests (%s)%s".formatted(location, verbs, reason, advice);
+  }
+}
