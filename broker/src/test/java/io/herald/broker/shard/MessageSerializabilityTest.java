@@ -85,6 +85,7 @@ class MessageSerializabilityTest {
           "TopicPartition$HandOff",
           "TopicPartition$OfferSegments",
           "TopicPartition$EvictArchived",
+          "TopicPartition$PausedInCursor",
           "TopicPartition$Read");
 
   @Test
