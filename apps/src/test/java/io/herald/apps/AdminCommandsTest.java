@@ -22,6 +22,11 @@ import java.io.InputStream;
 import java.io.PrintStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -271,7 +276,7 @@ class AdminCommandsTest {
     assertThat(tried.path("skipped").asInt()).isEqualTo(2);
     long end = tried.at("/partitions/0/end").asLong();
     assertThat(json("channel", "describe", "past", "c").path("depth").asInt()).isEqualTo(2);
-    assertThat(lines("channel", "seek", "past", "c", "--to=end"))
+    assertThat(lines("channel", "seek", "past", "c", "--to=end", "--yes"))
         .hasSize(3)
         .startsWith("0 replayed, 2 skipped, 0 in flight dropped");
     String offset = "offset:" + (end - 2);
@@ -284,6 +289,32 @@ class AdminCommandsTest {
     assertThat(lines("channel", "create", "past", "new", "--from=beginning").get(2))
         .startsWith("0          " + (end - 2) + "  20");
     assertThat(json("channel", "describe", "past", "new").path("depth").asInt()).isEqualTo(2);
+  }
+
+  @Test
+  void discardingUnfinishedMessagesNeedsAConfirmationThatSaysHowMany() throws Exception {
+    lines("topic", "create", "risky");
+    lines("topic", "config", "risky", "when-limited=overflow");
+    lines("publish", "risky", "normal");
+    URI low = URI.create("http://" + node.http() + "/pub?topic=risky&priority=low");
+    HttpRequest publish = HttpRequest.newBuilder(low).POST(BodyPublishers.ofString("low")).build();
+    assertThat(HttpClient.newHttpClient().send(publish, BodyHandlers.ofString()).body())
+        .isEqualTo("OK");
+    expectUnconfirmed("channel", "create", "risky", "c", "--from=end");
+    lines("channel", "create", "risky", "c");
+    expectUnconfirmed("channel", "seek", "risky", "c", "--to=end", "--partition=0");
+    expectUnconfirmed("channel", "empty", "risky", "c");
+    expectUnconfirmed("topic", "delete", "risky");
+    assertThat(lines("channel", "seek", "risky", "c", "--to=end", "--partition=0", "--yes").get(0))
+        .startsWith("0 replayed, 2 skipped");
+    assertThat(lines("channel", "seek", "risky", "c", "--to=beginning", "--partition=0").get(0))
+        .startsWith("2 replayed, 0 skipped");
+  }
+
+  private void expectUnconfirmed(String... words) {
+    err.reset();
+    assertThat(herald(words)).isNotZero();
+    assertThat(err.toString(UTF_8)).contains("would discard 2 unfinished messages", "needs --yes");
   }
 
   @Test
@@ -544,7 +575,7 @@ class AdminCommandsTest {
   void aTimeBeforeTheOldestMessageMeansThatMessage() {
     lines("publish", "young", "one");
     lines("channel", "create", "young", "c", "--from=1h");
-    lines("channel", "seek", "young", "c", "--to=end");
+    lines("channel", "seek", "young", "c", "--to=end", "--yes");
     err.reset();
     assertThat(lines("channel", "seek", "young", "c", "--to=1h").get(0)).startsWith("1 replayed");
     assertThat(err.toString(UTF_8)).contains("starting at the oldest");

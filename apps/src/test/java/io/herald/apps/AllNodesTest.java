@@ -146,7 +146,8 @@ class AllNodesTest {
     }
     text("channel unpause bills billing --this-node");
     assertThat(json("channel describe bills billing").path("paused").asBoolean()).isTrue();
-    assertThat(text("channel seek bills billing --to=end")).startsWith("0 replayed, 2 skipped");
+    assertThat(text("channel seek bills billing --to=end --yes"))
+        .startsWith("0 replayed, 2 skipped");
     assertThat(text("channel create bills old --from=1h")).contains(http(0), http(1));
     text("topic config bills ttl=1h");
     assertThat(text("topic config bills")).contains("1h");

@@ -124,7 +124,7 @@ class CompressedSegmentsTest {
         .isPositive()
         .isEqualTo(published.stream().filter(line -> line.contains("startup")).count());
     node.post("/channel/create?topic=logs&channel=replay");
-    node.post("/channel/seek?topic=logs&channel=replay&to=id:" + late.id());
+    node.post("/channel/seek?topic=logs&channel=replay&confirm=true&to=id:" + late.id());
     try (NsqConnection consumer = node.consumer("logs", "replay", 1)) {
       assertThat(NodeUnderTest.next(consumer).id()).isEqualTo(late.id());
     }

@@ -396,7 +396,10 @@ class NsqadminApiTest {
         new Socket(InetAddress.getLoopbackAddress(), node.running().lookupTcp().port())) {
       register(nsqd, web.getAddress().getPort(), "again");
       String seek = "/do/channel/seek?topic=again&channel=ch&to=timestamp:";
-      HttpResponse<String> moved = send("POST", seek + System.currentTimeMillis(), "", "ann");
+      String now = seek + (System.currentTimeMillis() + 1);
+      assertThat(send("POST", now, "", "ann").body())
+          .contains("would discard 1 unfinished message;");
+      HttpResponse<String> moved = send("POST", now + "&confirm=true", "", "ann");
       assertThat(moved.body()).contains("\"replayed\":7").contains("\"problems\":[]");
     }
     assertThat(action()).isEqualTo("seek_channel again/ch");

@@ -148,13 +148,22 @@ public final class TopicReader {
 
   /**
    * Moves a channel to an offset in a partition, creating the channel if necessary. The channel
-   * then shows the reader's progress and protects unread messages from retention.
+   * then shows the reader's progress and protects unread messages from retention. Committing an
+   * offset ahead of the channel finishes all earlier messages, so no consumer may share the
+   * channel.
    */
   public void commitOffset(String channel, int partition, long offset) throws IOException {
     String query = "?topic=" + topic + "&channel=" + channel;
     var unused = ask("POST", "/channel/create" + query);
     unused =
-        ask("POST", "/channel/seek" + query + "&partition=" + partition + "&to=offset:" + offset);
+        ask(
+            "POST",
+            "/channel/seek"
+                + query
+                + "&confirm=true&partition="
+                + partition
+                + "&to=offset:"
+                + offset);
   }
 
   /** Iterates over messages, buffering about 1 MiB at a time. Not thread-safe. */

@@ -88,7 +88,7 @@ final class AuditTrail {
      */
     private boolean isPreview() {
       try {
-        return what.matches("POST /channel/(seek|setoffset|redrive)")
+        return what.matches("POST /channel/(create|seek|setoffset|redrive)")
             && QueryParameters.parse(query).isTrue("dry_run");
       } catch (HttpError malformed) {
         return false;

@@ -1,6 +1,7 @@
 package io.herald.console;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.config.Endpoint;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
@@ -149,7 +150,31 @@ record Changes(
    */
   private CompletionStage<Outcome> seek(
       List<Node> holders, ConsoleUser user, String path, String position) {
-    String query = user.rawQuery();
+    String raw = user.rawQuery();
+    QueryParameters query = QueryParameters.parse(raw);
+    if (holders.size() == 1
+        || query.find(position).isEmpty()
+        || query.discardPolicy() != DiscardPolicy.REFUSE) {
+      return seek(holders, user, path, position, raw);
+    }
+    // Otherwise, some nodes could move while others ask for a confirmation.
+    return seek(holders, user, path, position, without(raw, "dry_run") + "&dry_run=true")
+        .thenCompose(
+            preview -> {
+              DiscardPolicy.REFUSE.check(skipped(preview));
+              return seek(holders, user, path, position, raw);
+            });
+  }
+
+  private static long skipped(Outcome preview) {
+    return preview.answers().values().stream()
+        .flatMap(answer -> answer.path("partitions").findValues("skipped").stream())
+        .mapToLong(JsonNode::asLong)
+        .sum();
+  }
+
+  private CompletionStage<Outcome> seek(
+      List<Node> holders, ConsoleUser user, String path, String position, String query) {
     String fromOldest = without(query, position) + "&" + position + "=beginning";
     return gather(holders, user, "/" + path + "?" + query)
         .thenCompose(

@@ -11,6 +11,7 @@ import io.herald.broker.inspect.UnblockKeys.KeysUnblocked;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.SeekResult;
@@ -67,21 +68,29 @@ record ChannelRoutes(Broker broker) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
     Optional<String> from = exchange.query().find("from");
-    if (from.isEmpty()) {
+    if (from.isEmpty() && exchange.query().find("dry_run").isPresent()) {
+      throw HttpError.invalid("dry_run: only allowed with from");
+    } else if (from.isEmpty()) {
       return broker.change(topic, new CreateChannel(channel, List.of()));
     }
     return new ChannelSeek(broker)
-        .create(topic, channel, SeekParameter.parse("from", from.get()))
+        .create(
+            topic,
+            channel,
+            SeekParameter.parse("from", from.get()),
+            exchange.query().discardPolicy())
         .thenApply(answers -> new ChannelCreated(topic, channel, answers.rows(Position.class)));
   }
 
   private CompletionStage<Moved> seek(Exchange exchange) {
     String to = exchange.query().find("to").orElseThrow(() -> SeekParameter.invalid("to"));
-    return seek(exchange, SeekParameter.parse("to", to));
+    return seek(exchange, SeekParameter.parse("to", to), exchange.query().discardPolicy());
   }
 
-  /** Seeks as Youzan's nsqd does, with the target in the body. */
+  /** Seeks as Youzan's nsqd does: with the target in the body, and without a confirmation. */
   private CompletionStage<HttpResponse> setOffset(Exchange exchange) {
+    DiscardPolicy policy =
+        exchange.query().isTrue("dry_run") ? DiscardPolicy.DRY_RUN : DiscardPolicy.CONFIRMED;
     return exchange
         .body(BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
         .thenCompose(
@@ -91,16 +100,17 @@ record ChannelRoutes(Broker broker) {
                     () ->
                         seek(
                             exchange,
-                            SeekParameter.ofYouzan(new String(body, StandardCharsets.UTF_8)))))
+                            SeekParameter.ofYouzan(new String(body, StandardCharsets.UTF_8)),
+                            policy)))
         .thenApplyAsync(Responses::json, exchange.runtime().executor());
   }
 
-  private CompletionStage<Moved> seek(Exchange exchange, SeekTarget target) {
+  private CompletionStage<Moved> seek(Exchange exchange, SeekTarget target, DiscardPolicy policy) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
-    boolean isDryRun = exchange.query().isTrue("dry_run");
+    boolean isDryRun = policy == DiscardPolicy.DRY_RUN;
     return new ChannelSeek(broker)
-        .seek(topic, channel, target, partition(exchange.query(), target), isDryRun)
+        .seek(topic, channel, target, partition(exchange.query(), target), policy)
         .thenApply(answers -> moved(topic, channel, isDryRun, answers));
   }
 

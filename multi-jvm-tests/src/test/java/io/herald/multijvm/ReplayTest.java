@@ -230,7 +230,7 @@ class ReplayTest {
       }
       awaitFinished("c", "beginning", 4_000);
       done("/channel/seek?topic=" + topic + "&channel=c&to=beginning&partition=1");
-      done("/channel/seek?topic=" + topic + "&channel=c&to=end");
+      done("/channel/seek?topic=" + topic + "&channel=c&to=end&confirm=true");
       assertThat(consume(c, 0)).isEmpty();
     }
     node.kill9();

@@ -109,7 +109,8 @@ public final class ChannelCommand extends CommandGroup {
               names = "--from",
               paramLabel = "POSITION",
               description = "Where to start: " + PLACES + " [the next message]")
-          String from)
+          String from,
+      @Mixin Confirmation.Consent consent)
       throws NodeException {
     Subject subject = channel.subject();
     if (from == null) {
@@ -121,7 +122,13 @@ public final class ChannelCommand extends CommandGroup {
     }
     node.print(
         out,
-        position(node, subject.to("create"), "from", from),
+        confirmation.change(
+            spec,
+            consent.isGiven(),
+            "create",
+            subject,
+            subject.to("create"),
+            request -> position(node, request, "from", from)),
         ChannelCreated.class,
         ChannelCreated::plus,
         begun -> lines(subject, begun));
@@ -170,12 +177,20 @@ public final class ChannelCommand extends CommandGroup {
               description = "Seek in this partition only. [all]")
           Integer partition,
       @Option(names = "--dry-run", description = "Show the effect without changing anything.")
-          boolean dryRun)
+          boolean dryRun,
+      @Mixin Confirmation.Consent consent)
       throws NodeException {
     RequestTarget target =
         channel.subject().at("/channel/seek").with("dry_run", dryRun).with("partition", partition);
-    node.print(
-        out, position(node, target, "to", to), Moved.class, Moved::plus, ChannelCommand::lines);
+    NodeResponses moved =
+        confirmation.change(
+            spec,
+            consent.isGiven(),
+            "seek",
+            channel.subject(),
+            target,
+            request -> position(node, request, "to", to));
+    node.print(out, moved, Moved.class, Moved::plus, ChannelCommand::lines);
   }
 
   private static List<String> lines(Moved moved) {
@@ -287,7 +302,7 @@ public final class ChannelCommand extends CommandGroup {
       @Mixin Subject.OfChannel channel,
       @Mixin Confirmation.Consent consent)
       throws NodeException {
-    confirmation.demand(spec, consent.isGiven(), "empty", channel.subject());
+    confirmation.demand(spec, consent.isGiven(), "empty", channel.subject(), node);
     node.empty(out, channel.subject());
   }
 
@@ -297,7 +312,7 @@ public final class ChannelCommand extends CommandGroup {
       @Mixin Subject.OfChannel channel,
       @Mixin Confirmation.Consent consent)
       throws NodeException {
-    confirmation.demand(spec, consent.isGiven(), "delete", channel.subject());
+    confirmation.demand(spec, consent.isGiven(), "delete", channel.subject(), node);
     node.delete(out, channel.subject());
   }
 

@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.protocol.text.Terminal;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
@@ -34,19 +35,66 @@ public final class Confirmation {
   /**
    * Returns if an action such as {@code delete} is confirmed. Throws a ParameterException if there
    * is no terminal, and a NodeException if something else is typed.
+   *
+   * @param warning says how many unfinished messages the action would discard; empty if unknown
    */
-  void demand(CommandSpec spec, boolean given, String action, Subject subject)
+  void demand(CommandSpec spec, boolean given, String action, Subject subject, String warning)
       throws NodeException {
     if (given) {
       return;
     }
+    String before = warning.isEmpty() ? "" : warning + "; ";
     if (terminal == null) {
-      throw new ParameterException(spec.commandLine(), action + " needs --yes without a terminal");
+      throw new ParameterException(
+          spec.commandLine(), before + action + " needs --yes without a terminal");
     }
-    String prompt = "%s %s? Type its name, %s: ".formatted(action, subject, subject.name());
+    String prompt =
+        "%s%s %s? Type its name, %s: ".formatted(before, action, subject, subject.name());
     if (!subject.name().equals(terminal.apply(prompt))) {
       throw new NodeException("not confirmed; nothing was changed");
     }
+  }
+
+  /** Like the other method, for an action that discards all unfinished messages of its subject. */
+  void demand(CommandSpec spec, boolean given, String action, Subject subject, NodeOptions node)
+      throws NodeException {
+    long unfinished;
+    try {
+      unfinished = Traffic.read(node, subject, null).unfinished(subject);
+    } catch (NodeException unknown) {
+      unfinished = 0; // a damaged topic can still be deleted
+    }
+    demand(spec, given, action, subject, unfinished == 0 ? "" : DiscardPolicy.describe(unfinished));
+    if (unfinished > 0 && given) {
+      spec.commandLine().getErr().println("herald: unfinished messages to discard: " + unfinished);
+    }
+  }
+
+  /** Sends a change to the nodes. */
+  interface Sender {
+    NodeResponses send(RequestTarget target) throws NodeException;
+  }
+
+  /** Sends a change, and asks for a confirmation only if it would discard unfinished messages. */
+  NodeResponses change(
+      CommandSpec spec,
+      boolean given,
+      String action,
+      Subject subject,
+      RequestTarget target,
+      Sender sender)
+      throws NodeException {
+    if (!given) {
+      try {
+        return sender.send(target);
+      } catch (NodeException refusal) {
+        if (!refusal.needsConfirmation()) {
+          throw refusal;
+        }
+        demand(spec, false, action, subject, refusal.getMessage().replaceFirst(";.*", ""));
+      }
+    }
+    return sender.send(target.with("confirm", true));
   }
 
   /** The option that skips the confirmation. */

@@ -76,6 +76,11 @@ public final class NodeException extends Exception {
     return status == 504;
   }
 
+  /** Whether the node changed nothing, because the request would discard unfinished messages. */
+  boolean needsConfirmation() {
+    return code.startsWith("CONFIRMATION_REQUIRED");
+  }
+
   /** Whether a requested time is older than the topic's oldest message. */
   boolean isBeforeOldest() {
     return status == 400 && getMessage().matches(".*timestamp \\S+ is before the retained range.*");

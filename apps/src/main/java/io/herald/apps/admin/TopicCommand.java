@@ -295,7 +295,7 @@ public final class TopicCommand extends CommandGroup {
   void empty(
       @Mixin NodeOptions node, @Mixin Subject.OfTopic topic, @Mixin Confirmation.Consent consent)
       throws NodeException {
-    confirmation.demand(spec, consent.isGiven(), "empty", topic.subject());
+    confirmation.demand(spec, consent.isGiven(), "empty", topic.subject(), node);
     node.empty(out, topic.subject());
   }
 
@@ -303,7 +303,7 @@ public final class TopicCommand extends CommandGroup {
   void delete(
       @Mixin NodeOptions node, @Mixin Subject.OfTopic topic, @Mixin Confirmation.Consent consent)
       throws NodeException {
-    confirmation.demand(spec, consent.isGiven(), "delete", topic.subject());
+    confirmation.demand(spec, consent.isGiven(), "delete", topic.subject(), node);
     node.delete(out, topic.subject());
   }
 

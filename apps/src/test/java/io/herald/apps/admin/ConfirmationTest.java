@@ -29,7 +29,7 @@ class ConfirmationTest {
 
   @Test
   void typingTheNameConfirms() {
-    assertThatCode(() -> typing("archive").demand(spec, false, "delete", CHANNEL))
+    assertThatCode(() -> typing("archive").demand(spec, false, "delete", CHANNEL, ""))
         .doesNotThrowAnyException();
     assertThat(prompts)
         .containsExactly("delete channel archive of topic orders? Type its name, archive: ");
@@ -39,14 +39,14 @@ class ConfirmationTest {
   @NullSource
   @ValueSource(strings = {"", "y", "yes", "orders", "Archive"})
   void anythingElseStopsIt(String typed) {
-    assertThatThrownBy(() -> typing(typed).demand(spec, false, "delete", CHANNEL))
+    assertThatThrownBy(() -> typing(typed).demand(spec, false, "delete", CHANNEL, ""))
         .isInstanceOf(NodeException.class)
         .hasMessage("not confirmed; nothing was changed");
   }
 
   @Test
   void theYesFlagSkipsThePrompt() throws NodeException {
-    typing("no").demand(spec, true, "delete", CHANNEL);
+    typing("no").demand(spec, true, "delete", CHANNEL, "");
 
     assertThat(prompts).isEmpty();
   }
@@ -55,8 +55,8 @@ class ConfirmationTest {
   void theYesFlagIsRequiredWithoutATerminal() throws NodeException {
     Confirmation withoutTerminal = new Confirmation(null);
 
-    withoutTerminal.demand(spec, true, "empty", CHANNEL);
-    assertThatThrownBy(() -> withoutTerminal.demand(spec, false, "empty", CHANNEL))
+    withoutTerminal.demand(spec, true, "empty", CHANNEL, "");
+    assertThatThrownBy(() -> withoutTerminal.demand(spec, false, "empty", CHANNEL, ""))
         .isInstanceOf(ParameterException.class)
         .hasMessage("empty needs --yes without a terminal");
   }

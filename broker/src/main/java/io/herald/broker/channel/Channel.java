@@ -21,6 +21,7 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Order;
 import io.herald.broker.delivery.Proximity;
+import io.herald.broker.delivery.Seek;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.TopicPartition;
@@ -873,31 +874,32 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     }
 
     @Override
-    public void seek(long offset, Consumer<SeekResult> sought, Consumer<BrokerException> refused) {
+    public void seek(Seek seek, Consumer<SeekResult> sought, Consumer<BrokerException> refused) {
       if (!isOwner() || cursor.isSeeking()) {
         refused.accept(notNow());
-      } else if (offset > readableTo()) {
+      } else if (seek.offset() > readableTo()) {
         String message = "offset %d is beyond the end of the partition, which is offset %d";
         refused.accept(
-            new BrokerException(Reason.INVALID, message.formatted(offset, readableTo())));
+            new BrokerException(Reason.INVALID, message.formatted(seek.offset(), readableTo())));
       } else {
         cursor.seek(
             ledger,
-            offset,
+            seek,
             stored -> {
               if (stored.isError()) {
                 refused.accept(BrokerException.unknown(stored.getError().getMessage()));
               } else {
-                sought.accept(move(offset));
+                SeekResult effect = move(seek);
+                afterStoring(() -> sought.accept(effect), refused); // the state of earlier messages
               }
             });
       }
     }
 
-    private SeekResult move(long offset) {
-      SeekResult effect = SeekResult.from(this, offset);
+    private SeekResult move(Seek seek) {
+      SeekResult effect = SeekResult.from(this, seek);
       long readTo = ledger.readOffset();
-      ledger.seek(offset);
+      ledger.seek(seek);
       delivery.restart(readTo);
       Channel.this.drop(droppedTo); // may have increased while the new position was being stored
       return effect;

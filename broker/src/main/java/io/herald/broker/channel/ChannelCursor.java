@@ -6,6 +6,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.pattern.StatusReply;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Seek;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.SnapshotSchedule;
@@ -282,35 +283,35 @@ final class ChannelCursor {
   }
 
   /**
-   * Moves the channel to {@code offset}. Flushes are suspended in the meantime, because they would
-   * restore the old position. A write that may have failed is retried until it is confirmed.
+   * Moves the channel. Flushes are suspended in the meantime, because they would restore the old
+   * position. A write that may have failed is retried until it is confirmed.
    *
    * @param done receives the result
    */
-  void seek(ChannelLedger ledger, long offset, Consumer<StatusReply<Done>> done) {
+  void seek(ChannelLedger ledger, Seek seek, Consumer<StatusReply<Done>> done) {
     isSeeking = true;
     if (kept == null) {
-      sought(ledger, offset, done);
+      sought(ledger, seek, done);
       return;
     }
     kept.persist(
-        List.of(new CursorSeeked(offset, ledger.readOffset())),
-        () -> sought(ledger, offset, done),
+        List.of(new CursorSeeked(seek.offset(), ledger.readOffset(), seek.isRewind())),
+        () -> sought(ledger, seek, done),
         () -> {
           if (ownership.isValid()) {
-            seek(ledger, offset, done);
+            seek(ledger, seek, done);
           } else {
-            sought(ledger, offset, done);
+            sought(ledger, seek, done);
           }
         });
   }
 
-  private void sought(ChannelLedger ledger, long offset, Consumer<StatusReply<Done>> done) {
+  private void sought(ChannelLedger ledger, Seek seek, Consumer<StatusReply<Done>> done) {
     isSeeking = false;
-    done.accept(ifOwned(StatusReply.ack()));
     if (ownership.isValid()) {
-      progress.set(offset);
+      progress.set(seek.isRewind() ? Math.min(progress.get(), seek.offset()) : seek.offset());
     }
+    done.accept(ifOwned(StatusReply.ack()));
     if (!drainers.isEmpty()) {
       flush(ledger);
     }

@@ -56,6 +56,11 @@ final class ChannelOrder {
     order.configure(next);
   }
 
+  /** Discards the keys that are being learned, because a seek has reset the order. */
+  void restart() {
+    learning.isObsolete = true;
+  }
+
   void ttl(Duration ttl) {
     expiry.ttl(ttl);
   }

@@ -404,12 +404,13 @@ final class Delivery {
   }
 
   /**
-   * Resumes at another offset; no message is in flight.
+   * Resumes at another offset.
    *
    * @param readTo the channel's previous read position
    */
   void restart(long readTo) {
     replayedTo = Math.max(replayedTo, readTo);
+    order.restart();
     batches.clear();
     offered = null;
     publishConsumerStats();

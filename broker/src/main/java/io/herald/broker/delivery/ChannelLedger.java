@@ -643,30 +643,34 @@ public final class ChannelLedger {
    */
   public long dropBelow(long upTo, OffsetRanges foreign) {
     long notForIt = newMessages.skip(foreign.within(messages.end(), upTo));
-    long unfinished = seekEffect(upTo).skipped() - notForIt;
+    long unfinished = seekEffect(Seek.skipTo(upTo)).skipped() - notForIt;
     empty(upTo);
     changes.dropped(unfinished);
     return unfinished;
   }
 
-  public SeekEffect seekEffect(long offset) {
-    return SeekEffect.of(this, offset);
+  public SeekEffect seekEffect(Seek seek) {
+    return SeekEffect.of(this, seek);
   }
 
   /**
-   * Moves the channel to {@code offset}. All messages below it count as finished, and all others as
-   * unread, so they are delivered as attempt 1. In-flight messages are released: their FIN fails,
-   * unless the consumer receives the message again.
+   * Moves the channel. Messages that become unread are delivered as attempt 1. If they or the
+   * skipped ones are in flight, their FIN fails, unless the consumer receives the message again.
    *
    * <p>Call this only when the seek has been stored and no flush is in progress, because the flush
    * would restore the old position.
    */
-  public void seek(long offset) {
-    order.restarted();
-    window.restartAt(offset);
-    parked.removeBelow(Long.MAX_VALUE);
+  public void seek(Seek seek) {
+    if (seek.isRewind() && seek.offset() > readOffset()) {
+      throw new IllegalArgumentException(
+          "cannot rewind from " + readOffset() + " to " + seek.offset());
+    }
+    parked.removeFrom(seek.keptTo());
+    window.removeFrom(seek.keptTo());
+    messages.restartAt(seek.offset());
+    order.removeFrom(seek.keptTo());
     newMessages.restarted();
-    changes.restartedAt(offset);
+    changes.restarted(seek);
   }
 
   public boolean hasChanges() {

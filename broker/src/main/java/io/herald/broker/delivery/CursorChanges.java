@@ -203,19 +203,24 @@ final class CursorChanges {
         parked);
   }
 
-  /** Restarts at an offset that has been stored; no flush may be in progress. */
-  void restartedAt(long offset) {
+  /** Applies a seek that has been stored; no flush may be in progress. */
+  void restarted(Seek seek) {
     if (inProgress != null) {
       throw new IllegalStateException("a flush is in progress");
     }
-    finished.clear();
-    changed.clear();
+    long offset = seek.offset();
+    finished.removeFrom(seek.keptTo());
+    changed.compact();
     dead.restartedAt(offset);
     expired.restartedAt(offset);
     skipped.restartedAt(offset);
-    flushedFloor = offset;
-    flushedReadTo = offset;
-    isDirty = dead.hasUnstored() || expired.hasUnstored() || skipped.hasUnstored();
+    flushedFloor = seek.isRewind() ? Math.min(flushedFloor, offset) : offset;
+    flushedReadTo = seek.isRewind() ? Math.min(flushedReadTo, offset) : offset;
+    isDirty =
+        (isDirty && seek.isRewind())
+            || dead.hasUnstored()
+            || expired.hasUnstored()
+            || skipped.hasUnstored();
   }
 
   void confirmed() {
@@ -331,11 +336,12 @@ final class CursorChanges {
       return ranges;
     }
 
-    /** Removes everything and restarts at another offset. */
-    void clear() {
-      Arrays.fill(bits, 0);
-      bitsFrom = wordStart(messages.recent());
-      rangeCount = 0;
+    /** Removes the offsets at or after this one, because the channel reads from another offset. */
+    void removeFrom(long from) {
+      OffsetRanges kept = drain(0).within(0, from);
+      for (int i = 0; i < kept.rangeCount(); i++) {
+        add(kept.start(i), kept.end(i));
+      }
     }
 
     private void moveWindow(long offset) {
@@ -406,10 +412,6 @@ final class CursorChanges {
         compact();
       }
       offsets[size++] = offset;
-    }
-
-    void clear() {
-      size = 0;
     }
 
     boolean isEmpty() {

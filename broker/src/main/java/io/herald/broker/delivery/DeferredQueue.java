@@ -4,6 +4,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.PriorityQueue;
 import java.util.function.LongBinaryOperator;
+import java.util.function.LongPredicate;
 
 /** Deferred offsets, in a binary min-heap ordered by due time and offset. */
 final class DeferredQueue {
@@ -92,10 +93,10 @@ final class DeferredQueue {
     }
   }
 
-  void removeBelow(long floor) {
+  void removeIf(LongPredicate isRemoved) {
     int kept = 0;
     for (int i = 0; i < size; i++) {
-      if (offsets[i] >= floor) {
+      if (!isRemoved.test(offsets[i])) {
         dues[kept] = dues[i];
         offsets[kept++] = offsets[i];
       }

@@ -8,6 +8,7 @@ import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.timeline.MessageEvent;
+import java.util.function.LongPredicate;
 
 /**
  * The messages that consumers hold, and how many more they may receive now. Messages are removed
@@ -219,25 +220,20 @@ final class InFlightWindow {
   }
 
   void dropBelow(long upTo) {
-    finishBelow(upTo);
-    redeliveries.removeBelow(upTo);
-    deadLetters.removeBelow(upTo);
+    remove(offset -> offset < upTo);
     messages.skipTo(upTo);
   }
 
-  /** Drops all messages, in any state, and restarts at an offset. */
-  void restartAt(long offset) {
-    finishBelow(Long.MAX_VALUE);
-    redeliveries.clear();
-    deadLetters.removeBelow(Long.MAX_VALUE);
-    messages.restartAt(offset);
-    deadlineBound = Long.MAX_VALUE;
+  /** Removes the messages at or after an offset, in any state, because they will be read again. */
+  void removeFrom(long from) {
+    remove(offset -> offset >= from);
+    redeliveries.restarted();
   }
 
-  private void finishBelow(long upTo) {
+  private void remove(LongPredicate isRemoved) {
     messages.forEach(
         (offset, slots, i) -> {
-          if (offset >= upTo) {
+          if (!isRemoved.test(offset)) {
             return;
           }
           if (slots.state[i] == IN_FLIGHT) {
@@ -245,6 +241,8 @@ final class InFlightWindow {
           }
           messages.finish(messages.find(offset));
         });
+    redeliveries.removeIf(isRemoved);
+    deadLetters.removeIf(isRemoved);
   }
 
   /** The consumer, if it holds the message; otherwise null. */

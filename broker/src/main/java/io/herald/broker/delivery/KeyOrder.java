@@ -566,10 +566,14 @@ public final class KeyOrder {
     }
   }
 
-  /** Drops all messages, because the channel restarts at another offset. */
-  void restarted() {
-    waiting.clear();
+  /**
+   * Removes the messages at or after an offset, which have already lost their slots. The keys of
+   * the others are learned again.
+   */
+  void removeFrom(long from) {
+    waiting.removeFrom(from);
     forgetKeys();
+    markUnknown();
   }
 
   // ---- inspection

@@ -111,6 +111,17 @@ final class OffsetSet {
     }
   }
 
+  void removeFrom(long from) {
+    while (size > 0) {
+      Chunk chunk = chunks.lastEntry().getValue();
+      long highest = chunk.at(chunk.size - 1);
+      if (highest < from) {
+        return;
+      }
+      remove(highest);
+    }
+  }
+
   void clear() {
     chunks.clear();
     last = null;

@@ -350,6 +350,16 @@ public final class ParkedMessages {
     unstored = unstored.within(floor, Long.MAX_VALUE);
   }
 
+  void removeFrom(long from) {
+    close();
+    while (!spans.isEmpty() && spans.lastEntry().getValue().to() > from) {
+      DeferredSpan span = spans.lastEntry().getValue();
+      voidScanOf(span);
+      replace(span, span.from() < from ? span.within(0, from) : null);
+    }
+    unstored = unstored.within(0, from);
+  }
+
   private void voidScanOf(DeferredSpan span) {
     if (scan != null && scan.span.from() == span.from()) {
       scan = null;

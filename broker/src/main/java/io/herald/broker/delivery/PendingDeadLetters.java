@@ -264,9 +264,9 @@ public final class PendingDeadLetters {
     return Arrays.copyOf(unspent, count);
   }
 
-  void removeBelow(long floor) {
-    queue.removeBelow(floor);
-    reasons.removeIf(offset -> offset < floor);
-    reports.removeIf(offset -> offset < floor);
+  void removeIf(LongPredicate isRemoved) {
+    queue.removeIf(isRemoved);
+    reasons.removeIf(isRemoved::test);
+    reports.removeIf(isRemoved::test);
   }
 }

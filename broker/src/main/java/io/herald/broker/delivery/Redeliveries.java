@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntUnaryOperator;
+import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
@@ -475,19 +476,19 @@ final class Redeliveries {
     line(offset).aside.add(offset, passed);
   }
 
-  void clear() {
-    removeBelow(Long.MAX_VALUE);
+  /** Resets the fair share, because the channel reads from another offset. */
+  void restarted() {
     owed = 0;
     readMillis = 0;
     newStuck = false;
   }
 
-  void removeBelow(long floor) {
+  void removeIf(LongPredicate isRemoved) {
     for (Line line : List.of(untried, failed)) {
-      line.queue.removeBelow(floor);
-      line.aside.removeBelow(floor);
+      line.queue.removeIf(isRemoved);
+      line.aside.removeIf(isRemoved);
     }
-    deferred.removeBelow(floor);
+    deferred.removeIf(isRemoved);
     untriedDeferred = LongStream.of(deferred.all()).mapToInt(this::untried).sum();
   }
 
@@ -586,8 +587,8 @@ final class Redeliveries {
       return filters.keySet().stream().limit(Math.max(0, max)).mapToLong(Long::longValue).toArray();
     }
 
-    void removeBelow(long floor) {
-      filters.keySet().removeIf(offset -> offset < floor);
+    void removeIf(LongPredicate isRemoved) {
+      filters.keySet().removeIf(isRemoved::test);
     }
   }
 }

@@ -38,7 +38,7 @@ final class RequeuedQueue {
   }
 
   void remove(long wanted) {
-    keep(offset -> offset != wanted);
+    removeIf(offset -> offset == wanted);
   }
 
   /** Up to {@code max} offsets, without removing them. */
@@ -55,15 +55,11 @@ final class RequeuedQueue {
     return copy;
   }
 
-  void removeBelow(long floor) {
-    keep(offset -> offset >= floor);
-  }
-
-  private void keep(LongPredicate wanted) {
+  void removeIf(LongPredicate isRemoved) {
     int kept = 0;
     for (int i = 0; i < size; i++) {
       long offset = ring[(head + i) & (ring.length - 1)];
-      if (wanted.test(offset)) {
+      if (!isRemoved.test(offset)) {
         ring[(head + kept++) & (ring.length - 1)] = offset;
       }
     }

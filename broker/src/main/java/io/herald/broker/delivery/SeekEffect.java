@@ -13,7 +13,8 @@ import java.util.SortedSet;
  */
 public record SeekEffect(long replayed, long skipped, int dropped) {
 
-  static SeekEffect of(ChannelLedger ledger, long target) {
+  static SeekEffect of(ChannelLedger ledger, Seek seek) {
+    long target = seek.offset();
     UnfinishedMessages messages = ledger.messages;
     ParkedMessages parked = ledger.parked;
     SortedSet<Long> cancelled = ledger.cancelledUnread();
@@ -23,7 +24,7 @@ public record SeekEffect(long replayed, long skipped, int dropped) {
     messages.forEach(
         (offset, slots, index) -> {
           counts[offset < target ? 0 : 1]++;
-          counts[2] += slots.state[index] == IN_FLIGHT ? 1 : 0;
+          counts[2] += slots.state[index] == IN_FLIGHT && offset >= seek.keptTo() ? 1 : 0;
         });
     long parkedBelow = parked.countBelow(target);
     int cancelledBelow = cancelled.headSet(target).size();
@@ -31,6 +32,7 @@ public record SeekEffect(long replayed, long skipped, int dropped) {
     long replayed =
         Math.max(0, messages.end() - target) - counts[1] - (parked.count() - parkedBelow);
     int restored = cancelled.size() - cancelledBelow; // a seek clears the cancellations
-    return new SeekEffect(Math.max(0, replayed) + restored, skipped, counts[2]);
+    return new SeekEffect(
+        Math.max(0, replayed) + restored, seek.isRewind() ? 0 : skipped, counts[2]);
   }
 }

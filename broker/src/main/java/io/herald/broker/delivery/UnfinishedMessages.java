@@ -209,12 +209,10 @@ final class UnfinishedMessages {
     end = offset;
   }
 
-  /** Restarts at {@code offset}; there must be no unfinished messages. */
+  /** Restarts at {@code offset}; all messages at or after it must be finished. */
   void restartAt(long offset) {
-    if (count() > 0) {
-      throw new IllegalStateException(count() + " messages are unfinished");
-    }
-    ringBase = offset;
+    stragglers.truncate(offset);
+    ringBase = unfinishedInRing == 0 ? offset : ringBase;
     end = offset;
   }
 
@@ -454,6 +452,13 @@ final class UnfinishedMessages {
       }
       while (slots.state[head] == MessageSlots.FINISHED) {
         head++;
+      }
+    }
+
+    /** Frees the slots of the finished messages at or after an offset, which may be added again. */
+    void truncate(long offset) {
+      while (tail > head && offsets[tail - 1] >= offset) {
+        tail--;
       }
     }
 

@@ -26,8 +26,8 @@ import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelTask;
+import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionAccess.MoveChannel;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
@@ -983,12 +983,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     @Override
     public void seek(MoveChannel move, ReplyTarget replyTo) {
       PartitionChannels.PartitionChannel channel = channels.find(move.channel());
-      if (move.offset() < log.firstKept()) {
+      if (move.to().offset() < log.firstKept()) {
         replyTo.refuse(log.positionDeleted());
       } else if (channel == null) {
         replyTo.refuse(BrokerException.noChannel());
       } else {
-        channel.seeksTo(move.offset());
+        channel.seeksTo(move.to().offset());
         ask(move, new ReplyTarget(id.index(), andThen(replyTo.replyTo(), channel::seekCompleted)));
       }
     }

@@ -33,6 +33,8 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     FORBIDDEN,
     CHANNEL_EXISTS,
     PARTITION_NOT_FOUND,
+    /** The request would discard unfinished messages. The message says how many. */
+    CONFIRMATION_REQUIRED,
     /** The message never existed or is no longer stored. */
     MESSAGE_NOT_FOUND,
     /** The message is not deferred. The exception reports its actual state. */

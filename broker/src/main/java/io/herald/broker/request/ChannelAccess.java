@@ -4,6 +4,7 @@ import akka.Done;
 import akka.pattern.StatusReply;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Seek;
 import io.herald.broker.stats.ClientStats;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
@@ -115,5 +116,5 @@ public interface ChannelAccess {
    *
    * @param sought receives the result once it is persisted
    */
-  void seek(long offset, Consumer<SeekResult> sought, Consumer<BrokerException> refused);
+  void seek(Seek seek, Consumer<SeekResult> sought, Consumer<BrokerException> refused);
 }

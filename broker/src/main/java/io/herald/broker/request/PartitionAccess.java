@@ -172,16 +172,4 @@ public interface PartitionAccess {
       }
     }
   }
-
-  /** The part of a seek that happens in the channel. */
-  record MoveChannel(ChannelName channel, long offset, boolean dryRun) implements ChannelTask {
-    @Override
-    public void handle(ChannelAccess access, ReplyTarget replyTo) {
-      if (dryRun) {
-        replyTo.answer(SeekResult.from(access, offset));
-      } else {
-        access.seek(offset, replyTo::answer, replyTo::refuse);
-      }
-    }
-  }
 }

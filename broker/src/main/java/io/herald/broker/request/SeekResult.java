@@ -1,5 +1,6 @@
 package io.herald.broker.request;
 
+import io.herald.broker.delivery.Seek;
 import io.herald.broker.delivery.SeekEffect;
 import io.herald.persistence.cursor.OffsetRanges;
 
@@ -17,8 +18,9 @@ public record SeekResult(long was, long offset, long end, long replayed, long sk
     implements PartitionResult {
 
   /** Calculates the effect of moving this channel, without moving it. */
-  public static SeekResult from(ChannelAccess channel, long offset) {
-    SeekEffect effect = channel.ledger().seekEffect(offset);
+  public static SeekResult from(ChannelAccess channel, Seek seek) {
+    long offset = seek.offset();
+    SeekEffect effect = channel.ledger().seekEffect(seek);
     long read = channel.ledger().readOffset();
     OffsetRanges gaps = channel.restores().gaps();
     OffsetRanges notForIt = gaps.union(channel.unreadForeign());

@@ -5,18 +5,26 @@ import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition.Position;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.IntFunction;
 
 /**
  * Seeks channels to a position among their topic's retained messages, and creates channels that
@@ -31,17 +39,69 @@ public final class ChannelSeek {
   }
 
   /**
-   * Seeks a channel; returns a {@link SeekResult} for each partition.
+   * Seeks a channel; returns a {@link SeekResult} for each partition. A rewind finishes no message.
    *
-   * @param partition the only partition to seek in, or {@link PartitionRequest#ALL}
-   * @param dryRun whether to only report what would happen
+   * @param partition the only partition to seek in, or {@link PartitionRequest#ALL}. Partition 0
+   *     includes the overflow, as it does for consumers, unless the target is an offset
    */
   public CompletionStage<PartitionResults> seek(
-      TopicName topic, ChannelName channel, SeekTarget target, int partition, boolean dryRun) {
+      TopicName topic,
+      ChannelName channel,
+      SeekTarget target,
+      int partition,
+      DiscardPolicy policy) {
     return find(topic, target, partition)
-        .thenApply(Found::offsets)
         .thenCompose(
-            offsets -> broker.ask(topic, new SeekChannel(channel, partition, offsets, dryRun)));
+            found -> {
+              Function<DiscardPolicy, CompletionStage<PartitionResults>> move =
+                  how ->
+                      ask(
+                          topic,
+                          target,
+                          partition,
+                          index -> new SeekChannel(channel, index, found.destinations(), how));
+              if (policy != DiscardPolicy.REFUSE) {
+                return move.apply(policy);
+              }
+              return move.apply(DiscardPolicy.DRY_RUN)
+                  .thenCompose(
+                      preview -> {
+                        policy.check(skipped(preview));
+                        return move.apply(policy);
+                      });
+            });
+  }
+
+  /** The number of unfinished messages that a seek with these results discards. */
+  public static long skipped(PartitionResults results) {
+    return results.as(SeekResult.class).values().stream().mapToLong(SeekResult::skipped).sum();
+  }
+
+  /** Sends a request to the partitions that a seek affects. */
+  private CompletionStage<PartitionResults> ask(
+      TopicName topic, SeekTarget target, int partition, IntFunction<PartitionRequest> request) {
+    CompletionStage<PartitionResults> named = broker.ask(topic, request.apply(partition));
+    if (partition != 0 || target.isOffset()) {
+      return named;
+    }
+    PartitionRequest inOverflow = request.apply(MessageId.OVERFLOW_PARTITION);
+    return named.thenCompose(
+        first ->
+            broker
+                .ask(topic, inOverflow)
+                .handle(
+                    (overflow, failure) -> {
+                      SortedMap<Integer, PartitionResult> all = new TreeMap<>(first.byPartition());
+                      if (failure == null) {
+                        all.putAll(overflow.byPartition());
+                      } else if (!(BrokerException.unwrap(failure)
+                          instanceof BrokerException refusal)) {
+                        throw new CompletionException(failure);
+                      } else if (refusal.reason() != Reason.PARTITION_NOT_FOUND) {
+                        throw inOverflow.isChange() ? refusal.afterStoring() : refusal;
+                      }
+                      return new PartitionResults(all);
+                    }));
   }
 
   /** Fails as {@link #seek} would if the target is not among the retained messages. */
@@ -51,25 +111,39 @@ public final class ChannelSeek {
 
   /**
    * Creates a channel that starts at the target; returns the {@link Position} of each partition.
+   *
+   * @param policy applies to the messages before the target that wait for the topic's first channel
    */
   public CompletionStage<PartitionResults> create(
-      TopicName topic, ChannelName channel, SeekTarget target) {
+      TopicName topic, ChannelName channel, SeekTarget target, DiscardPolicy policy) {
     return find(topic, target, PartitionRequest.ALL)
         .thenCompose(
-            found ->
-                broker
-                    .change(topic, new CreateChannel(channel, found.offsets()))
-                    .thenApply((Done done) -> found.answers()));
+            found -> {
+              policy.check(
+                  found.answers().as(Position.class).values().stream()
+                      .mapToLong(Position::skipped)
+                      .sum());
+              return policy == DiscardPolicy.DRY_RUN
+                  ? CompletableFuture.completedStage(found.answers())
+                  : broker
+                      .change(topic, new CreateChannel(channel, found.offsets()))
+                      .thenApply((Done done) -> found.answers());
+            });
   }
 
-  private record Found(List<PartitionOffset> offsets, PartitionResults answers) {}
+  private record Found(List<Destination> destinations, PartitionResults answers) {
+    List<PartitionOffset> offsets() {
+      return destinations.stream()
+          .map(each -> new PartitionOffset(each.partition(), each.offset()))
+          .toList();
+    }
+  }
 
   private CompletionStage<Found> find(TopicName topic, SeekTarget target, int partition) {
     return dated(topic, target)
         .thenCompose(
             dated ->
-                broker
-                    .ask(topic, new FindPosition(dated, partition))
+                ask(topic, dated, partition, index -> new FindPosition(dated, index))
                     .thenApply(
                         answers ->
                             new Found(SeekRule.check(dated, answers.as(Position.class)), answers)));

@@ -7,11 +7,13 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
+import io.herald.persistence.partition.Restores;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Finds the offset of a target; returns {@link Position}.
@@ -30,10 +32,15 @@ public record FindPosition(SeekTarget target, int partition)
     boolean awaitsChannel = access.channels().isEmpty() && !access.isPaused();
     long end = awaitsChannel ? access.tail() : access.releasedTo();
     int index = access.id().index();
-    access.when(find(access.history(), index, end), replyTo, replyTo::answer);
+    long heldFrom = Math.max(access.releasedTo(), access.firstOffset());
+    Restores restores = access.restores();
+    LongUnaryOperator heldBelow =
+        offset -> offset > heldFrom ? restores.count(heldFrom, offset) : 0;
+    access.when(find(access.history(), index, end, heldBelow), replyTo, replyTo::answer);
   }
 
-  private CompletionStage<Position> find(PartitionHistory history, int index, long end) {
+  private CompletionStage<Position> find(
+      PartitionHistory history, int index, long end, LongUnaryOperator heldBelow) {
     long first = Math.min(history.firstOffset(), end);
     return offset(target, history, index, first, end)
         .thenCompose(
@@ -41,7 +48,14 @@ public record FindPosition(SeekTarget target, int partition)
                 firstTime(history, first, end)
                     .thenCombine(
                         time(history, Math.max(first, offset), end),
-                        (firstTime, time) -> new Position(offset, time, first, firstTime, end)));
+                        (firstTime, time) ->
+                            new Position(
+                                offset,
+                                time,
+                                first,
+                                firstTime,
+                                end,
+                                heldBelow.applyAsLong(offset))));
   }
 
   /** Only a timestamp is checked against it, so other targets do not depend on the archive. */
@@ -99,11 +113,17 @@ public record FindPosition(SeekTarget target, int partition)
    *
    * @param offset the target's offset; out of bounds if the caller specified such an offset
    * @param time when the message at {@code offset} was published
-   * @param first first stored offset
+   * @param first start of the retained range
    * @param firstTime when the message at {@code first} was published
    * @param end offset after the last message that channels may read
+   * @param skipped number of messages before {@code offset} that wait for the topic's first channel
    */
   public record Position(
-      long offset, Optional<Instant> time, long first, Optional<Instant> firstTime, long end)
+      long offset,
+      Optional<Instant> time,
+      long first,
+      Optional<Instant> firstTime,
+      long end,
+      long skipped)
       implements PartitionResult {}
 }

@@ -2,7 +2,8 @@ package io.herald.broker.seek;
 
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.broker.seek.SeekTarget.Kind;
 import java.time.Instant;
@@ -21,26 +22,37 @@ final class SeekRule {
   private SeekRule() {}
 
   /**
-   * The offset at which each partition continues.
+   * Where each partition continues.
    *
    * @throws BrokerException INVALID if the target is outside the retained range; the error message
    *     states the range
    */
-  static List<PartitionOffset> check(SeekTarget target, SortedMap<Integer, Position> positions) {
+  static List<Destination> check(SeekTarget target, SortedMap<Integer, Position> positions) {
     if (target.kind() == Kind.TIME && isBeforeHistory(target.nanos(), positions)) {
       throw invalid(
           "timestamp %s is before the retained range, which starts at %s"
               .formatted(Instant.ofEpochSecond(0, target.nanos()), starts(positions)));
     }
-    List<PartitionOffset> offsets = new ArrayList<>();
+    List<Destination> offsets = new ArrayList<>();
     positions.forEach(
         (partition, position) -> {
           if (target.isOffsetIn(partition)) {
             check(partition, position, positions);
           }
-          offsets.add(new PartitionOffset(partition, position.offset()));
+          offsets.add(new Destination(partition, position.offset(), direction(target, position)));
         });
     return offsets;
+  }
+
+  /**
+   * Compaction keeps unfinished messages that are older than the retained range, so a seek to the
+   * start of that range must not finish them.
+   */
+  private static Direction direction(SeekTarget target, Position position) {
+    if (target.kind() == Kind.END) {
+      return Direction.FORWARD;
+    }
+    return position.offset() <= position.first() ? Direction.BACKWARD : Direction.EITHER;
   }
 
   private static boolean isBeforeHistory(long nanos, SortedMap<Integer, Position> positions) {

@@ -14,7 +14,7 @@ import java.time.Instant;
  */
 public record SeekTarget(Kind kind, long value, long nanos, int partition) {
   public enum Kind {
-    /** The first stored message. */
+    /** The start of the retained range, in which no message is missing. */
     BEGINNING,
     /** After the last message that the channel can read. */
     END,
@@ -91,10 +91,13 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
     return new SeekTarget(Kind.MESSAGE, offset, nanos, partition);
   }
 
+  /** Whether the target has no meaning outside of a specific partition. */
+  boolean isOffset() {
+    return kind == Kind.OFFSET || kind == Kind.COUNT;
+  }
+
   /** Whether the target is an offset in this partition; the offset may not exist. */
   boolean isOffsetIn(int index) {
-    return kind == Kind.OFFSET
-        || kind == Kind.COUNT
-        || (kind == Kind.MESSAGE && partition == index);
+    return isOffset() || (kind == Kind.MESSAGE && partition == index);
   }
 }

@@ -8,9 +8,11 @@ import io.herald.broker.request.Change;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelRequest;
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
 import io.herald.broker.seek.ChannelSeek;
@@ -144,14 +146,23 @@ public final class YouzanCommands {
               if (counts.as(Consumers.class).values().stream().anyMatch(each -> each.count() > 0)) {
                 return CompletableFuture.completedStage(counts);
               }
-              LOG.info(
-                  "topic {} channel {}: seeking to {} for a consumer's SUB_ADVANCED",
-                  sub.topic(),
-                  sub.channel(),
-                  sub.start());
+              // The protocol has no other way to confirm than to name the position.
               return new ChannelSeek(broker)
-                  .seek(sub.topic(), sub.channel(), target, partition(sub), false);
+                  .seek(sub.topic(), sub.channel(), target, partition(sub), DiscardPolicy.CONFIRMED)
+                  .thenApply(results -> logged(sub, results));
             });
+  }
+
+  private static PartitionResults logged(Sub sub, PartitionResults results) {
+    long skipped = ChannelSeek.skipped(results);
+    String text =
+        "topic {} channel {}: moved to {} for a consumer's SUB_ADVANCED, which discarded {} unfinished messages";
+    if (skipped > 0 && !sub.channel().isEphemeral()) {
+      LOG.warn(text, sub.topic(), sub.channel(), sub.start(), skipped);
+    } else {
+      LOG.info(text, sub.topic(), sub.channel(), sub.start(), skipped);
+    }
+    return results;
   }
 
   /**

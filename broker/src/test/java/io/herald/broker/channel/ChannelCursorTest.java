@@ -17,6 +17,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Proximity;
+import io.herald.broker.delivery.Seek;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.request.StoredCursor;
@@ -246,9 +247,10 @@ class ChannelCursorTest {
     first.finishTo(500);
     JOURNAL.failNextPersisted(id);
     StatusReply<?> sought =
-        first.change(life -> life.cursor.seek(life.ledger, 200, life.answers.ref()::tell));
+        first.change(
+            life -> life.cursor.seek(life.ledger, Seek.skipTo(200), life.answers.ref()::tell));
     assertThat(sought).isEqualTo(StatusReply.ack());
-    CursorState replaying = CursorState.startingAt(0).apply(new CursorSeeked(200, 500));
+    CursorState replaying = CursorState.startingAt(0).apply(new CursorSeeked(200, 500, false));
     assertThat(first.stored().cursor()).contains(replaying);
     assertThat(first.progress.get()).isEqualTo(200);
     first.stop();

@@ -573,19 +573,21 @@ class ChannelLedgerModelTest {
     long range = random.nextBoolean() ? 3000 : model.tail() + 1; // nearby or anywhere
     long wanted = model.read + random.nextLong(range) - range / 2;
     long offset = Math.max(foldedTo(), Math.min(model.tail(), wanted));
-    step.append(": seek to ").append(offset);
+    Seek seek = new Seek(offset, offset <= model.read && random.nextBoolean());
+    step.append(": ").append(seek);
     if (isExactAt(offset)) {
-      assertThat(ledger.seekEffect(offset)).isEqualTo(model.seekEffect(offset));
+      assertThat(ledger.seekEffect(seek)).isEqualTo(model.seekEffect(seek));
     }
-    cursor.persist(new CursorSeeked(offset, 0));
-    model.seek(offset);
+    cursor.persist(new CursorSeeked(offset, 0, seek.isRewind()));
+    model.seek(seek);
     if (random.nextInt(4) == 0) {
       crash();
     } else {
-      ledger.seek(offset);
+      ledger.seek(seek);
       if (!model.remembered.counts().equals(model.storedCounts())) {
         assertThat(ledger.hasChanges()).as("what retired is to be stored").isTrue();
-      } else if (model.remembered.counts().equals(NaiveChannel.NOTHING_RETIRED)) {
+      } else if (!seek.isRewind()
+          && model.remembered.counts().equals(NaiveChannel.NOTHING_RETIRED)) {
         assertThat(ledger.hasChanges()).as("changes after a seek").isFalse();
       }
       newAreStuck = false;

@@ -409,10 +409,12 @@ final class KeyedChannel {
       flush(random.nextInt(10));
     }
     long offset = Math.max(0, Math.min(log.size(), ledger.readOffset() + 50 - random.nextInt(200)));
-    cursor.persist(new CursorSeeked(offset, 0));
-    ledger.seek(offset);
+    Seek seek = new Seek(offset, offset <= ledger.readOffset() && random.nextBoolean());
+    cursor.persist(new CursorSeeked(offset, 0, seek.isRewind()));
+    ledger.seek(seek);
+    learning = null;
     epoch++;
-    log.subList(0, (int) offset).forEach(message -> message.mayBeFinished = true);
+    log.subList((int) seek.keptTo(), (int) offset).forEach(message -> message.mayBeFinished = true);
   }
 
   // ---- durability

@@ -589,7 +589,8 @@ final class NaiveChannel {
   }
 
   /** How many messages are finished at or above, and not finished below, an offset. */
-  SeekEffect seekEffect(long offset) {
+  SeekEffect seekEffect(Seek seek) {
+    long offset = seek.offset();
     long replayed = 0;
     long skipped = 0;
     for (long at = 0; at < Math.max(tail(), offset); at++) {
@@ -598,24 +599,32 @@ final class NaiveChannel {
       replayed += isFinished && at >= offset ? 1 : 0;
       skipped += !isFinished && at < offset ? 1 : 0;
     }
-    return new SeekEffect(replayed, skipped, count(Where.IN_FLIGHT));
+    long dropped =
+        unfinished.tailMap(seek.keptTo()).values().stream()
+            .filter(each -> each.where == Where.IN_FLIGHT)
+            .count();
+    return new SeekEffect(replayed, seek.isRewind() ? 0 : skipped, (int) dropped);
   }
 
   /** Takes effect durably and immediately, superseding all earlier flushes. */
-  void seek(long offset) {
-    for (Message message : new ArrayList<>(unfinished.values())) {
+  void seek(Seek seek) {
+    long offset = seek.offset();
+    for (Message message : new ArrayList<>(unfinished.tailMap(seek.keptTo()).values())) {
       move(message, null);
     }
-    queue.clear();
-    spent.clear();
+    queue.removeIf(each -> each >= seek.keptTo());
+    spent.removeIf(each -> each >= seek.keptTo());
     read = offset;
     remembered.cutAt(offset);
     remembered.cancelled.clear();
     Remembered kept = durable.remembered;
     kept.cutAt(offset);
-    kept.cancelled.clear();
-    durable = new Flush(offset, new TreeMap<>(), kept);
-    durablyEmptiedTo = 0;
+    kept.cancelled.tailSet(seek.keptTo()).clear();
+    durable.unfinished.tailMap(seek.keptTo()).clear();
+    durable =
+        new Flush(
+            seek.isRewind() ? Math.min(durable.readTo, offset) : offset, durable.unfinished, kept);
+    durablyEmptiedTo = Math.min(durablyEmptiedTo, seek.keptTo());
   }
 
   /** The stored number of retired messages for each outcome. */

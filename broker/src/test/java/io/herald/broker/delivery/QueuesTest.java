@@ -28,7 +28,7 @@ class QueuesTest {
       expected.add(new Deferred(due, offset));
       if (random.nextInt(2000) == 0) {
         long floor = random.nextInt(offset + 1);
-        queue.removeBelow(floor);
+        queue.removeIf(each -> each < floor);
         expected.removeIf(deferred -> deferred.offset < floor);
       }
       while (!expected.isEmpty() && random.nextInt(5) < 2) {
@@ -59,7 +59,7 @@ class QueuesTest {
       }
       if (random.nextInt(2000) == 0) {
         long floor = random.nextLong(offset + 1);
-        queue.removeBelow(floor);
+        queue.removeIf(each -> each < floor);
         expected.removeIf(waiting -> waiting < floor);
       }
       while (!expected.isEmpty() && random.nextInt(5) < 2) {

@@ -7,6 +7,7 @@ import static io.herald.broker.stats.Count.OLDEST;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.herald.broker.delivery.Seek;
 import io.herald.broker.inspect.CancelMessage;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
@@ -147,7 +148,7 @@ class BacklogStatsTest {
 
           @Override
           public void handle(ChannelAccess access, ReplyTarget replyTo) {
-            result.complete(SeekResult.from(access, offset));
+            result.complete(SeekResult.from(access, Seek.skipTo(offset)));
             replyTo.answer(Applied.INSTANCE);
           }
         });

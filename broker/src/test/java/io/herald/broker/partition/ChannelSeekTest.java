@@ -15,6 +15,9 @@ import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.PauseChannel;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.SeekResult;
@@ -79,7 +82,10 @@ class ChannelSeekTest {
   private PartitionReply ask(String channel, long offset, boolean dryRun) {
     return world.ask(
         new SeekChannel(
-            new ChannelName(channel), ALL, List.of(new PartitionOffset(0, offset)), dryRun));
+            new ChannelName(channel),
+            ALL,
+            List.of(new Destination(0, offset, Direction.EITHER)),
+            dryRun ? DiscardPolicy.DRY_RUN : DiscardPolicy.CONFIRMED));
   }
 
   private SeekResult seek(long offset) {
@@ -158,15 +164,15 @@ class ChannelSeekTest {
   }
 
   @Test
-  void requeuedAndDeferredMessagesAreReplayedAsNewOrSkipped() {
+  void aRewindReplaysLaterMessagesAsNewAndKeepsEarlierOnes() {
     publish(0, 2);
     TestConsumer c = world.subscribe("c", LONG).ready(1);
     c.requeue(c.next(), 3_600_000);
     c.requeue(c.next(), 0);
     Received second = c.next();
     assertThat(second.attempts()).isEqualTo(2);
-    assertThat(seek(first + 1)).isEqualTo(new SeekResult(first, first + 1, first + 2, 0, 1, 1));
-    assertThat(world.stats("c").value(DEFERRED)).isZero();
+    assertThat(seek(first + 1)).isEqualTo(new SeekResult(first, first + 1, first + 2, 0, 0, 1));
+    assertThat(world.stats("c").value(DEFERRED)).isEqualTo(1);
     Received again = c.next();
     assertThat(again.offset()).isEqualTo(first + 1);
     assertThat(again.attempts()).isEqualTo(1);
@@ -388,8 +394,8 @@ class ChannelSeekTest {
     publish(0, 2000);
     var diskKeeper = world.kit.<DiskKeeper.Command>createTestProbe();
     var replyTo = world.kit.<PartitionReply>createTestProbe();
-    var offsets = List.of(new PartitionOffset(0, first));
-    var seek = new SeekChannel(C, ALL, offsets, false);
+    var offsets = List.of(new Destination(0, first, Direction.EITHER));
+    var seek = new SeekChannel(C, ALL, offsets, DiscardPolicy.CONFIRMED);
     Runnable backToBack =
         () -> {
           world.tell(new TopicPartition.CompactUnfinished(1, Long.MAX_VALUE, diskKeeper.ref()));

@@ -16,7 +16,13 @@ import io.herald.broker.inspect.SearchMessages.SearchFound;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.SeekResult;
+import io.herald.broker.seek.FindPosition;
+import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.Count;
 import io.herald.persistence.partition.ManifestEvent;
@@ -25,6 +31,7 @@ import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -95,6 +102,41 @@ class CompactionTest {
     var search =
         new SearchMessages(0, SeekTarget.BEGINNING, Long.MAX_VALUE, filter, 10, 1 << 30, 10);
     return (SearchFound) ((PartitionReply.Answered) world.ask(search)).answer();
+  }
+
+  @Test
+  void aRewindKeepsTheUnfinishedMessagesOfCompactedSegments() {
+    try (var world = PartitionWorld.embedded(directory, "t", LIMITS)) {
+      world.start(false, "c");
+      TestConsumer consumer = world.subscribe("c", NO_TIMEOUT).ready(100);
+      world.expectAppended(world.append(System.currentTimeMillis() + 86_400_000, List.of("later")));
+      world.publish("held");
+      Received held = consumer.next();
+      for (int n = 0; n < 50; n++) {
+        Await.until("message " + n + " is stored", () -> isStored(world));
+        consumer.finish(consumer.next());
+      }
+      PartitionReply reply =
+          Await.until(
+              "the seek is not overtaken by a compaction",
+              () -> rewind(world),
+              PartitionReply.Answered.class::isInstance);
+      SeekResult result = (SeekResult) ((PartitionReply.Answered) reply).answer();
+      assertThat(result.offset()).isGreaterThan(held.offset());
+      assertThat(result.skipped()).isZero();
+      world.stop();
+      world.start(false, "c");
+      TestConsumer after = world.subscribe("c", NO_TIMEOUT).ready(1);
+      assertThat(after.consume((int) (result.end() - result.offset()) + 1)).contains("held");
+      assertThat(world.stats("c").value(Count.DEFERRED)).isEqualTo(1);
+    }
+  }
+
+  private static PartitionReply rewind(PartitionWorld world) {
+    var found = (PartitionReply.Answered) world.ask(new FindPosition(SeekTarget.BEGINNING, 0));
+    var to =
+        new Destination(0, ((FindPosition.Position) found.answer()).offset(), Direction.BACKWARD);
+    return world.ask(new SeekChannel(new ChannelName("c"), 0, List.of(to), DiscardPolicy.REFUSE));
   }
 
   /** The space can be freed, so no publish is rejected. */

@@ -7,6 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.seek.SeekChannel;
@@ -65,8 +68,10 @@ class EndToEndLatencyTest {
       ChannelStats stats = world.stats("c");
       Await.until("both are finished", () -> stats.value(FINISHED), count -> count == 2);
 
-      PartitionOffset first = new PartitionOffset(0, one.offset());
-      world.ask(new SeekChannel(new ChannelName("c"), PartitionRequest.ALL, List.of(first), false));
+      Destination first = new Destination(0, one.offset(), Direction.EITHER);
+      world.ask(
+          new SeekChannel(
+              new ChannelName("c"), PartitionRequest.ALL, List.of(first), DiscardPolicy.CONFIRMED));
       world.publish("three");
       assertThat(consumer.consume(3)).containsExactly("one", "two", "three");
 
@@ -85,8 +90,10 @@ class EndToEndLatencyTest {
       Received one = consumer.next();
       consumer.finish(one);
       consumer.consume(1);
-      PartitionOffset first = new PartitionOffset(0, one.offset());
-      world.ask(new SeekChannel(new ChannelName("c"), PartitionRequest.ALL, List.of(first), false));
+      Destination first = new Destination(0, one.offset(), Direction.EITHER);
+      world.ask(
+          new SeekChannel(
+              new ChannelName("c"), PartitionRequest.ALL, List.of(first), DiscardPolicy.CONFIRMED));
 
       world.drain();
       world.stop();
@@ -94,7 +101,9 @@ class EndToEndLatencyTest {
       world.publish("three");
       expectOnlyTheLastToCount(world, "c", 3, 2);
 
-      world.apply(new CreateChannel(new ChannelName("late"), List.of(first)));
+      world.apply(
+          new CreateChannel(
+              new ChannelName("late"), List.of(new PartitionOffset(0, first.offset()))));
       world.publish("four");
       expectOnlyTheLastToCount(world, "late", 4, 0);
     }

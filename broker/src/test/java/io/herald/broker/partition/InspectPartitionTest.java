@@ -23,7 +23,9 @@ import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.Change.PauseTopic;
-import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
@@ -190,7 +192,11 @@ class InspectPartitionTest {
     for (int target : new int[] {2, 9, 0, 10, 7}) {
       world.apply(new PauseChannel(C, true));
       SeekChannel seek =
-          new SeekChannel(C, 0, List.of(new PartitionOffset(0, first + target)), false);
+          new SeekChannel(
+              C,
+              0,
+              List.of(new Destination(0, first + target, Direction.EITHER)),
+              DiscardPolicy.CONFIRMED);
       assertThat(world.ask(seek)).isInstanceOf(PartitionReply.Answered.class);
       assertThat(inC(first + 9).state()).isEqualTo(target > 9 ? State.FINISHED : State.UNREAD);
       ChannelMessageCounts channelCounts = flushedCounts();

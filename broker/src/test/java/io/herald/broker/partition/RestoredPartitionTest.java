@@ -12,7 +12,9 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.Change.PauseTopic;
-import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.SeekResult;
@@ -87,8 +89,9 @@ class RestoredPartitionTest {
   }
 
   private SeekResult seek(long offset) {
-    List<PartitionOffset> to = List.of(new PartitionOffset(0, offset));
-    return ask(new SeekChannel(new ChannelName("c"), 0, to, false), SeekResult.class);
+    List<Destination> to = List.of(new Destination(0, offset, Direction.EITHER));
+    return ask(
+        new SeekChannel(new ChannelName("c"), 0, to, DiscardPolicy.CONFIRMED), SeekResult.class);
   }
 
   @ParameterizedTest(name = "{0}, paused: {1}")

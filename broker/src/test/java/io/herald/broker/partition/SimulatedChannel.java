@@ -10,6 +10,7 @@ import io.herald.broker.delivery.ParkedMessages.Scan;
 import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.delivery.Proximity;
 import io.herald.broker.delivery.Redelivery;
+import io.herald.broker.delivery.Seek;
 import io.herald.broker.delivery.StoredCursor;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
@@ -463,19 +464,20 @@ final class SimulatedChannel {
     while (flushing != null) {
       flush();
     }
-    cursor.persist(new CursorSeeked(offset, 0));
+    Seek seek = new Seek(offset, offset <= ledger.readOffset() && random.nextBoolean());
+    cursor.persist(new CursorSeeked(offset, 0, seek.isRewind()));
     for (BitSet each : List.of(done, doneStored)) {
       each.clear((int) offset, (int) Math.max(offset, log.tail()));
-      each.set(0, (int) offset);
+      each.set((int) seek.keptTo(), (int) offset);
     }
     if (random.nextInt(4) == 0) {
       open();
     } else {
-      ledger.seek(offset);
-      inFlight.clear();
-      notBefore.clear();
-      requeuedTo.clear();
-      storedFloor = offset;
+      ledger.seek(seek);
+      inFlight.keySet().removeIf(each -> each >= seek.keptTo());
+      notBefore.keySet().removeIf(each -> each >= seek.keptTo());
+      requeuedTo.keySet().removeIf(each -> each >= seek.keptTo());
+      storedFloor = seek.isRewind() ? Math.min(storedFloor, offset) : offset;
     }
     dropBelow(droppedTo);
   }

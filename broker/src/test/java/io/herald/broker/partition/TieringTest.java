@@ -18,7 +18,9 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.ApplyConfig;
-import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekChannel;
@@ -360,7 +362,11 @@ class TieringTest {
     consumer.expectNothing();
     long next = first() + SEGMENT_MESSAGES;
     var seek =
-        new SeekChannel(new ChannelName("c"), 0, List.of(new PartitionOffset(0, next)), false);
+        new SeekChannel(
+            new ChannelName("c"),
+            0,
+            List.of(new Destination(0, next, Direction.EITHER)),
+            DiscardPolicy.CONFIRMED);
     assertThat(world.ask(new FindPosition(SeekTarget.offset(next), 0)))
         .isInstanceOf(PartitionReply.Answered.class);
     assertThat(world.ask(seek)).isInstanceOf(PartitionReply.Answered.class);

@@ -18,7 +18,9 @@ import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.Change.PauseTopic;
-import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.persistence.topic.SettingValues;
@@ -392,7 +394,9 @@ class TopicRetentionTest {
     configure("limit-bytes", "20000", "when-full", "drop-oldest");
     publish(0, 300);
     Await.until("messages are dropped", () -> checkedCounts().firstOffset(), seen -> seen > first);
-    SeekChannel seek = new SeekChannel(C, 0, List.of(new PartitionOffset(0, first)), false);
+    SeekChannel seek =
+        new SeekChannel(
+            C, 0, List.of(new Destination(0, first, Direction.EITHER)), DiscardPolicy.CONFIRMED);
     PartitionReply.Refused refused = (PartitionReply.Refused) world.ask(seek);
     assertThat(refused.reason().reason()).isEqualTo(Reason.INVALID);
     assertThat(refused.reason()).hasMessageContaining("partition 0 now starts at offset");

@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.seek.FindPosition.Position;
 import java.time.Instant;
 import java.util.List;
@@ -29,8 +30,8 @@ class SeekRuleTest {
   /** Retained messages start at offset 100 (second 10) and offset 500 (second 20). */
   private static SortedMap<Integer, Position> at(long offset, long other) {
     return positions(
-        new Position(offset, Optional.empty(), 100, second(10), 200),
-        new Position(other, Optional.empty(), 500, second(20), 600));
+        new Position(offset, Optional.empty(), 100, second(10), 200, 0),
+        new Position(other, Optional.empty(), 500, second(20), 600, 0));
   }
 
   private static Optional<Instant> second(long second) {
@@ -49,7 +50,21 @@ class SeekRuleTest {
   @Test
   void everyPartitionSeeksToItsResolvedOffset() {
     assertThat(SeekRule.check(SeekTarget.BEGINNING, at(100, 500)))
-        .isEqualTo(List.of(new PartitionOffset(0, 100), new PartitionOffset(1, 500)));
+        .isEqualTo(
+            List.of(
+                new Destination(0, 100, Direction.BACKWARD),
+                new Destination(1, 500, Direction.BACKWARD)));
+  }
+
+  @Test
+  void aTimeBeforeThePartitionsRetainedRangeIsARewindThere() {
+    SeekTarget time = SeekTarget.time(Instant.ofEpochSecond(15));
+    assertThat(SeekRule.check(time, at(150, 500)))
+        .extracting(Destination::direction)
+        .containsExactly(Direction.EITHER, Direction.BACKWARD);
+    assertThat(SeekRule.check(SeekTarget.END, at(200, 500)))
+        .extracting(Destination::direction)
+        .containsOnly(Direction.FORWARD);
   }
 
   @Test
@@ -84,9 +99,9 @@ class SeekRuleTest {
   @Test
   void noTimeIsOutOfRangeForATopicWithoutMessages() {
     SortedMap<Integer, Position> empty =
-        positions(new Position(100, Optional.empty(), 100, Optional.empty(), 100));
+        positions(new Position(100, Optional.empty(), 100, Optional.empty(), 100, 0));
     assertThat(SeekRule.check(SeekTarget.time(Instant.EPOCH), empty))
-        .isEqualTo(List.of(new PartitionOffset(0, 100)));
+        .isEqualTo(List.of(new Destination(0, 100, Direction.BACKWARD)));
   }
 
   @Test

@@ -12,7 +12,9 @@ import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.PauseChannel;
-import io.herald.broker.request.PartitionOffset;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResults;
@@ -65,8 +67,12 @@ class RemoteRequestTest {
     Position first =
         ask(new FindPosition(SeekTarget.BEGINNING, ALL)).getValue().as(Position.class).get(0);
     assertThat(first.end()).isEqualTo(first.first() + 3);
-    List<PartitionOffset> last = List.of(new PartitionOffset(0, first.end() - 1));
-    assertThat(ask(new SeekChannel(C, ALL, last, false)).getValue().as(SeekResult.class).get(0))
+    List<Destination> last = List.of(new Destination(0, first.end() - 1, Direction.EITHER));
+    assertThat(
+            ask(new SeekChannel(C, ALL, last, DiscardPolicy.CONFIRMED))
+                .getValue()
+                .as(SeekResult.class)
+                .get(0))
         .isEqualTo(new SeekResult(first.first(), first.end() - 1, first.end(), 0, 2, 0));
     assertThat(ask(new PauseChannel(C, true)).getValue().as(Applied.class)).containsOnlyKeys(0);
     assertThat(world.owner.stats("c").paused()).isTrue();

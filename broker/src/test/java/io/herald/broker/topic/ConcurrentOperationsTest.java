@@ -16,6 +16,9 @@ import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionResults;
@@ -289,7 +292,15 @@ class ConcurrentOperationsTest {
       case PAUSE_CHANNEL -> ask.apply(new Change.PauseChannel(channel, random.nextBoolean()));
       case EMPTY_CHANNEL -> ask.apply(new Change.EmptyChannel(channel));
       case CONFIGURE_CHANNEL -> ask.apply(new Change.ConfigChange(Optional.of(channel), rate));
-      case SEEK -> ask.apply(new SeekChannel(channel, -1, ends, false));
+      case SEEK ->
+          ask.apply(
+              new SeekChannel(
+                  channel,
+                  -1,
+                  ends.stream()
+                      .map(end -> new Destination(end.partition(), end.offset(), Direction.FORWARD))
+                      .toList(),
+                  DiscardPolicy.CONFIRMED));
       case SUBSCRIBE -> new Topics.Subscribe(TOPIC, channel, subscriber(to), any -> true);
     };
   }

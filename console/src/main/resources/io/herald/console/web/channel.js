@@ -143,7 +143,7 @@ function replay(page) {
   const state = page.state;
   state.from ??= local(new Date(Date.now() - 600e3));
   const at = () => new Date(state.from);
-  const seek = dry => change('channel/seek', {topic, channel, to: state.preview?.to ?? `timestamp:${at().getTime()}`, dry_run: dry});
+  const seek = (dry, confirm = false) => change('channel/seek', {topic, channel, to: state.preview?.to ?? `timestamp:${at().getTime()}`, dry_run: dry, ...(confirm && {confirm})});
   const preview = async event => {
     event.preventDefault();
     state.preview = undefined;
@@ -163,7 +163,7 @@ function replay(page) {
       action: `Skip ${plural(skipped, 'message')}`
     });
     if (!sure) return;
-    await page.run(() => seek(false), {done: outcome => {
+    await page.run(() => seek(false, skipped > 0), {done: outcome => {
       const {replayed, skipped} = sums(outcome);
       return `${skipped ? `${plural(skipped, 'message')} skipped, and ` : ''}${plural(replayed, 'message')} will be redelivered.`;
     }});

@@ -1,5 +1,6 @@
 package io.herald.http.route;
 
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.http.response.HttpError;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.text.GoDuration;
@@ -111,6 +112,12 @@ public final class QueryParameters {
       throw HttpError.invalid(key + ": must be true or false");
     }
     return text.equals("true");
+  }
+
+  /** Reads {@code dry_run} and {@code confirm}; a dry run takes precedence. */
+  public DiscardPolicy discardPolicy() {
+    DiscardPolicy real = isTrue("confirm") ? DiscardPolicy.CONFIRMED : DiscardPolicy.REFUSE;
+    return isTrue("dry_run") ? DiscardPolicy.DRY_RUN : real;
   }
 
   /** A number in this range, otherwise 400. */

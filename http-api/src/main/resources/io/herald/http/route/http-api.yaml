@@ -337,14 +337,16 @@ nsqd:
     role: admin
     origin: nsq
     cluster: true
-    guarded: [from, CHANNEL_SETTINGS]
+    guarded: [from, dry_run, CHANNEL_SETTINGS]
     summary: Create a channel
     description: Without `from`, the channel starts at the next message and may already exist, and the response is empty.
     query:
       <<: *channel
       from?: Position Where the channel starts.
+      dry_run?: boolean=false With `from`, only report where the channel would start.
+      confirm?: boolean=false Proceed even if the topic's first channel skips messages that were waiting for it.
     returns?: CreatedChannel
-    errors: {404: TOPIC_NOT_FOUND, 409: CHANNEL_EXISTS}
+    errors: {404: TOPIC_NOT_FOUND, 409: CHANNEL_EXISTS CONFIRMATION_REQUIRED}
   GET /channel/config:
     id: getChannelSettings
     tag: Channels
@@ -384,10 +386,13 @@ nsqd:
       <<: *channel
       to: Position Where the channel continues.
       <<: &seeking
-        partition?: 0..32767 The only partition to move. It cannot be combined with a message ID.
+        partition?: 0..32767 The only partition to move; 0 includes the overflow, unless the position is an offset. It cannot be combined with a message ID.
         dry_run?: boolean=false Only report what would happen.
+      confirm?: boolean=false Proceed even if this discards unfinished messages.
     returns: SeekResult
-    errors: &notSought {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND PARTITION_NOT_FOUND MESSAGE_NOT_FOUND}
+    errors:
+      404: &notSought TOPIC_NOT_FOUND CHANNEL_NOT_FOUND PARTITION_NOT_FOUND MESSAGE_NOT_FOUND
+      409: CONFIRMATION_REQUIRED
   POST /channel/setoffset:
     id: setChannelOffset
     tag: Channels
@@ -398,7 +403,7 @@ nsqd:
     query: {<<: [*channel, *seeking]}
     body: {text/plain: 'string `timestamp:SECONDS`, `msgcount:N`, or `special:-1` for the end.'}
     returns: SeekResult
-    errors: *notSought
+    errors: {404: *notSought}
   POST /channel/cancel:
     id: cancelDeferred
     tag: Channels
@@ -737,7 +742,7 @@ lookup:
   POST /channel/create:
     <<: *register
     id: registerChannel
-    guarded: [from, CHANNEL_SETTINGS]
+    guarded: [from, dry_run, CHANNEL_SETTINGS]
     summary: Register a channel name
     query: *channel
   POST /topic/delete: &unregister
@@ -1075,6 +1080,7 @@ schemas:
       first: int64 The oldest retained offset.
       first_time: time|null
       end: int64 The offset after the newest message.
+      skipped: int64 Earlier messages that were waiting for the topic's first channel, and will not be delivered.
   SeekResult:
     extends: [OfChannel]
     fields:

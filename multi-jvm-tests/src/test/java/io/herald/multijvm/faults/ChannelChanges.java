@@ -119,7 +119,7 @@ final class ChannelChanges implements AutoCloseable {
           request(
               "/channel/seek",
               channel,
-              flag ? "&to=beginning" : "&to=end",
+              flag ? "&to=beginning" : "&to=end&confirm=true",
               channels -> move(channels, channel, flag ? channels.get(ALL).depth() : 0));
       default -> createOrDelete(flag);
     }

@@ -189,10 +189,11 @@ public sealed interface CursorEvent {
   record CursorRewound(long tail) implements CursorEvent {}
 
   /**
-   * The channel was moved backward or forward: everything below {@code offset} counts as finished,
-   * and the rest as unread.
+   * The channel was moved backward or forward: everything from {@code offset} on counts as unread.
    *
    * @param replayedTo see {@link CursorState}
+   * @param isRewind whether the messages below {@code offset} keep their state; otherwise they
+   *     count as finished
    */
-  record CursorSeeked(long offset, long replayedTo) implements CursorEvent {}
+  record CursorSeeked(long offset, long replayedTo, boolean isRewind) implements CursorEvent {}
 }

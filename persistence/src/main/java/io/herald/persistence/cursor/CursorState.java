@@ -100,7 +100,8 @@ public record CursorState(
 
   private CursorState replayingTo(long offset) {
     return new CursorState(
-        ackFloor, acked, readTo, pending, paused, retired, Math.max(replayedTo, offset));
+            ackFloor, acked, readTo, pending, paused, retired, Math.max(replayedTo, offset))
+        .parking(parked);
   }
 
   public boolean isOpen() {
@@ -161,7 +162,9 @@ public record CursorState(
       return onRewound(rewound.tail());
     }
     if (event instanceof CursorSeeked seeked) {
-      return onSeeked(seeked.offset()).replayingTo(seeked.replayedTo());
+      CursorState moved =
+          seeked.isRewind() ? onRewound(seeked.offset()) : onSeeked(seeked.offset());
+      return moved.replayingTo(Math.max(replayedTo, seeked.replayedTo()));
     }
     if (event instanceof CursorOpened opened) {
       return startingAt(opened.startOffset()).replayingTo(opened.replayedTo());

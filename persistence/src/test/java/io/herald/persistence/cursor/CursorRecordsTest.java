@@ -39,7 +39,7 @@ class CursorRecordsTest extends GoldenFilesTest {
     samples.put("ChannelPaused", new ChannelPaused(true));
     samples.put("CursorEmptied", new CursorEmptied(Long.MAX_VALUE));
     samples.put("CursorRewound", new CursorRewound(300));
-    samples.put("CursorSeeked", new CursorSeeked(246_000_000_001L, 0));
+    samples.put("CursorSeeked", new CursorSeeked(246_000_000_001L, 0, false));
     samples.put(
         "CursorState",
         new CursorState(

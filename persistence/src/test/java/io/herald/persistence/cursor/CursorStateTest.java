@@ -94,19 +94,19 @@ class CursorStateTest {
   void aSeekResetsEverythingExceptThePause() {
     CursorState paused = HALFWAY.apply(new ChannelPaused(true));
     for (long offset : new long[] {3, 21, 100}) {
-      CursorState sought = paused.apply(new CursorSeeked(offset, 0));
+      CursorState sought = paused.apply(new CursorSeeked(offset, 0, false));
       assertThat(sought)
           .isEqualTo(
               new CursorState(offset, OffsetRanges.EMPTY, offset, PendingMessages.EMPTY, true));
-      assertThat(sought.apply(new CursorSeeked(offset, 0))).isEqualTo(sought);
+      assertThat(sought.apply(new CursorSeeked(offset, 0, false))).isEqualTo(sought);
     }
   }
 
   @Test
   void theReplayBoundaryIsRetained() {
-    CursorState replaying = HALFWAY.apply(new CursorSeeked(3, 40));
+    CursorState replaying = HALFWAY.apply(new CursorSeeked(3, 40, false));
     assertThat(replaying.apply(new ChannelPaused(true)).replayedTo()).isEqualTo(40);
-    assertThat(replaying.apply(new CursorSeeked(1, 9)).replayedTo()).isEqualTo(40);
+    assertThat(replaying.apply(new CursorSeeked(1, 9, false)).replayedTo()).isEqualTo(40);
     assertThat(replaying.apply(new CursorRewound(30)).replayedTo())
         .as("what is written there next is new")
         .isEqualTo(30);
@@ -255,7 +255,7 @@ class CursorStateTest {
             OffsetRanges.of(3, 5), OffsetRanges.of(7, 9), OffsetRanges.of(2, 3, 5, 7), 10);
     CursorState state =
         new CursorState(10, OffsetRanges.EMPTY, 12, PendingMessages.EMPTY, false, retired, 0);
-    CursorState.RetiredMessages left = state.apply(new CursorSeeked(4, 0)).retired();
+    CursorState.RetiredMessages left = state.apply(new CursorSeeked(4, 0, false)).retired();
     assertThat(left.dead().recent()).isEqualTo(OffsetRanges.of(3, 4));
     assertThat(left.expired().isEmpty()).isTrue();
     assertThat(left.skipped().recent()).isEqualTo(OffsetRanges.of(2, 3));
@@ -287,7 +287,7 @@ class CursorStateTest {
             counted
                 .apply(new ChannelPaused(true))
                 .apply(new CursorEmptied(8))
-                .apply(new CursorSeeked(2, 0))
+                .apply(new CursorSeeked(2, 0, false))
                 .apply(new CursorRewound(1))
                 .retired()
                 .dropped())

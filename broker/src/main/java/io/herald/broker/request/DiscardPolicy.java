@@ -1,0 +1,33 @@
+package io.herald.broker.request;
+
+import io.herald.broker.request.BrokerException.Reason;
+
+/** What an operation does if it would discard unfinished messages. */
+public enum DiscardPolicy {
+  /** It only reports its effect, and changes nothing. */
+  DRY_RUN,
+  /** It fails and changes nothing. */
+  REFUSE,
+  /** It discards them, because the caller has confirmed that. */
+  CONFIRMED;
+
+  /**
+   * Checks an operation before it changes anything.
+   *
+   * @param discarded the number of unfinished messages that it would discard, in all partitions
+   * @throws BrokerException CONFIRMATION_REQUIRED, with that number in its message
+   */
+  public void check(long discarded) {
+    if (this == REFUSE && discarded > 0) {
+      throw new BrokerException(
+          Reason.CONFIRMATION_REQUIRED,
+          describe(discarded) + "; nothing was changed. To proceed, add confirm=true");
+    }
+  }
+
+  /** The warning for an operation that would discard this many messages. */
+  public static String describe(long discarded) {
+    return "this would discard %d unfinished message%s"
+        .formatted(discarded, discarded == 1 ? "" : "s");
+  }
+}
