@@ -76,12 +76,12 @@ record MessageViews(Nodes nodes) {
               for (JsonNode partition : description.path("partitions")) {
                 int index = partition.path("partition").asInt();
                 long next = partition.path("next_offset").asLong();
-                long from = Math.max(partition.path("first_offset").asLong(), next - limit);
+
                 nextOffsets.put(node.name() + "/" + index, next);
-                if (from < next) {
+                if (partition.path("first_offset").asLong() < next) {
                   String target =
-                      "/message/search?%s&partition=%d&from=offset:%d&limit=%d"
-                          .formatted(named, index, from, limit);
+                      "/message/search?%s&partition=%d&from=last:%d&limit=%d"
+                          .formatted(named, index, limit, limit);
                   parts.add(nodes.get(node, user, target).thenApply(it -> messages(it, node)));
                 }
               }

@@ -389,7 +389,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
   private static SeekTarget from(QueryParameters query) {
     return query
         .find("from")
-        .map(text -> SeekParameter.parse("from", text))
+        .map(text -> SeekParameter.parseSearchStart("from", text))
         .orElse(SeekTarget.BEGINNING);
   }
 

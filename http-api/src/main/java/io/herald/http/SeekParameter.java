@@ -42,6 +42,14 @@ final class SeekParameter {
     };
   }
 
+  /** Like {@link #parse}, but also reads {@code last:N}. */
+  static SeekTarget parseSearchStart(String name, String text) {
+    return text.startsWith("last:")
+        ? SeekTarget.last(
+            number(name + "=last:N", text.substring("last:".length()), MessageId.OFFSET_MAX))
+        : parse(name, text);
+  }
+
   static HttpError invalid(String name) {
     return HttpError.invalid(
         name

@@ -152,6 +152,13 @@ public final class StatusCommand implements Callable<Integer> {
         Subject subject = new Subject(channel.topic(), channel.channel());
         warnings.add(ChannelMessages.gaveUpWarning(subject, channel.gaveUp()));
       }
+      long dropped = traffic.dropped(channel);
+      if (dropped > 0) {
+        warnings.add(
+            "Channel %s/%s has lost %s since it was created, because its topic was full (drop-oldest)."
+                .formatted(
+                    channel.topic(), channel.channel(), TextTable.count(dropped, "message")));
+      }
     }
     for (Channel channel : traffic.channels()) {
       Subject subject = new Subject(channel.topic(), channel.channel());

@@ -51,13 +51,17 @@ final class TopicFollower {
    * this reads that many from each and skips the oldest.
    */
   void startAtLast(long count) throws NodeException {
+    if (count > 0) {
+      startAt("last:" + count); // only the node knows the gaps in its offsets
+    }
     long available = 0;
     for (Row<PartitionContents> row : partitions(describe())) {
-      long last = Math.min(count, row.answer().messages());
-      Cursor cursor = new Cursor(row.answer().nextOffset() - last);
-      cursor.end = row.answer().nextOffset();
-      cursors.put(new PartitionName(row.node(), row.partition()), cursor);
-      available += last;
+      long end = row.answer().nextOffset();
+      cursors.computeIfAbsent(
+                  new PartitionName(row.node(), row.partition()), any -> new Cursor(end))
+              .end =
+          end;
+      available += Math.min(count, row.answer().messages());
     }
     toSkip = Math.max(0, available - count);
   }

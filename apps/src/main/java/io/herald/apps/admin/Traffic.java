@@ -235,6 +235,11 @@ final class Traffic {
     return channels;
   }
 
+  /** How many unfinished messages the channel has ever lost because its topic was full. */
+  long dropped(Channel channel) {
+    return channelParts.get(channel.topic()).get(channel.channel()).sum("dropped_count");
+  }
+
   /** When a client last discarded one of the channel's messages; the epoch if none has. */
   Instant lastGaveUpAt(Channel channel) {
     long latest =

@@ -254,9 +254,14 @@ final class BatchSource {
         return batch;
       }
     }
-    lose(restores.advance(ledger.readOffset(), 0)); // skips a gap, which contains no messages
+    skipGap();
     discardReadDeferrals();
     return null;
+  }
+
+  /** Moves the read position past offsets that were never assigned to a message. */
+  void skipGap() {
+    lose(restores.advance(ledger.readOffset(), 0));
   }
 
   /**

@@ -715,6 +715,11 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     }
 
     @Override
+    public CursorState.Seeks seeks() {
+      return cursor.seeks();
+    }
+
+    @Override
     public void stored(Consumer<StoredCursor> then) {
       cursor.stored(ledger, then);
     }
@@ -800,6 +805,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       }
       for (long offset : offsets) {
         if (offset < readableTo()) {
+          delivery.batches.skipGap();
           ledger.drop(offset);
         }
       }

@@ -277,6 +277,11 @@ final class ChannelCursor {
         () -> done.accept(ifOwned(StatusReply.error("the cursor could not be stored"))));
   }
 
+  /** The stored seeks. A volatile channel has none. */
+  CursorState.Seeks seeks() {
+    return kept == null ? CursorState.Seeks.NONE : kept.state().seeks();
+  }
+
   /** Whether a new position is still being stored. */
   boolean isSeeking() {
     return isSeeking;

@@ -388,6 +388,7 @@ final class Publishing {
               collector.deferrals(),
               collector.metadata.with(headers),
               collector.target,
+              TopicPartition.Forwarder.NONE,
               self.narrow());
       Route route =
           routes.computeIfAbsent(collector.destination, destination -> new Route(collector));

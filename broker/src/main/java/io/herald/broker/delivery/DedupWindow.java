@@ -16,7 +16,11 @@ public final class DedupWindow {
   /** The result of {@link #find} for an unknown key. */
   public static final long NONE = -1;
 
-  private final long windowMillis; // how long keys are retained; 0 = keys are ignored
+  /** How long the keys of redriven messages are retained if those of clients are ignored. */
+  private static final long REDRIVE_WINDOW_MILLIS = 600_000;
+
+  private final boolean isOn;
+  private final long windowMillis; // how long keys are retained
   private final int keysMax; // at least 1
   private final LongPredicate mayExpire;
   private Map<DedupKey, First> firsts = new LinkedHashMap<>(); // oldest first
@@ -27,12 +31,14 @@ public final class DedupWindow {
   /** Creates a window that expires keys only while {@code mayExpire} accepts their age. */
   public DedupWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
     this.mayExpire = mayExpire;
-    this.windowMillis = windowMillis;
+    this.isOn = windowMillis > 0;
+    this.windowMillis = isOn ? windowMillis : REDRIVE_WINDOW_MILLIS;
     this.keysMax = keysMax;
   }
 
+  /** Whether the keys of clients count. Those of redriven messages always do. */
   public boolean isOn() {
-    return windowMillis > 0;
+    return isOn;
   }
 
   /** Keys older than this time have expired as of {@code nowMillis}. */
@@ -41,7 +47,7 @@ public final class DedupWindow {
   }
 
   public int keysMax() {
-    return isOn() ? keysMax : 0;
+    return keysMax;
   }
 
   /** The offset of the first message with this key, or {@link #NONE}. */
@@ -52,9 +58,7 @@ public final class DedupWindow {
 
   /** Adds a key whose first message has been stored. */
   public void add(DedupKey key, long offset, long millis) {
-    if (!isOn()) {
-      return;
-    }
+
     firsts.remove(key); // an expired entry may still exist; the new one must be the newest
     firsts.put(key, new First(offset, millis));
     peakSize = Math.max(peakSize, firsts.size());

@@ -43,6 +43,21 @@ public final class LedgerView {
     return new MessageState(place, attempts, 0, 0, place == Place.DEFERRED ? slots.time[i] : 0);
   }
 
+  /**
+   * The first offset at or after {@code from} that is unread or unfinished, except parked messages.
+   * The time does not depend on how many offsets it passes.
+   */
+  public long nextUnfinished(long from) {
+    return from >= messages.end()
+        ? from
+        : Math.min(messages.next(from), ledger.order.waiting.next(from));
+  }
+
+  /** How many more unread messages can be finished while an earlier one stays unread. */
+  public long roomForCancelled() {
+    return ledger.newMessages.roomForCancelled();
+  }
+
   private MessageState finished(long offset) {
     if (ledger.changes.dead.contains(offset)) {
       return MessageState.DEAD_LETTERED;

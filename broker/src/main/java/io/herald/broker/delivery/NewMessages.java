@@ -221,13 +221,19 @@ final class NewMessages implements Dispatcher.Allotment {
     if (cancelled.contains(offset)) {
       return true;
     }
-    if (cancelled.size() >= Math.min(limits.maxDeferred(), redeliveries.pressure.deferredMax)) {
+    if (offset > messages.end() && roomForCancelled() == 0) {
       return false;
     }
     cancelled.add(offset);
     changes.finished(offset, offset + 1);
     passCancelled();
     return true;
+  }
+
+  /** How many more messages can be cancelled ahead of the read position. */
+  long roomForCancelled() {
+    long max = Math.min(limits.maxDeferred(), redeliveries.pressure.deferredMax);
+    return Math.max(0, max - cancelled.size());
   }
 
   boolean isCancelled(long offset) {

@@ -65,6 +65,15 @@ final class UnfinishedMessages {
     return ringBase;
   }
 
+  /** The smallest unfinished offset at or after {@code from}, or the end if there is none. */
+  long next(long from) {
+    long offset = from < ringBase ? Math.min(stragglers.next(from), ringBase) : from;
+    while (offset < end && state(find(offset)) == MessageSlots.FINISHED) {
+      offset++;
+    }
+    return offset;
+  }
+
   /** The offset below which all unfinished messages are stragglers. */
   long recent() {
     trimRing();
@@ -385,6 +394,17 @@ final class UnfinishedMessages {
     /** The smallest unfinished offset; there must be one. */
     long first() {
       return offsets[head];
+    }
+
+    /** The smallest unfinished offset at or after this one; Long.MAX_VALUE if there is none. */
+    long next(long from) {
+      int found = Arrays.binarySearch(offsets, head, tail, from);
+      for (int n = found < 0 ? ~found : found; n < tail; n++) {
+        if (slots.state[n] != MessageSlots.FINISHED) {
+          return offsets[n];
+        }
+      }
+      return Long.MAX_VALUE;
     }
 
     int indexOf(long offset) {

@@ -23,6 +23,37 @@ public record LogExtent(List<Segment> segments) {
     return segments.stream().mapToLong(each -> each.archived().bytes()).sum();
   }
 
+  /** The end of the segment that covers this offset; the offset itself if there is none. */
+  public long segmentEnd(long offset) {
+    return segments.stream()
+        .filter(each -> each.baseOffset() <= offset && offset < each.endOffset())
+        .mapToLong(Segment::endOffset)
+        .findAny()
+        .orElse(offset);
+  }
+
+  /**
+   * The number of messages at or after {@code offset}; at most that, inside a compacted segment.
+   */
+  public long messagesFrom(long offset) {
+    return segments.stream()
+        .mapToLong(each -> Math.min(each.messageCount(), Math.max(0, each.endOffset() - offset)))
+        .sum();
+  }
+
+  /** The offset of the last {@code count} messages; fewer may follow it in a compacted segment. */
+  public long offsetOfLast(long count) {
+    long left = count;
+    for (int n = segments.size() - 1; n >= 0; n--) {
+      Segment segment = segments.get(n);
+      if (left < segment.messageCount()) {
+        return segment.endOffset() - left;
+      }
+      left -= segment.messageCount();
+    }
+    return 0;
+  }
+
   /**
    * The size of all messages at or after {@code offset}. The share of the first segment is
    * estimated from its index, with an error of up to one index interval plus one batch.

@@ -68,6 +68,11 @@ public final class PartitionHistory {
     return manifest.restores().advance(manifest.firstOffset(), messages);
   }
 
+  /** The offset of the last {@code count} stored messages. */
+  public long offsetOfLast(long count) {
+    return Math.max(firstOffset, extent.offsetOfLast(count));
+  }
+
   /** The first stored offset, or the end offset if no message is stored. */
   public long firstOffset() {
     return firstOffset;

@@ -5,6 +5,7 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
+import io.herald.persistence.partition.Restores;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
 import java.util.List;
@@ -82,8 +83,8 @@ public record CheckConsistency() implements PartitionRequest, Retryable {
     static final int RANGES_MAX = 100;
 
     /** Creates a discrepancy for a range of messages; {@code end} is exclusive. */
-    static Discrepancy of(String what, long first, long end) {
-      return new Discrepancy(what, end - first, List.of(range(first, end)));
+    static Discrepancy of(String what, Restores restores, long first, long end) {
+      return new Discrepancy(what, restores.count(first, end), List.of(range(first, end)));
     }
 
     static String range(long first, long end) {
@@ -125,18 +126,26 @@ public record CheckConsistency() implements PartitionRequest, Retryable {
     if (readableTo < releasedBefore) {
       found.add(
           Discrepancy.of(
-              "visible to channels, but missing from this one", readableTo, releasedBefore));
+              "visible to channels, but missing from this one",
+              partition.restores(),
+              readableTo,
+              releasedBefore));
     }
     if (readableTo > partition.releasedTo()) {
       found.add(
           Discrepancy.of(
               "known to the channel, but not in the partition",
+              partition.restores(),
               partition.releasedTo(),
               readableTo));
     }
     if (audit.isStored() && partition.restores().count(audit.oldestUnfinished(), first) > 0) {
       found.add(
-          Discrepancy.of("not finished, but not in the log", audit.oldestUnfinished(), first));
+          Discrepancy.of(
+              "not finished, but not in the log",
+              partition.restores(),
+              audit.oldestUnfinished(),
+              first));
     }
     return found;
   }

@@ -196,6 +196,10 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
     Restores restores = partition.restores();
     // Counted before further messages are published.
     long held = restores.count(Math.max(first, partition.releasedTo()), tail);
+    long messages =
+        partition.id().topic().isEphemeral()
+            ? tail - first
+            : partition.extent().messagesFrom(first);
     long[] offsets =
         LongStream.concat(LongStream.of(first), channels.stream().mapToLong(Seen::ackFloor))
             .map(offset -> restores.advance(offset, 0))
@@ -216,7 +220,7 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
                   new PartitionContents(
                       first,
                       tail,
-                      restores.count(first, tail),
+                      messages,
                       extent.bytes(),
                       partition.diskBytes(),
                       extent.archivedBytes(),
@@ -249,6 +253,6 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
         seen.dropped(),
         unread + seen.unfinished(),
         unreadBytes + Math.round((double) readBytes * seen.unfinished() / read),
-        Optional.ofNullable(times.get(seen.ackFloor())).map(Age::new));
+        Optional.ofNullable(times.get(restores.advance(seen.ackFloor(), 0))).map(Age::new));
   }
 }

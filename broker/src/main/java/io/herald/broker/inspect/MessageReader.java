@@ -32,6 +32,8 @@ public final class MessageReader {
   private long archiveDueNanos;
   private long bytes;
   private int next;
+  private long missingFrom; // the latest run of offsets that was found to be missing
+  private long missingTo;
 
   /**
    * Prepares to read the messages at these offsets.
@@ -63,16 +65,16 @@ public final class MessageReader {
 
   private CompletionStage<Optional<MessageBatch>> batchAt(long offset) {
     if (!isArchiveOptional) {
-      return partition.read(offset);
+      return partition.readFrom(offset);
     }
     Optional<MessageBatch> none = Optional.empty();
     if (evicted.stream().noneMatch(at -> at.baseOffset() <= offset && offset < at.endOffset())) {
-      return NodeArchive.orElse(partition.read(offset), none);
+      return NodeArchive.orElse(partition.readFrom(offset), none);
     }
     long leftNanos = archiveDueNanos - System.nanoTime();
     return leftNanos <= 0
         ? CompletableFuture.completedStage(none)
-        : NodeArchive.orElse(partition.read(offset), none)
+        : NodeArchive.orElse(partition.readFrom(offset), none)
             .completeOnTimeout(none, leftNanos, TimeUnit.NANOSECONDS);
   }
 
@@ -84,12 +86,16 @@ public final class MessageReader {
    */
   public void read(ReplyTarget replyTo, Consumer<MessagesRead> then) {
     while (next < offsets.length && bytes < totalBytesMax) {
-      if (batch == null || !batch.contains(offsets[next])) {
+      boolean isMissing = offsets[next] >= missingFrom && offsets[next] < missingTo;
+      if (!isMissing && (batch == null || !batch.contains(offsets[next]))) {
         partition.when(
             batchAt(offsets[next]),
             replyTo,
             found -> {
               batch = found.orElse(null);
+              missingFrom = offsets[next];
+              missingTo =
+                  batch == null ? partition.extent().segmentEnd(missingFrom) : batch.baseOffset();
               take();
               read(replyTo, then);
             });
@@ -97,7 +103,7 @@ public final class MessageReader {
       }
       take();
     }
-    then.accept(new MessagesRead(messages, lost, next < offsets.length));
+    then.accept(new MessagesRead(messages, lost, next < offsets.length, missingTo));
   }
 
   /** Extracts the next message from the batch, or records that it is lost. */
@@ -119,8 +125,10 @@ public final class MessageReader {
    * @param messages in the requested order, excluding those no longer stored
    * @param lost the offsets of messages that are no longer stored
    * @param isTruncated whether further messages were omitted because of their size
+   * @param missingTo if above the last offset that was read, no message is stored between the two
    */
-  public record MessagesRead(List<StoredMessage> messages, List<Long> lost, boolean isTruncated) {
+  public record MessagesRead(
+      List<StoredMessage> messages, List<Long> lost, boolean isTruncated, long missingTo) {
     public MessagesRead {
       messages = List.copyOf(messages);
       lost = List.copyOf(lost);

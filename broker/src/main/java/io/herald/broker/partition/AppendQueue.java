@@ -13,6 +13,7 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -76,14 +77,22 @@ final class AppendQueue {
 
   /** The ID of the first stored message with this key, or {@link MessageId#NONE}. */
   long firstId(DedupKey key, long nowMillis) {
-    long offset = keys.find(key, nowMillis);
+    long offset = keys.isOn() ? keys.find(key, nowMillis) : DedupWindow.NONE;
     return offset == DedupWindow.NONE ? MessageId.NONE : MessageId.of(partition, offset);
   }
 
   private long firstOffset(Append append, long nowMillis) {
-    return append.metadata().key().isEmpty()
-        ? DedupWindow.NONE
-        : keys.find(append.metadata().key().get(), nowMillis);
+    PublishMetadata metadata = append.metadata();
+    if (metadata.key().isPresent()) {
+      return keys.isOn() ? keys.find(metadata.key().get(), nowMillis) : DedupWindow.NONE;
+    }
+    for (int n = 0; n < metadata.messageKeys().size(); n++) {
+      long offset = keys.find(metadata.messageKeys().get(n), nowMillis);
+      if (offset != DedupWindow.NONE) {
+        return offset;
+      }
+    }
+    return DedupWindow.NONE;
   }
 
   /**
@@ -227,7 +236,8 @@ final class AppendQueue {
     boolean takes(Append append, int bytesMax) {
       return appends.isEmpty()
           || (bytes + headers.sizeBytes() + append.sizeBytes() <= bytesMax
-              && append.metadata().audience().equals(audience));
+              && append.metadata().audience().equals(audience)
+              && append.metadata().messageKeys().isEmpty()); // they may repeat those in this batch
     }
 
     /**
@@ -235,9 +245,13 @@ final class AppendQueue {
      * original and is not written.
      */
     void add(Append append, boolean hasKey) {
-      if (hasKey && !isFirst(append)) {
+      if (hasKey && !addKey(append.metadata().key().orElseThrow(), count)) {
         duplicates.add(append);
         return;
+      }
+      List<DedupKey> messageKeys = append.metadata().messageKeys();
+      for (int n = 0; n < messageKeys.size(); n++) {
+        addKey(messageKeys.get(n), count + n);
       }
       if (appends.isEmpty()) {
         audience = append.metadata().audience();
@@ -250,17 +264,17 @@ final class AppendQueue {
       count += append.count();
     }
 
-    private boolean isFirst(Append append) {
-      DedupKey key = append.metadata().key().get();
+    /** Returns false if the batch already has this key. */
+    private boolean addKey(DedupKey key, int position) {
       if (keys == null) {
         keys = new HashMap<>();
         entries = new ArrayList<>();
         duplicates = new ArrayList<>();
       }
-      if (keys.putIfAbsent(key, count) != null) {
+      if (keys.putIfAbsent(key, position) != null) {
         return false;
       }
-      entries.add(new BatchMetadata.DedupKeys.Entry(count, key));
+      entries.add(new BatchMetadata.DedupKeys.Entry(position, key));
       return true;
     }
 

@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.partition.TopicPartition.Forwarder;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -25,6 +26,10 @@ import java.util.Map;
  *   OVERFLOW     forwards it                                  stores it
  * </pre>
  *
+ * <p>After a failover of the normal partition, an attempt that the former leader has forwarded may
+ * arrive after the new leader's query. The overflow therefore rejects the messages of a leader once
+ * it has heard from a later one.
+ *
  * <p>Each partition stores only the keys of the messages in it, so nothing more has to be
  * recovered. The publishers hold the memory for the appends until they have a reply. Not
  * thread-safe.
@@ -39,6 +44,8 @@ final class OverflowDedup {
   /** The partition that this runs in. */
   interface Partition {
     boolean isOverflow();
+
+    Forwarder self();
 
     /** Whether {@link #firstId} can be trusted now. */
     boolean knowsKeys();
@@ -84,6 +91,7 @@ final class OverflowDedup {
   private final Map<DedupKey, Attempt> newest = new HashMap<>();
   private final Map<Long, Attempt> sent = new LinkedHashMap<>(); // by token
   private final Deque<Attempt> due = new ArrayDeque<>(); // each is the oldest with its key
+  private final Map<Integer, Long> epochs = new HashMap<>(); // the latest of each forwarder
   private long lastToken;
 
   /** The messages to {@code replies} must be passed to {@link #replied}. */
@@ -100,6 +108,11 @@ final class OverflowDedup {
 
   /** Handles an append that has a deduplication key and is not {@link AppendTarget#DIRECT}. */
   void add(Append append) {
+    Forwarder from = append.forwarder();
+    if (epochs.merge(from.partition(), from.epoch(), Math::max) > from.epoch()) {
+      append.refuse("partition " + from.partition() + " has a new leader");
+      return;
+    }
     Attempt attempt = new Attempt(append, partition.monotonicMillis() + WAIT_MILLIS_MAX);
     Attempt earlier = newest.put(attempt.key(), attempt);
     if (earlier == null) {
@@ -151,12 +164,22 @@ final class OverflowDedup {
       return false;
     }
     if (attempt.append.target() == AppendTarget.OVERFLOW) {
-      overflow.tell(attempt.append.withReplyTo(expect(attempt, Step.FORWARDING), replies));
+      overflow.tell(
+          attempt.append.forwardedBy(partition.self(), expect(attempt, Step.FORWARDING), replies));
     } else {
       long token = expect(attempt, Step.QUERYING);
       PublishMetadata key = PublishMetadata.UNKNOWN.once(attempt.key());
       overflow.tell(
-          new Append(token, PLACEHOLDER, 1, 1, Deferrals.NONE, key, AppendTarget.NORMAL, replies));
+          new Append(
+              token,
+              PLACEHOLDER,
+              1,
+              1,
+              Deferrals.NONE,
+              key,
+              AppendTarget.NORMAL,
+              partition.self(),
+              replies));
     }
     return true;
   }

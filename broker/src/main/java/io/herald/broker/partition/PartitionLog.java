@@ -123,6 +123,7 @@ final class PartitionLog {
   private long segmentBytesMax;
   private long limitBytes; // size at which the partition is full
   private long sealedBytes;
+  private long sealedCount;
   private long oldestOffset; // first offset of the oldest segment
   private long droppedTo;
   private boolean isUncompressed; // the topic's setting, which the manifest repeats
@@ -243,6 +244,11 @@ final class PartitionLog {
   private void summarize(ManifestState state) {
     latest = state;
     sealedBytes = state.sealedBytes();
+    sealedCount =
+        state.segments().stream()
+            .filter(each -> !each.isOpen())
+            .mapToLong(Segment::messageCount)
+            .sum();
     oldestOffset = state.segments().isEmpty() ? 0 : state.segments().get(0).baseOffset();
     droppedTo = state.droppedTo();
   }
@@ -463,7 +469,10 @@ final class PartitionLog {
   }
 
   long storedCount() {
-    return isEphemeral ? 0 : restores().count(oldestOffset, tail);
+    Segment open = manifest.state().openSegment();
+    return isEphemeral
+        ? 0
+        : sealedCount + (open == null ? 0 : Math.max(0, tail - open.baseOffset()));
   }
 
   boolean isWritable() {

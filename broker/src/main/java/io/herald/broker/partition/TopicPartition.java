@@ -87,6 +87,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    * @param metadata publisher, deduplication key and audience
    * @param target {@link AppendTarget#DIRECT}, unless it has a deduplication key and the topic has
    *     an overflow
+   * @param forwarder the partition that passes it on to the overflow, or {@link Forwarder#NONE}
    */
   public record Append(
       long token,
@@ -96,6 +97,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       Deferrals deferrals,
       PublishMetadata metadata,
       AppendTarget target,
+      Forwarder forwarder,
       ActorRef<AppendReply> replyTo)
       implements Command {
 
@@ -108,7 +110,16 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         Deferrals deferrals,
         PublishMetadata metadata,
         ActorRef<AppendReply> replyTo) {
-      this(token, frames, count, bodyBytes, deferrals, metadata, AppendTarget.DIRECT, replyTo);
+      this(
+          token,
+          frames,
+          count,
+          bodyBytes,
+          deferrals,
+          metadata,
+          AppendTarget.DIRECT,
+          Forwarder.NONE,
+          replyTo);
     }
 
     /**
@@ -152,8 +163,22 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
     /** A copy of this append with a different reply recipient. */
     public Append withReplyTo(long otherToken, ActorRef<AppendReply> other) {
-      return new Append(otherToken, frames, count, bodyBytes, deferrals, metadata, target, other);
+      return forwardedBy(forwarder, otherToken, other);
     }
+
+    Append forwardedBy(Forwarder sender, long otherToken, ActorRef<AppendReply> other) {
+      return new Append(
+          otherToken, frames, count, bodyBytes, deferrals, metadata, target, sender, other);
+    }
+  }
+
+  /**
+   * The leader of a partition that sends an append to the overflow.
+   *
+   * @param epoch see {@link Ownership#epoch}
+   */
+  public record Forwarder(int partition, long epoch) {
+    public static final Forwarder NONE = new Forwarder(-1, 0);
   }
 
   /** Appends that another node sends in one message. All have the same {@code replyTo}. */
@@ -790,6 +815,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
 
     @Override
+    public Forwarder self() {
+      return new Forwarder(id.index(), ownership.epoch());
+    }
+
+    @Override
     public boolean knowsKeys() {
       return isReady && phase == Phase.ACTIVE && !log.isDown() && ownership.isValid();
     }
@@ -963,14 +993,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
 
     @Override
-    public CompletionStage<Optional<MessageBatch>> read(long offset) {
+    public CompletionStage<Optional<MessageBatch>> readFrom(long offset) {
       ReadReply reply = log.read(offset, 0);
       if (reply instanceof ReadReply.Found found) {
         return CompletableFuture.completedFuture(Optional.of(found.first()));
       } else if (reply instanceof ReadReply.Stored stored) {
-        return history
-            .readOne(stored, offset)
-            .thenApply(batch -> batch.filter(read -> read.contains(offset)));
+        return history.readOne(stored, offset);
       }
       return CompletableFuture.completedFuture(Optional.empty());
     }

@@ -11,7 +11,6 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.ChannelSettings;
-import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.message.MessageId;
@@ -52,13 +51,16 @@ public final class DeadLetterScan {
      */
     boolean take(DeadLetter letter, StoredMessage message);
 
-    /** Called after each round; the next one starts when the result completes. */
-    default CompletionStage<?> endRound(TopicName deadLetterTopic, int partition) {
-      return CompletableFuture.completedFuture(null);
+    /** Whether to continue after all, although {@link #take} has returned false in this round. */
+    default boolean wantsMore() {
+      return false;
     }
 
-    /** Called before the first dead letter, with the partitions of the channel's own topic. */
-    default void begin(TopicSpec source) {}
+    /** Called after each round; the next one starts when the result completes. */
+    default CompletionStage<?> endRound(
+        TopicName deadLetterTopic, int partition, DeadLettersRead round) {
+      return CompletableFuture.completedFuture(null);
+    }
   }
 
   /**
@@ -136,7 +138,7 @@ public final class DeadLetterScan {
     if (!shown.channels().contains(channel)) {
       throw BrokerException.noChannel();
     }
-    visitor.begin(shown.spec());
+
     ChannelSettings settings = ChannelSettings.of(shown.config().of(channel).byName());
     deadLetterTopic = DeadLetterTopic.of(topic, channel, settings.deadLetterTopic());
     return read(PartitionRequest.ALL, 0, 0)
@@ -182,6 +184,11 @@ public final class DeadLetterScan {
         .thenCompose(answers -> onRead(partition, answers.get(partition)));
   }
 
+  /** Whether any message was read but not selected. */
+  boolean hasLeftAny() {
+    return left > 0;
+  }
+
   private CompletionStage<Scanned> onRead(int partition, DeadLettersRead read) {
     boolean isWanted = true;
     long end = Math.min(ends.get(partition), read.end());
@@ -203,7 +210,9 @@ public final class DeadLetterScan {
       ends.remove(partition);
     }
     boolean isStillWanted = isWanted;
-    return visitor.endRound(deadLetterTopic, partition).thenCompose(done -> proceed(isStillWanted));
+    return visitor
+        .endRound(deadLetterTopic, partition, read)
+        .thenCompose(done -> proceed(isStillWanted || visitor.wantsMore()));
   }
 
   private boolean offer(StoredMessage message) {

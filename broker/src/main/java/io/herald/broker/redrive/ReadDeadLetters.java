@@ -11,10 +11,12 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
+import io.herald.persistence.cursor.CursorState.Seeks;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Reads the next dead letters of a partition; returns {@link DeadLettersRead}.
@@ -31,7 +33,7 @@ public record ReadDeadLetters(
   private static final int OFFSETS_MAX = 10_000; // maximum number checked per request
 
   /** Offsets of waiting messages, and the next offset to read. */
-  private record Waiting(long[] offsets, long next, long end, long total) {}
+  private record Waiting(long[] offsets, long next, long end, long total, long room, Seeks seeks) {}
 
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
@@ -44,17 +46,24 @@ public record ReadDeadLetters(
   private Waiting waiting(ChannelAccess access) {
     LedgerView view = access.ledger().view();
     long end = access.readableTo();
-    long at = Math.max(from, access.ledger().ackFloor());
-    long stop = Math.min(end, at + OFFSETS_MAX);
+    LongUnaryOperator next = offset -> access.restores().advance(view.nextUnfinished(offset), 0);
+    long at = next.applyAsLong(from);
     long[] offsets = new long[max];
     int count = 0;
-    for (; at < stop && count < max; at++) {
+    for (int checked = 0; at < end && count < max && checked < OFFSETS_MAX; checked++) {
       if (isWanted(view.at(at).place())) {
         offsets[count++] = at;
       }
+      at = next.applyAsLong(at + 1);
     }
     long total = access.depth() + access.ledger().inFlightCount() + access.deferred();
-    return new Waiting(Arrays.copyOf(offsets, count), at, end, total);
+    return new Waiting(
+        Arrays.copyOf(offsets, count),
+        Math.min(at, Math.max(from, end)),
+        end,
+        total,
+        view.roomForCancelled(),
+        access.seeks());
   }
 
   private boolean isWanted(Place place) {
@@ -76,14 +85,16 @@ public record ReadDeadLetters(
                         read.lost(),
                         next(waiting, read),
                         waiting.end(),
-                        waiting.total())));
+                        waiting.total(),
+                        waiting.room(),
+                        waiting.seeks())));
   }
 
   private static long next(Waiting waiting, MessagesRead read) {
     List<StoredMessage> messages = read.messages();
     return read.isTruncated()
         ? MessageId.offset(messages.get(messages.size() - 1).id()) + 1
-        : waiting.next();
+        : Math.max(waiting.next(), Math.min(read.missingTo(), waiting.end()));
   }
 
   /**
@@ -94,8 +105,16 @@ public record ReadDeadLetters(
    * @param next offset at which to continue
    * @param end the first offset that cannot be read yet
    * @param total number of unfinished messages in the partition
+   * @param room how many can be finished while an earlier one remains
+   * @param seeks those of the channel that holds the dead letters
    */
   public record DeadLettersRead(
-      List<StoredMessage> messages, List<Long> lost, long next, long end, long total)
+      List<StoredMessage> messages,
+      List<Long> lost,
+      long next,
+      long end,
+      long total,
+      long room,
+      Seeks seeks)
       implements PartitionResult {}
 }

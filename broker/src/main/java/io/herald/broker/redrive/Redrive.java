@@ -4,9 +4,15 @@ import static io.herald.protocol.deadletter.DeadLetterTopic.REDRIVE;
 
 import io.herald.broker.Broker;
 import io.herald.broker.inspect.StoredMessage;
+import io.herald.broker.redrive.ReadDeadLetters.DeadLettersRead;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.persistence.cursor.CursorState.Seeks;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
@@ -24,6 +30,10 @@ import java.util.concurrent.CompletionStage;
  * the partition they came from, unless their key has moved to another, and finishes the dead
  * letters once the messages are stored. A failure does not roll back the messages already redriven.
  * Each instance runs once.
+ *
+ * <p>Each message has a deduplication key that is derived from its dead letter, so the source
+ * partition stores it once, even if redrives overlap or are retried on other nodes. A message that
+ * fails again gets a new dead letter, and therefore a new key.
  */
 public final class Redrive implements DeadLetterScan.Visitor {
   public static final int LIMIT_MAX = 10_000;
@@ -40,33 +50,16 @@ public final class Redrive implements DeadLetterScan.Visitor {
   public record RedriveOutcome(
       TopicName deadLetterTopic, boolean isDryRun, long redriven, long left, boolean more) {}
 
-  /**
-   * Messages of one round that are redriven to the same partition, and their dead letters' offsets.
-   */
-  private static final class PartitionBatch {
-    private final int partition;
-    private final List<byte[]> bodies = new ArrayList<>();
-    private final Headers.Builder headers = new Headers.Builder();
-    private final List<Long> offsets = new ArrayList<>();
-
-    PartitionBatch(int partition) {
-      this.partition = partition;
-    }
-
-    void add(DeadLetter letter, StoredMessage message) {
-      headers.add(Headers.ofFirst(message.headers()).withKey(message.key(), 1), bodies.size());
-      bodies.add(letter.failed());
-      offsets.add(MessageId.offset(message.id()));
-    }
-  }
+  /** A selected dead letter, and the message whose body it is. */
+  private record Selected(DeadLetter letter, StoredMessage message) {}
 
   private final Broker broker;
   private final TopicName topic;
   private final ChannelName channel;
   private final int limit;
   private final boolean isDryRun;
-  private final SortedMap<Integer, PartitionBatch> batches = new TreeMap<>();
-  private TopicSpec spec;
+  private final List<Selected> selected = new ArrayList<>(); // in this round
+  private DeadLetterScan scan;
   private long redriven;
 
   /**
@@ -84,7 +77,8 @@ public final class Redrive implements DeadLetterScan.Visitor {
   }
 
   /** Redrives the dead letters that a scan of the same channel selects. */
-  public CompletionStage<RedriveOutcome> run(DeadLetterScan scan) {
+  public CompletionStage<RedriveOutcome> run(DeadLetterScan letters) {
+    scan = letters;
     return scan.run(this)
         .thenApply(
             scanned ->
@@ -93,45 +87,124 @@ public final class Redrive implements DeadLetterScan.Visitor {
   }
 
   @Override
-  public void begin(TopicSpec source) {
-    spec = source;
-  }
-
-  @Override
   public boolean take(DeadLetter letter, StoredMessage message) {
     if (!isDryRun) {
-      int partition =
-          spec.hasMovedKeys() && !message.key().isEmpty()
-              ? spec.partitionOf(message.key())
-              : MessageId.partition(letter.id());
-      batches.computeIfAbsent(partition, PartitionBatch::new).add(letter, message);
+      selected.add(new Selected(letter, message));
     }
-    return ++redriven < limit;
+    redriven++;
+    return wantsMore();
+  }
+
+  /** Messages that another redrive has stored do not count against the limit. */
+  @Override
+  public boolean wantsMore() {
+    return redriven < limit;
   }
 
   @Override
-  public CompletionStage<?> endRound(TopicName deadLetterTopic, int partition) {
-    CompletionStage<?> sofar = CompletableFuture.completedFuture(null);
-    for (PartitionBatch batch : batches.values()) {
-      sofar = sofar.thenCompose(done -> redrive(batch, deadLetterTopic, partition));
+  public CompletionStage<?> endRound(
+      TopicName deadLetterTopic, int partition, DeadLettersRead round) {
+    List<Selected> letters = List.copyOf(selected);
+    selected.clear();
+    if (letters.isEmpty()) {
+      return CompletableFuture.completedFuture(null);
+    } else if (scan.hasLeftAny() && letters.size() > round.room()) {
+      throw new BrokerException(
+          Reason.INVALID,
+          "too many dead letters were redriven ahead of earlier ones; redrive or discard the earlier ones in topic "
+              + deadLetterTopic
+              + " first");
     }
-    batches.clear();
-    return sofar;
+    // The source may have been expanded or deleted since the last round.
+    return broker
+        .ask(topic, new ShowConfig())
+        .thenCompose(
+            answers -> {
+              CompletionStage<?> sofar = CompletableFuture.completedFuture(null);
+              for (var batch :
+                  byPartition(letters, answers.as(ConfigShown.class).get(0)).entrySet()) {
+                Batch next =
+                    new Batch(deadLetterTopic, round.seeks(), batch.getKey(), batch.getValue());
+                sofar =
+                    sofar
+                        .thenCompose(done -> publish(next))
+                        .thenCompose(done -> finish(next, partition));
+              }
+              return sofar;
+            });
   }
 
-  private CompletionStage<?> redrive(
-      PartitionBatch batch, TopicName deadLetterTopic, int partition) {
+  private SortedMap<Integer, List<Selected>> byPartition(
+      List<Selected> letters, ConfigShown source) {
+    if (!source.channels().contains(channel)) {
+      throw BrokerException.noChannel();
+    }
+    TopicSpec spec = source.spec();
+    SortedMap<Integer, List<Selected>> batches = new TreeMap<>();
+    for (Selected each : letters) {
+      String key = each.message().key();
+      int index =
+          spec.hasMovedKeys() && !key.isEmpty()
+              ? spec.partitionOf(key)
+              : MessageId.partition(each.letter().id());
+      // A re-created topic may have fewer partitions, and a retry must reach the same one.
+      int existing = spec.has(index) ? index : key.isEmpty() ? 0 : spec.partitionOf(key);
+      batches.computeIfAbsent(existing, any -> new ArrayList<>()).add(each);
+    }
+    return batches;
+  }
+
+  /** Publishes a batch atomically or, if some of it is already stored, the rest one by one. */
+  private CompletionStage<Void> publish(Batch batch) {
+    List<byte[]> bodies = batch.letters().stream().map(each -> each.letter().failed()).toList();
     return broker
-        .publishTo(
-            topic,
-            batch.partition,
-            batch.bodies,
-            PublishMetadata.UNKNOWN.to(channel).with(batch.headers.build()))
+        .publishTo(topic, batch.partition(), bodies, batch.metadata().to(channel))
         .thenCompose(
-            stored ->
-                BrokerException.afterStoring( // a second redrive would store them again
-                    broker.ask(
-                        deadLetterTopic,
-                        new FinishDeadLetters(partition, REDRIVE, batch.offsets))));
+            published -> {
+              CompletionStage<Void> sofar = CompletableFuture.completedFuture(null);
+              if (published.isDuplicate() && bodies.size() == 1) {
+                redriven--;
+              } else if (published.isDuplicate()) {
+                for (Selected each : batch.letters()) {
+                  sofar = sofar.thenCompose(done -> publish(batch.only(each)));
+                }
+              }
+              return sofar;
+            });
+  }
+
+  private CompletionStage<?> finish(Batch batch, int partition) {
+    List<Long> offsets =
+        batch.letters().stream().map(each -> MessageId.offset(each.message().id())).toList();
+    return BrokerException.afterStoring(
+        broker.ask(batch.deadLetterTopic(), new FinishDeadLetters(partition, REDRIVE, offsets)));
+  }
+
+  /** Dead letters of one round that return to the same partition. */
+  private record Batch(
+      TopicName deadLetterTopic, Seeks seeks, int partition, List<Selected> letters) {
+    Batch only(Selected letter) {
+      return new Batch(deadLetterTopic, seeks, partition, List.of(letter));
+    }
+
+    PublishMetadata metadata() {
+      Headers.Builder headers = new Headers.Builder();
+      List<DedupKey> keys = new ArrayList<>();
+      for (Selected each : letters) {
+        StoredMessage message = each.message();
+        headers.add(Headers.ofFirst(message.headers()).withKey(message.key(), 1), keys.size());
+        keys.add(key(message.id()));
+      }
+      return PublishMetadata.UNKNOWN.with(headers.build()).eachOnce(keys);
+    }
+
+    /**
+     * A dead letter that a seek has brought back can be redriven again. No client can use the same
+     * key, because it contains control characters.
+     */
+    private DedupKey key(long letterId) {
+      long generation = seeks.generation(MessageId.offset(letterId));
+      return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation);
+    }
   }
 }

@@ -6,6 +6,7 @@ import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Seek;
 import io.herald.broker.stats.ClientStats;
+import io.herald.persistence.cursor.CursorState.Seeks;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Restores;
@@ -31,6 +32,8 @@ public interface ChannelAccess {
   long deferred();
 
   long startOffset();
+
+  Seeks seeks();
 
   /** The first offset that the channel may not read. */
   long readableTo();

@@ -87,7 +87,12 @@ public interface PartitionAccess {
    * The batch that holds this offset, from memory or with one read of the store; empty if it is not
    * stored. Completes on any thread, so continue with {@link #when}.
    */
-  CompletionStage<Optional<MessageBatch>> read(long offset);
+  default CompletionStage<Optional<MessageBatch>> read(long offset) {
+    return readFrom(offset).thenApply(batch -> batch.filter(found -> found.contains(offset)));
+  }
+
+  /** Like {@link #read}, but returns the segment's next batch if this offset is not stored. */
+  CompletionStage<Optional<MessageBatch>> readFrom(long offset);
 
   /** The partition's retained messages, readable from any thread. Ephemeral topics have none. */
   PartitionHistory history();

@@ -81,6 +81,7 @@ public record FindPosition(SeekTarget target, int partition)
       case END -> CompletableFuture.completedFuture(end);
       case OFFSET -> CompletableFuture.completedFuture(target.value());
       case COUNT -> CompletableFuture.completedFuture(history.offsetAfter(target.value()));
+      case LAST -> CompletableFuture.completedFuture(history.offsetOfLast(target.value()));
       case TIME -> firstFrom(target.nanos(), history, first, end);
       case MESSAGE ->
           target.isOffsetIn(index)

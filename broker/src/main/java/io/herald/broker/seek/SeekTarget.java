@@ -22,6 +22,8 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
     OFFSET,
     /** After the first {@code value} messages ever published to a partition. */
     COUNT,
+    /** The last {@code value} messages of each partition. */
+    LAST,
     /** The first message at {@code nanos} or later. */
     TIME,
     /**
@@ -71,6 +73,10 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
 
   public static SeekTarget offset(long offset) {
     return new SeekTarget(Kind.OFFSET, offset, 0, 0);
+  }
+
+  public static SeekTarget last(long messages) {
+    return new SeekTarget(Kind.LAST, messages, 0, 0);
   }
 
   public static SeekTarget count(long messages) {

@@ -7,6 +7,7 @@ import io.herald.broker.connection.ConnectionMessage.Deliver;
 import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.partition.AppendTarget;
 import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.partition.TopicPartition.Forwarder;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.broker.wire.WireReader;
 import io.herald.broker.wire.WireWriter;
@@ -29,6 +30,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Binary layouts for high-volume inter-node messages: appends, deliveries and consumer commands.
@@ -45,6 +47,11 @@ final class StreamLayouts {
 
   /** The position of the two bits that hold the {@link AppendTarget}. */
   private static final int TARGET_SHIFT = 3;
+
+  private static final int TARGET_MASK = 3;
+  private static final int HAS_MESSAGE_KEYS = 32;
+  private static final int HAS_FORWARDER = 64;
+  private static final int PARTS_MAX = 127;
 
   private static final List<AppendTarget> TARGETS =
       List.of(AppendTarget.DIRECT, AppendTarget.NORMAL, AppendTarget.OVERFLOW);
@@ -136,7 +143,7 @@ final class StreamLayouts {
     out.unsigned(append.token());
     out.unsigned(append.count());
     PackedMessages.writeDeferrals(append.deferrals(), 0, out);
-    write(append.metadata(), append.target(), out);
+    writeParts(append, out);
     out.newFrames(append.frames(), append.count());
   }
 
@@ -150,17 +157,36 @@ final class StreamLayouts {
     Deferrals deferrals = PackedMessages.readDeferrals(in, count);
     String publisher = in.text();
     int parts = in.unsignedInt();
-    int target = parts >> TARGET_SHIFT;
-    if (target >= TARGETS.size() || (target > 0 && (parts & HAS_DEDUP_KEY) == 0)) {
+    int target = (parts >> TARGET_SHIFT) & TARGET_MASK;
+    if (parts > PARTS_MAX
+        || target >= TARGETS.size()
+        || (target > 0 && (parts & HAS_DEDUP_KEY) == 0)) {
       throw new IllegalArgumentException("unknown parts of an append: " + parts);
     }
     PublishMetadata metadata = metadata(in, count, publisher, parts);
+    if ((parts & HAS_MESSAGE_KEYS) != 0) {
+      metadata = metadata.eachOnce(Stream.generate(() -> dedupKey(in)).limit(count).toList());
+    }
+    Forwarder forwarder =
+        (parts & HAS_FORWARDER) == 0
+            ? Forwarder.NONE
+            : new Forwarder(in.unsignedInt(), in.unsigned());
     int bodyBytes = frames.length - count * MessageFrame.HEADER_BYTES;
     return new TopicPartition.Append(
-        token, frames, count, bodyBytes, deferrals, metadata, TARGETS.get(target), replyTo);
+        token,
+        frames,
+        count,
+        bodyBytes,
+        deferrals,
+        metadata,
+        TARGETS.get(target),
+        forwarder,
+        replyTo);
   }
 
-  private static void write(PublishMetadata metadata, AppendTarget target, WireWriter out) {
+  private static void writeParts(TopicPartition.Append append, WireWriter out) {
+    PublishMetadata metadata = append.metadata();
+    boolean isForwarded = !append.forwarder().equals(Forwarder.NONE);
     out.text(metadata.publisher());
     PartitionKeys keys = metadata.headers().keys();
     Timestamps timestamps = metadata.headers().timestamps();
@@ -168,7 +194,9 @@ final class StreamLayouts {
         (metadata.key().isPresent() ? HAS_DEDUP_KEY : 0)
             | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS)
             | (timestamps.isEmpty() ? 0 : HAS_TIMESTAMPS)
-            | (TARGETS.indexOf(target) << TARGET_SHIFT));
+            | (metadata.messageKeys().isEmpty() ? 0 : HAS_MESSAGE_KEYS)
+            | (isForwarded ? HAS_FORWARDER : 0)
+            | (TARGETS.indexOf(append.target()) << TARGET_SHIFT));
     metadata.key().ifPresent(key -> write(key, out));
     out.text(metadata.audience().map(ChannelName::value).orElse(""));
     out.unsigned(metadata.headers().jsonByOffset().size());
@@ -186,6 +214,15 @@ final class StreamLayouts {
     if (!timestamps.isEmpty()) {
       PackedMessages.writeTimestamps(timestamps, 0, out);
     }
+    metadata.messageKeys().forEach(key -> write(key, out));
+    if (isForwarded) {
+      out.unsigned(append.forwarder().partition());
+      out.unsigned(append.forwarder().epoch());
+    }
+  }
+
+  private static DedupKey dedupKey(WireReader in) {
+    return new DedupKey(in.signed(), in.signed());
   }
 
   private static void write(DedupKey key, WireWriter out) {
@@ -196,9 +233,7 @@ final class StreamLayouts {
   private static PublishMetadata metadata(
       WireReader in, int messages, String publisher, int parts) {
     Optional<DedupKey> key =
-        (parts & HAS_DEDUP_KEY) != 0
-            ? Optional.of(new DedupKey(in.signed(), in.signed()))
-            : Optional.empty();
+        (parts & HAS_DEDUP_KEY) != 0 ? Optional.of(dedupKey(in)) : Optional.empty();
     String audience = in.text();
     return new PublishMetadata(
         publisher,

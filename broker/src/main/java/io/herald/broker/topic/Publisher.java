@@ -13,6 +13,7 @@ import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.AppendTarget;
 import io.herald.broker.partition.Countdown;
 import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.partition.TopicPartition.Forwarder;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Published;
 import io.herald.broker.topic.TopicDirectory.OpenTopic;
@@ -126,7 +127,8 @@ public final class Publisher {
       boolean hasKey = metadata.key().isPresent();
       AppendTarget target =
           PartitionChoice.target(topic.spec(), hasKey, hasKey && isLowPriority(topic));
-      return new Append(token, frames, count, bodyBytes, deferrals, metadata, target, replyTo);
+      return new Append(
+          token, frames, count, bodyBytes, deferrals, metadata, target, Forwarder.NONE, replyTo);
     }
   }
 

@@ -10,6 +10,8 @@ import io.herald.broker.inspect.DescribePartition.PartitionContents;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.redrive.ReadDeadLetters;
+import io.herald.broker.redrive.ReadDeadLetters.DeadLettersRead;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.DiscardPolicy;
@@ -25,6 +27,7 @@ import io.herald.broker.stats.Count;
 import io.herald.config.NodeClock;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
@@ -132,6 +135,29 @@ class RestoredPartitionTest {
     assertThat(counts().finished()).isEqualTo(3);
     assertThat(seek(all.get(0).offset()).replayed()).isEqualTo(3);
     assertThat(seek(all.get(3).offset()).skipped()).isEqualTo(3);
+  }
+
+  @Test
+  void deadLettersAndTheLastMessagesAreFoundAcrossAGapInOneRequest() {
+    start("embedded", false);
+    world.publish("one", "two");
+    restoreAfter(Duration.ofDays(1), false);
+    world.publish("three");
+    ChannelName channel = new ChannelName("c");
+    var read = new ReadDeadLetters(0, channel, 0, 250, true);
+    DeadLettersRead unread = ask(read, DeadLettersRead.class);
+    assertThat(unread.messages()).hasSize(3);
+    assertThat(unread.lost()).isEmpty();
+    assertThat(unread.next()).isEqualTo(unread.end());
+    assertThat(ask(new FindPosition(SeekTarget.last(2), 0), FindPosition.Position.class).offset())
+        .isEqualTo(MessageId.offset(unread.messages().get(1).id()));
+
+    TestConsumer consumer = world.subscribe("c", LONG).ready(3);
+    List.of(consumer.next(), consumer.next(), consumer.next())
+        .forEach(each -> assertThat(each.attempts()).isOne());
+    DeadLettersRead inFlight = ask(read, DeadLettersRead.class);
+    assertThat(inFlight.messages()).hasSize(3);
+    assertThat(inFlight.next()).isEqualTo(inFlight.end());
   }
 
   @Test

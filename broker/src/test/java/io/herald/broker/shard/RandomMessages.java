@@ -217,6 +217,9 @@ final class RandomMessages {
         IntStream.range(0, count).filter(n -> random.nextInt(3) == 0).asLongStream().toArray();
     long[] dues = random.longs(deferred.length, 0, 1L << 41).toArray();
     PublishMetadata metadata = metadata();
+    if (random.nextInt(5) == 0) {
+      metadata = metadata.eachOnce(random.longs(count).mapToObj(n -> new DedupKey(n, ~n)).toList());
+    }
     return new TopicPartition.Append(
         random.nextLong() >>> 1,
         frames,
@@ -225,6 +228,9 @@ final class RandomMessages {
         new Deferrals(deferred, dues),
         metadata,
         metadata.key().isEmpty() ? AppendTarget.DIRECT : any(List.of(AppendTarget.values())),
+        random.nextBoolean()
+            ? TopicPartition.Forwarder.NONE
+            : new TopicPartition.Forwarder(random.nextInt(1024), random.nextInt(1000)),
         replyTo);
   }
 

@@ -140,7 +140,7 @@ nsqd:
       key?: Key The partition key. Messages with the same key go to the same partition.
       once?: Key The deduplication key. A repeated publish with this key is not stored again.
       headers?: HeaderParameters Message headers, each sent as `header.NAME=VALUE`.
-      partition?: 0..32767 The partition of an existing topic, as in Youzan's NSQ. Not allowed with `key`, `once` or `defer`.
+      partition?: 0..1023 The partition of an existing topic, as in Youzan's NSQ. Not allowed with `key`, `once` or `defer`.
       ext?: string Message headers as a JSON object, as in Youzan's NSQ. Request headers named `X-Nsqext-NAME` also become message headers.
     headers:
       Idempotency-Key?: Key The same as `once`.
@@ -489,7 +489,7 @@ nsqd:
     query:
       <<: *topic
       partition?: 0..1024 The only partition to search; 1024 is the overflow.
-      from?: Position=beginning Where the search starts.
+      from?: Position=beginning Where the search starts; also `last:N`, for the last N messages of each partition.
       to?: string The time at which the search ends, in one of the forms of `Position`.
       contains?: string Text that the body must contain; up to 4,096 characters, as for the other filters.
       field?: string The path of a JSON field, such as `a.b`. Requires `value`.
@@ -537,7 +537,7 @@ nsqd:
     query:
       <<: *topic
       partition?: 0..1024=0 The partition; 1024 is the overflow.
-      from?: Position=beginning Where to start.
+      from?: Position=beginning Where to start; also `last:N`.
       keys?: boolean=false Whether messages with a partition key include it, in frames of type 4.
     returns: {application/octet-stream: binary About 1 MiB of message frames.}
     returnsHeaders:

@@ -33,6 +33,7 @@ import java.util.Objects;
  *     individually; sorted by offset. They are unfinished, but are included in {@code acked} to
  *     avoid fragmenting it
  * @param flushNumber the highest {@link CursorAdvanced#number} that was applied
+ * @param seeks how often the channel was moved
  */
 public record CursorState(
     long ackFloor,
@@ -44,7 +45,22 @@ public record CursorState(
     long replayedTo,
     Counters counters,
     List<DeferredSpan> parked,
-    long flushNumber) {
+    long flushNumber,
+    Seeks seeks) {
+
+  /**
+   * The seeks of a channel, each of which may bring back finished messages.
+   *
+   * @param lastOffset the target of the latest one
+   */
+  public record Seeks(long count, long lastOffset) {
+    public static final Seeks NONE = new Seeks(0, 0);
+
+    /** A number that increases whenever a seek makes the message at this offset unread. */
+    public long generation(long offset) {
+      return offset >= lastOffset ? count : count - 1;
+    }
+  }
 
   /**
    * The number of separate runs of unfinished messages that every store can hold. A snapshot must
@@ -73,7 +89,18 @@ public record CursorState(
       long replayedTo,
       Counters counters,
       List<DeferredSpan> parked) {
-    this(ackFloor, acked, readTo, pending, paused, retired, replayedTo, counters, parked, 0);
+    this(
+        ackFloor,
+        acked,
+        readTo,
+        pending,
+        paused,
+        retired,
+        replayedTo,
+        counters,
+        parked,
+        0,
+        Seeks.NONE);
   }
 
   /** A cursor with zero counters and no parked messages. */
@@ -133,7 +160,10 @@ public record CursorState(
         next.replayedTo,
         counted,
         next.parked,
-        Math.max(flushNumber, number));
+        Math.max(flushNumber, number),
+        event instanceof CursorSeeked seeked
+            ? new Seeks(seeks.count() + 1, seeked.offset())
+            : seeks);
   }
 
   private boolean followsLoss(CursorAdvanced flush) {

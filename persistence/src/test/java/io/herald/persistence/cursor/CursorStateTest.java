@@ -96,9 +96,13 @@ class CursorStateTest {
     for (long offset : new long[] {3, 21, 100}) {
       CursorState sought = paused.apply(new CursorSeeked(offset, 0, false));
       assertThat(sought)
+          .usingRecursiveComparison()
+          .ignoringFields("seeks")
           .isEqualTo(
               new CursorState(offset, OffsetRanges.EMPTY, offset, PendingMessages.EMPTY, true));
-      assertThat(sought.apply(new CursorSeeked(offset, 0, false))).isEqualTo(sought);
+      CursorState.Seeks again = sought.apply(new CursorSeeked(offset + 1, 0, false)).seeks();
+      assertThat(again.generation(offset)).isEqualTo(sought.seeks().generation(offset));
+      assertThat(again.generation(offset + 1)).isGreaterThan(sought.seeks().generation(offset + 1));
     }
   }
 

@@ -35,7 +35,7 @@ public record DedupKey(long high, long low) {
     return (int) Math.floorMod(low, (long) partitions);
   }
 
-  /** Hashes the given key, which must be valid. */
+  /** Hashes the given key. Those of clients must be valid. */
   public static DedupKey of(String text) {
     try {
       byte[] bytes = text.getBytes(StandardCharsets.UTF_8);

@@ -3,6 +3,7 @@ package io.herald.protocol.message;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.protocol.name.ChannelName;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -14,9 +15,15 @@ import java.util.Optional;
  * @param key the deduplication key, if any. A later publish with the same key is not stored
  * @param audience the only channel that gets the messages; empty = all channels
  * @param headers the messages' headers and partition keys, by zero-based index
+ * @param messageKeys a deduplication key for each message, in place of {@code key}; usually empty.
+ *     If any of them is known, no message is stored
  */
 public record PublishMetadata(
-    String publisher, Optional<DedupKey> key, Optional<ChannelName> audience, Headers headers) {
+    String publisher,
+    Optional<DedupKey> key,
+    Optional<ChannelName> audience,
+    Headers headers,
+    List<DedupKey> messageKeys) {
   public static final PublishMetadata UNKNOWN =
       new PublishMetadata("", Optional.empty(), Optional.empty(), Headers.NONE);
 
@@ -24,6 +31,12 @@ public record PublishMetadata(
   private static final int CLIENT_ID_BYTES_MAX = 128;
 
   private static final char BEFORE_CLIENT_ID = '\n';
+
+  /** Metadata without a key for each message. */
+  public PublishMetadata(
+      String publisher, Optional<DedupKey> key, Optional<ChannelName> audience, Headers headers) {
+    this(publisher, key, audience, headers, List.of());
+  }
 
   /** Metadata with only the client's address and its ID from IDENTIFY, which may be empty. */
   public static PublishMetadata of(String address, String clientId) {
@@ -71,11 +84,18 @@ public record PublishMetadata(
     return new PublishMetadata(publisher, Optional.of(onlyFor), audience, headers);
   }
 
+  /** A copy with one deduplication key for each message. */
+  public PublishMetadata eachOnce(List<DedupKey> keys) {
+    return new PublishMetadata(publisher, Optional.empty(), audience, headers, List.copyOf(keys));
+  }
+
   public PublishMetadata to(ChannelName channel) {
-    return new PublishMetadata(publisher, key, Optional.of(channel), headers);
+    return new PublishMetadata(publisher, key, Optional.of(channel), headers, messageKeys);
   }
 
   public PublishMetadata with(Headers ofMessages) {
-    return ofMessages.isEmpty() ? this : new PublishMetadata(publisher, key, audience, ofMessages);
+    return ofMessages.isEmpty()
+        ? this
+        : new PublishMetadata(publisher, key, audience, ofMessages, messageKeys);
   }
 }

@@ -1,0 +1,113 @@
+package io.herald.broker.partition;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.TestInbox;
+import akka.actor.typed.ActorRef;
+import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.partition.TopicPartition.Forwarder;
+import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.PublishMetadata;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Delivers the messages between a normal partition and the overflow in a chosen order. */
+class OverflowDedupTest {
+  private final TestInbox<TopicPartition.Command> toOverflow = TestInbox.create("overflow");
+  private final TestInbox<AppendReply> publisher = TestInbox.create("publisher");
+  private final List<Append> stored = new ArrayList<>();
+  private final Leader overflow = new Leader(new Forwarder(MessageId.OVERFLOW_PARTITION, 1));
+
+  @Test
+  void aFormerLeadersAttemptIsRejectedOnceItsSuccessorHasCheckedTheKey() {
+    Leader former = new Leader(new Forwarder(0, 1));
+    former.publish(AppendTarget.OVERFLOW);
+    Append delayed = (Append) toOverflow.receiveMessage();
+
+    Leader next = new Leader(new Forwarder(0, 2));
+    next.publish(AppendTarget.NORMAL);
+    overflow.dedup.add((Append) toOverflow.receiveMessage());
+    next.dedup.replied(next.replies.receiveMessage());
+    overflow.dedup.add(delayed);
+
+    assertThat(stored).extracting(Append::target).containsExactly(AppendTarget.NORMAL);
+    assertThat(former.replies.receiveMessage()).isInstanceOf(AppendReply.Rejected.class);
+  }
+
+  @Test
+  void theEpochsOfDifferentPartitionsAreNotCompared() {
+    new Leader(new Forwarder(0, 9)).publish(AppendTarget.NORMAL);
+    new Leader(new Forwarder(1, 2)).publish(AppendTarget.OVERFLOW);
+    toOverflow.getAllReceived().forEach(append -> overflow.dedup.add((Append) append));
+
+    assertThat(stored).extracting(Append::target).containsExactly(AppendTarget.OVERFLOW);
+  }
+
+  /** A partition that has no keys. */
+  private final class Leader implements OverflowDedup.Partition {
+    private final Forwarder self;
+    private final TestInbox<AppendReply> replies = TestInbox.create("replies");
+    private final OverflowDedup dedup = new OverflowDedup(this, replies.getRef());
+
+    Leader(Forwarder self) {
+      this.self = self;
+    }
+
+    void publish(AppendTarget target) {
+      PublishMetadata key = PublishMetadata.UNKNOWN.once(DedupKey.of("k"));
+      dedup.add(
+          new Append(
+              1,
+              new byte[0],
+              1,
+              1,
+              Deferrals.NONE,
+              key,
+              target,
+              Forwarder.NONE,
+              publisher.getRef()));
+    }
+
+    @Override
+    public boolean isOverflow() {
+      return self.partition() == MessageId.OVERFLOW_PARTITION;
+    }
+
+    @Override
+    public Forwarder self() {
+      return self;
+    }
+
+    @Override
+    public boolean knowsKeys() {
+      return true;
+    }
+
+    @Override
+    public long firstId(DedupKey key) {
+      return MessageId.NONE;
+    }
+
+    @Override
+    public void store(Append append) {
+      stored.add(append);
+    }
+
+    @Override
+    public ActorRef<TopicPartition.Command> overflow() {
+      return toOverflow.getRef();
+    }
+
+    @Override
+    public void retrySoon() {}
+
+    @Override
+    public long monotonicMillis() {
+      return 0;
+    }
+  }
+}
