@@ -1,5 +1,6 @@
 package io.herald.broker.seek;
 
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel;
@@ -8,6 +9,8 @@ import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.SeekResult;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.Optional;
@@ -25,6 +28,15 @@ public record SeekChannel(
   @Override
   public boolean isChange() {
     return policy != DiscardPolicy.DRY_RUN;
+  }
+
+  /** Rejects the whole seek before any partition has moved, if it would miss a new one. */
+  @Override
+  public List<TopicEvent> events(TopicState topic) {
+    if (partition == ALL && topic.spec().indexes().length != destinations.size()) {
+      throw BrokerException.notStored("partitions were added during the seek; try again");
+    }
+    return List.of();
   }
 
   @Override

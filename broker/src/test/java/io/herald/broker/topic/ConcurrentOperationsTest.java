@@ -17,6 +17,7 @@ import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.OrderingRules.Expanded;
@@ -156,6 +157,20 @@ class ConcurrentOperationsTest {
 
     send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow())).receiveMessage(TIMEOUT);
     assertThat(check()).containsExactly(List.of(channel), List.of(channel));
+  }
+
+  @Test
+  void aSeekThatMissesANewPartitionIsRejectedAsAWhole() {
+    create();
+    ask(new Change.CreateChannel(CHANNELS.get(0), List.of()));
+    var old =
+        List.of(
+            new MoveChannel.Destination(0, ends().get(0).offset(), MoveChannel.Direction.EITHER));
+    send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    var seek = new SeekChannel(CHANNELS.get(0), -1, old, DiscardPolicy.REFUSE);
+    assertThat(
+            send(to -> new Topics.Ask(TOPIC, seek, to.narrow())).receiveMessage(TIMEOUT).toString())
+        .contains("added during the seek");
   }
 
   @Test
