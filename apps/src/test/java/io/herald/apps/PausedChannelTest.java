@@ -42,7 +42,7 @@ class PausedChannelTest {
 
   @ParameterizedTest
   @CsvSource({"expanded, c", "overflow, c", "expanded-e, c#ephemeral", "overflow-e, c#ephemeral"})
-  void aNewPartitionDeliversNothingUntilTheChannelIsUnpaused(String topic, String channel)
+  void anAddedPartitionDeliversNothingUntilTheChannelIsUnpaused(String topic, String channel)
       throws Exception {
     String subject = create(topic, channel);
     try (NsqConnection consumer = node.consumer(topic, channel, 10)) {

@@ -160,7 +160,7 @@ class ConcurrentOperationsTest {
   }
 
   @Test
-  void aSeekThatMissesANewPartitionIsRejectedAsAWhole() {
+  void aSeekThatMissesAnAddedPartitionIsRejectedAsAWhole() {
     create();
     ask(new Change.CreateChannel(CHANNELS.get(0), List.of()));
     var old =

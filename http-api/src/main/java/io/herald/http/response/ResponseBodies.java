@@ -138,7 +138,7 @@ public final class ResponseBodies {
    *
    * @param total the number of messages in this state; for dead letters, this ignores the filters
    *     and includes other channels that share the dead-letter topic
-   * @param lost the IDs of messages in this state that cannot be found in the log; absent if none
+   * @param lost the IDs of messages in this state that cannot be found in the log
    * @param next the {@code skip} value for the next page
    * @param more whether more messages follow
    */
@@ -146,11 +146,11 @@ public final class ResponseBodies {
       ChannelName channel,
       long total,
       List<InChannel> messages,
-      @JsonInclude(NON_EMPTY) List<String> lost,
+      List<String> lost,
       boolean isTruncated,
       String next,
       boolean more) {
-    /** Treats a missing list as empty, because the JSON omits empty lists. */
+    /** Treats a missing list as empty, because earlier releases omit it. */
     public Peek {
       lost = lost == null ? List.of() : lost;
     }

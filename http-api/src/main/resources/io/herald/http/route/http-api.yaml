@@ -933,7 +933,7 @@ schemas:
       channel: ChannelName
       total: int64 The number of messages in this state, regardless of the filters.
       messages: PeekedMessage[]
-      lost?: MessageId[] Messages in this state that cannot be found in the log.
+      lost: MessageId[] Messages in this state that cannot be found in the log.
       truncated: boolean Whether a size limit shortened the page.
       next: string The `skip` value for the next page.
       more: boolean Whether more messages may follow, even if this page is empty.

@@ -1,0 +1,32 @@
+package io.herald.broker.history;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.persistence.partition.OffsetIndex;
+import io.herald.persistence.partition.Segment;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Offsets that compaction or a restore has left out are not messages. */
+class LogExtentGapsTest {
+  private final LogExtent extent =
+      new LogExtent(
+          List.of(
+              new Segment(-1, 0, 1000, 90, 1, OffsetIndex.EMPTY, 3),
+              new Segment(5, 1000, 1010, 300, 1, OffsetIndex.EMPTY),
+              new Segment(6, 9000, 9002, 60, 0, OffsetIndex.EMPTY)));
+
+  @Test
+  void onlyStoredMessagesAreCounted() {
+    assertThat(extent.messagesFrom(0)).isEqualTo(15);
+    assertThat(extent.messagesFrom(1005)).isEqualTo(7);
+    assertThat(extent.messagesFrom(5000)).isEqualTo(2);
+  }
+
+  @Test
+  void theLastMessagesMayStartBeforeAGap() {
+    assertThat(extent.offsetOfLast(1)).isEqualTo(9001);
+    assertThat(extent.offsetOfLast(5)).isEqualTo(1007);
+    assertThat(extent.offsetOfLast(99)).isZero();
+  }
+}
