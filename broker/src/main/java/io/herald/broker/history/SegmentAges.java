@@ -46,7 +46,7 @@ public record SegmentAges(
    * Whether a segment is older than the retention age. The retention period restarts after a
    * restore, because the purpose of restoring a backup is to recover its messages.
    */
-  boolean isOlder(Segment segment, long ageMillis) {
+  public boolean isOlder(Segment segment, long ageMillis) {
     long restored = manifest.restores().lastMillis();
     long since = NodeClock.isFuture(restored, nowMillis) ? 0 : restored;
     return hasPassed(Math.max(writtenMillis(segment), since), ageMillis);

@@ -6,8 +6,9 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.history.HistoryReader;
-import io.herald.broker.partition.CompactionPlanner.Policy;
-import io.herald.broker.partition.CompactionPlanner.Step;
+import io.herald.broker.partition.SegmentPlanner.Compact;
+import io.herald.broker.partition.SegmentPlanner.Needs;
+import io.herald.broker.partition.SegmentPlanner.Usage;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.topic.TopicContext;
 import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
@@ -19,7 +20,9 @@ import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -27,12 +30,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
-import java.util.function.LongFunction;
+import java.util.stream.Collectors;
 
 /**
  * Compacts old segments: rewrites the messages that channels still need at the same offsets, so
  * that the segment can be deleted. Otherwise, a single deferred message would pin its whole segment
- * and all later ones. {@link CompactionPlanner} chooses one segment at a time. Part of the actor
+ * and all later ones. {@link SegmentPlanner} chooses one segment at a time. Part of the actor
  * {@link TopicPartition}.
  *
  * <pre>
@@ -46,12 +49,6 @@ import java.util.function.LongFunction;
  * follows.
  */
 final class Compaction {
-  /**
-   * Minimum time between attempts triggered by publishes to a full partition, if the attempts free
-   * nothing.
-   */
-  private static final long FULL_RETRY_MILLIS = 250;
-
   private static final int EVENTS_PER_WRITE = 100;
 
   private final ActorContext<TopicPartition.Command> context;
@@ -60,10 +57,9 @@ final class Compaction {
   private final PartitionLog log;
   private final PartitionChannels channels;
   private final HistoryReader history;
-  private final CompactionPlanner planner = new CompactionPlanner();
+  private final Map<Long, Usage> measured = new HashMap<>(); // by segment number
   private boolean isFailing;
   private Run run; // null while idle
-  private long nextWhenFullMillis = Long.MIN_VALUE; // monotonic
 
   Compaction(PartitionLog log, PartitionChannels channels, HistoryReader history) {
     this.context = log.context;
@@ -74,27 +70,17 @@ final class Compaction {
     this.history = history;
   }
 
-  /** Compacts the segments that block retention, and cleans up after failures. */
-  void housekeep() {
+  /** The compaction step of the current plan. */
+  interface Planner {
+    Optional<Compact> next(Optional<Needs> needs, long freedBytes);
+  }
+
+  /** Abandons an attempt that has failed or was interrupted, so that its data is deleted. */
+  void cleanUp() {
     if (!isBusy() && log.manifest().isCompacting() && !log.isManifestWriting()) {
       log.persist(
           List.of(new CarryOverStarted(0)), () -> {}, () -> {}); // on failure, retried next time
     }
-    begin(
-        new Run(
-            freed -> overdue(),
-            freed -> {
-              if (freed > 0) {
-                nextWhenFullMillis = Long.MIN_VALUE;
-              }
-            }));
-  }
-
-  private Candidates overdue() {
-    long finishedTo = channels.finishedTo();
-    return log.cleaner().staysFull(finishedTo)
-        ? new Candidates(log.cleaner().unfinished(finishedTo), Policy.PARTITION_FULL)
-        : new Candidates(log.cleaner().overdue(finishedTo), Policy.ROUTINE);
   }
 
   boolean isBusy() {
@@ -102,76 +88,53 @@ final class Compaction {
   }
 
   /**
-   * Compacts immediately instead of at the next housekeeping run, because the partition is full.
-   */
-  void whenFull(long nowMillis) {
-    if (nowMillis >= nextWhenFullMillis && !log.isDown()) {
-      nextWhenFullMillis = nowMillis + FULL_RETRY_MILLIS;
-      housekeep();
-    }
-  }
-
-  /**
-   * Frees disk space, regardless of the retention policy.
+   * Compacts until the plan has no further step.
    *
-   * @param freed receives how many bytes can be deleted; 0 if the segments must be retained
+   * @param onEnd receives the number of bytes freed; 0 if another run is in progress
    */
-  void whenDiskIsFull(long wantedBytes, LongConsumer freed) {
-    begin(
-        new Run(
-            bytes ->
-                new Candidates(
-                    bytes < wantedBytes
-                        ? log.cleaner().unfinishedOnDisk(channels.finishedTo())
-                        : List.of(),
-                    Policy.DISK_FULL),
-            freed));
-  }
-
-  private void begin(Run wanted) {
+  void run(Planner planner, LongConsumer onEnd) {
     if (isBusy()) {
-      wanted.onEnd.accept(0);
+      onEnd.accept(0);
       return;
     }
-    run = wanted;
-    planner.retain(log.manifest().segments());
-    next();
-  }
-
-  private void next() {
-    log.cleaner().blockBelow(0);
-    if (run.candidates().segments().isEmpty()) {
-      end();
-    } else {
-      when(channels.needed(), this::plan);
+    run = new Run(planner, onEnd);
+    if (!measured.isEmpty()) {
+      List<Segment> all = log.manifest().segments();
+      measured.keySet().retainAll(all.stream().map(Segment::number).collect(Collectors.toSet()));
     }
+    next(Optional.empty());
   }
 
-  private void plan(NeededMessages needed) {
-    Candidates old = run.candidates();
-    Optional<Step> step =
-        planner.next(
-            old.segments().stream().takeWhile(each -> each.endOffset() <= needed.readTo()).toList(),
-            each -> needed.within(each.baseOffset(), each.endOffset()).readCount(),
-            old.policy());
+  private void next(Optional<NeededMessages> needed) {
+    log.cleaner().blockBelow(0);
+    Optional<Compact> step = run.planner.next(needed.map(this::needs), run.freedBytes);
     if (step.isEmpty()) {
       end();
       return;
     }
     Segment segment = step.get().segment();
-    if (step.get().isMeasurement()) {
-      when(
-          reader(segment, needed).measure(),
-          usage -> {
-            planner.measured(segment, usage);
-            plan(needed);
-          });
-    } else {
-      // From now on, seeks into the segment are rejected. A channel may have been rewound just
-      // before.
-      log.cleaner().blockBelow(segment.endOffset());
-      when(channels.needed(), again -> copy(segment, again));
+    switch (step.get().kind()) {
+      case QUERY -> when(channels.needed(), known -> next(Optional.of(known)));
+      case MEASURE ->
+          when(
+              reader(segment, needed.orElseThrow()).measure(),
+              usage -> {
+                measured.put(segment.number(), usage);
+                next(needed);
+              });
+      case REWRITE -> {
+        // Seeks into the segment are rejected from now on, but one may have just happened.
+        log.cleaner().blockBelow(segment.endOffset());
+        when(channels.needed(), again -> copy(segment, again));
+      }
     }
+  }
+
+  private Needs needs(NeededMessages needed) {
+    return new Needs(
+        needed.readTo(),
+        each -> needed.within(each.baseOffset(), each.endOffset()).readCount(),
+        measured);
   }
 
   private NeededReader reader(Segment segment, NeededMessages needed) {
@@ -228,15 +191,20 @@ final class Compaction {
         reader.nextChunk(),
         first -> {
           if (first.isEmpty()) {
-            replace(old, 0, SegmentState.EMPTY, 0);
+            boolean marksGap = SegmentPlanner.followsComplete(log.manifest(), old);
+            replace(old, marksGap ? newNumber() : 0, SegmentState.EMPTY, 0);
           } else {
             store(old, reader, first);
           }
         });
   }
 
+  private static long newNumber() {
+    return -ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+  }
+
   private void store(Segment old, NeededReader reader, Queue<MessageBatch> first) {
-    long number = -ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    long number = newNumber();
     Runnable write =
         () -> {
           CompletableFuture<SegmentState> written = new CompletableFuture<>();
@@ -325,28 +293,21 @@ final class Compaction {
         () -> {
           isFailing = false;
           run.freedBytes += old.bytes() - state.bytes();
-          next();
+          next(Optional.empty());
         };
     log.cleaner().replace(old, event, replaced, this::end);
   }
 
   private record ChunkRead(SegmentState state) {}
 
-  private record Candidates(List<Segment> segments, Policy policy) {}
-
-  /** Rewrites segments until no more are worth rewriting. */
   private static final class Run {
-    private final LongFunction<Candidates> candidates; // takes the bytes freed so far
+    private final Planner planner;
     private final LongConsumer onEnd;
     private long freedBytes;
 
-    Run(LongFunction<Candidates> candidates, LongConsumer onEnd) {
-      this.candidates = candidates;
+    Run(Planner planner, LongConsumer onEnd) {
+      this.planner = planner;
       this.onEnd = onEnd;
-    }
-
-    Candidates candidates() {
-      return candidates.apply(freedBytes);
     }
   }
 }

@@ -6,46 +6,41 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.broker.partition.DiskPressure.Reclaimable;
+import io.herald.broker.partition.DiskPressure.Step;
+import io.herald.broker.partition.TopicPartition.DiskLow;
 import io.herald.broker.stats.DiskStats;
 import io.herald.config.ByteSize;
 import io.herald.config.LogLimit;
 import io.herald.persistence.journal.DiskSpace.Level;
-import io.herald.persistence.partition.Segment;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Queue;
 import java.util.Set;
-import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 
 /**
- * Frees space while a disk has less than its {@link DiskReserve}. Each step applies to all topics
- * of the node, oldest segments first, and only if the previous steps cannot help:
+ * Reports {@link DiskPressure} to the partitions while a disk has less than its {@link
+ * DiskReserve}. It raises the pressure one step at a time, and within a step by age, so that all
+ * topics of the node give up their oldest segments first and no more than necessary. When no
+ * partition's plan can free space, it rejects publishes, unless the topics can fail over to
+ * replicas that have space.
  *
- * <ol>
- *   <li>Wait for the compression of sealed segments.
- *   <li>Evict the local copies of archived segments, and wait for uploads.
- *   <li>Delete finished segments, and then compact segments with few unfinished messages.
- *   <li>Reject publishes if the disk is full, unless the topics can fail over to replicas that have
- *       space.
- * </ol>
- *
- * <p>While the keeper waits, so do publishes, which slows publishers down to the speed of
- * compression or uploads. After {@link #DELAY_MAX}, they may use the reserve instead, and step 3
- * follows when that is exhausted.
+ * <p>The keeper first waits for compression, and after evictions for uploads. Meanwhile, publishes
+ * wait too, which slows publishers down to that speed. After {@link #DELAY_MAX}, they may use the
+ * reserve instead, and deletion follows when that is exhausted.
  *
  * <pre>
- * IDLE ───low on space───► ASKING ──segments──► DELETING ──► (check again)
- *                            ▲ │ none                │ none deleted
- *                            │ └──► PAUSING, a few times, ◄───┘
- *                            └────────┘ because channels store progress at intervals,
- *                                       or until compression and uploads have caught up
+ * IDLE ──low on space──► ASKING ──reclaimable──► FREEING ──freed──► (check again)
+ *                          ▲ │ nothing              │ all tried
+ *                          │ └──► PAUSING, a few times, ◄───┘
+ *                          └────────┘ because channels store progress at intervals,
+ *                                     or until compression and uploads have caught up
  * </pre>
  */
 public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Command> {
@@ -64,33 +59,27 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   record FreeSpace(ActorRef<TopicPartition.Command> partition) implements Command {}
 
   /**
-   * The oldest segments with which a partition can free space.
-   *
-   * @param archived segments whose local copy can be evicted
-   * @param finished segments that all channels have finished
-   * @param unfinished the oldest closed segment that a channel still needs, if any
-   * @param isUploading whether the partition is archiving a segment, which can be evicted soon
-   * @param isClosing whether the partition is closing another segment, which can be deleted soon
-   */
-  record Offered(
-      int round,
-      List<Piece> archived,
-      List<Piece> finished,
-      List<Piece> unfinished,
-      boolean isUploading,
-      boolean isClosing)
-      implements Command {}
-
-  /** A segment and the space that it takes on this node's disk. */
-  record Piece(ActorRef<TopicPartition.Command> partition, Segment segment, long diskBytes) {}
-
-  /**
-   * The result of an eviction, deletion or compaction.
+   * The result of a partition's plan.
    *
    * @param messageBytes the size of the messages that no longer exist anywhere
    * @param diskBytes the space that was freed on each replica
+   * @param isUploading whether the partition is archiving a segment, which frees space soon
+   * @param isSealing whether it is sealing a segment, after which it may be able to free more
+   * @param reclaimable what a higher pressure would free
    */
-  record Deleted(int round, long messageBytes, long diskBytes) implements Command {}
+  record Report(
+      int round,
+      ActorRef<TopicPartition.Command> partition,
+      long messageBytes,
+      long diskBytes,
+      boolean isUploading,
+      boolean isSealing,
+      List<Reclaimable> reclaimable)
+      implements Command {}
+
+  private record Attempt(ActorRef<TopicPartition.Command> partition, Step step) {}
+
+  private record Candidate(Attempt attempt, Reclaimable space) {}
 
   private record Overdue(int round) implements Command {}
 
@@ -110,14 +99,15 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     INSTANCE
   }
 
-  private static final Comparator<Piece> OLDEST_FIRST =
-      Comparator.comparing(piece -> piece.segment().sealedAtMillis());
+  private static final Comparator<Candidate> LOWEST_PRESSURE_FIRST =
+      Comparator.comparing((Candidate each) -> each.space().step())
+          .thenComparingLong(each -> each.space().writtenMillis());
 
   private enum Phase {
     IDLE,
     ASKING,
     PAUSING,
-    DELETING
+    FREEING
   }
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
@@ -150,17 +140,16 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private final DiskStats stats;
   private final Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions;
   private final Set<ActorRef<TopicPartition.Command>> waiting = new HashSet<>();
-  private final List<Piece> archived = new ArrayList<>();
-  private final List<Piece> finished = new ArrayList<>();
-  private final List<Piece> unfinished = new ArrayList<>();
-  private final Set<ActorRef<TopicPartition.Command>> spared = new HashSet<>(); // already tried
+  private final Queue<Candidate> candidates = new PriorityQueue<>(LOWEST_PRESSURE_FIRST);
+  private final Set<Attempt> fruitless = new HashSet<>(); // since the keeper was last idle
+  private Step step = Step.LOW; // of this round
   private Phase phase = Phase.IDLE;
   private int round;
   private int missingAnswers;
   private boolean hasFreed; // in this round
   private int fruitlessRounds;
   private boolean isUploading;
-  private boolean isClosing;
+  private boolean isSealing;
   private boolean isDelayOver; // until the reserve is free again
   private boolean isFailedOver;
   private boolean isMoveLate;
@@ -208,10 +197,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     } else if (command instanceof FreeSpace wanted) {
       waiting.add(wanted.partition());
       onCheck();
-    } else if (command instanceof Offered offered) {
-      onOffered(offered);
-    } else if (command instanceof Deleted deleted) {
-      onDeleted(deleted);
+    } else if (command instanceof Report report) {
+      onReport(report);
     } else if (command instanceof Overdue overdue) {
       if (overdue.round() == round) {
         allAnswered();
@@ -237,7 +224,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     boolean isResting = timers.isTimerActive(Rested.INSTANCE) && waiting.isEmpty();
     if (phase == Phase.IDLE && !isResting) {
       fruitlessRounds = 0;
-      spared.clear();
+      fruitless.clear();
       look();
     }
   }
@@ -258,20 +245,19 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       waitForSpace();
       return;
     }
-    archived.clear();
-    finished.clear();
-    unfinished.clear();
+    candidates.clear();
     isUploading = false;
-    isClosing = false;
-    Collection<ActorRef<TopicPartition.Command>> all = partitions.get();
-    await(Phase.ASKING, all.size());
-    all.forEach(each -> each.tell(new TopicPartition.OfferSegments(round, getContext().getSelf())));
+    isSealing = false;
+    report(DiskPressure.LOW, partitions.get());
   }
 
   /** Whether finished messages can be kept for now, because no publish would be rejected. */
   private boolean mayWait() {
-    return !isDelayOver
-        || (waiting.isEmpty() && !reserve.isExhausted() && !reserve.isExhaustedElsewhere());
+    return !isDelayOver || !wouldReject();
+  }
+
+  private boolean wouldReject() {
+    return !waiting.isEmpty() || reserve.isExhausted() || reserve.isExhaustedElsewhere();
   }
 
   private void waitForSpace() {
@@ -283,8 +269,13 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     if (!timers.isTimerActive(DelayOver.INSTANCE)) {
       timers.startSingleTimer(DelayOver.INSTANCE, DELAY_MAX);
     }
+    fruitless.clear(); // other segments may be evictable afterwards
+    pause(SHORT_PAUSE);
+  }
+
+  private void pause(Duration duration) {
     phase = Phase.PAUSING;
-    timers.startSingleTimer(AskAgain.INSTANCE, SHORT_PAUSE);
+    timers.startSingleTimer(AskAgain.INSTANCE, duration);
   }
 
   /** Finishes while space is still low. Otherwise, every write would start another round. */
@@ -293,100 +284,87 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     finish();
   }
 
-  private void await(Phase next, int answers) {
-    phase = next;
+  private void report(DiskPressure pressure, Collection<ActorRef<TopicPartition.Command>> to) {
+    step = pressure.step();
+    phase = step == Step.LOW ? Phase.ASKING : Phase.FREEING;
     round++;
-    missingAnswers = answers;
+    missingAnswers = to.size();
     hasFreed = false;
-    if (answers == 0) {
+    if (to.isEmpty()) {
       allAnswered();
-    } else {
-      timers.startSingleTimer(Phase.ASKING, new Overdue(round), TIMEOUT);
+      return;
     }
+    timers.startSingleTimer(Phase.ASKING, new Overdue(round), TIMEOUT);
+    to.forEach(each -> each.tell(new DiskLow(round, pressure, getContext().getSelf())));
   }
 
-  private void onOffered(Offered offered) {
-    if (offered.round() == round) {
-      archived.addAll(offered.archived());
-      finished.addAll(offered.finished());
-      offered.unfinished().stream()
-          .filter(each -> !spared.contains(each.partition()))
-          .forEach(unfinished::add);
-      isUploading |= offered.isUploading();
-      isClosing |= offered.isClosing();
-      answered();
+  private void onReport(Report report) {
+    stats.deletedEarly(report.messageBytes());
+    reserve.others().deleted(report.diskBytes());
+    if (report.round() != round) {
+      return;
     }
-  }
-
-  private void onDeleted(Deleted deleted) {
-    stats.deletedEarly(deleted.messageBytes());
-    reserve.others().deleted(deleted.diskBytes());
-    if (deleted.round() == round) {
-      hasFreed |= deleted.messageBytes() > 0 || deleted.diskBytes() > 0;
-      answered();
+    if (report.messageBytes() > 0 || report.diskBytes() > 0) {
+      hasFreed = true;
+      fruitless.remove(new Attempt(report.partition(), step));
     }
-  }
-
-  private void answered() {
-    missingAnswers--;
-    if (missingAnswers == 0) {
+    for (Reclaimable each : report.reclaimable()) {
+      candidates.add(new Candidate(new Attempt(report.partition(), each.step()), each));
+    }
+    isUploading |= report.isUploading();
+    isSealing |= report.isSealing();
+    if (--missingAnswers == 0) {
       allAnswered();
     }
   }
 
   private void allAnswered() {
     timers.cancel(Phase.ASKING);
+    round++; // a late report must not end this round again
+    while (!candidates.isEmpty() && fruitless.contains(candidates.element().attempt())) {
+      candidates.remove();
+    }
+    Step next = candidates.isEmpty() ? null : candidates.element().space().step();
+    boolean mayHelp = isSealing || (!waiting.isEmpty() && reserve.refusal() == null);
     if (hasFreed || reserve.missingBytes() == 0) {
       fruitlessRounds = 0;
       look();
-    } else if (!archived.isEmpty()) {
-      ActorRef<Command> self = getContext().getSelf();
-      free(archived, offset -> new TopicPartition.EvictArchived(round, offset, self));
-    } else if (isUploading && mayWait()) {
+    } else if (step == Step.SEAL) {
+      pause(PAUSE);
+    } else if (next != Step.EVICT && isUploading && mayWait()) {
       waitForSpace();
-    } else if (!finished.isEmpty()) {
-      logDeletion();
-      ActorRef<Command> self = getContext().getSelf();
-      free(finished, offset -> new TopicPartition.DeleteFinished(round, offset, self));
-    } else if (!unfinished.isEmpty()) {
-      compact();
+    } else if (next != null && next.compareTo(Step.SEAL) < 0) {
+      raisePressure(next);
+    } else if (mayHelp && ++fruitlessRounds < ROUNDS_MAX) {
+      pause(PAUSE);
+    } else if (next != null && wouldReject()) {
+      raisePressure(next);
     } else {
-      nothingDeleted();
+      rest();
     }
   }
 
   /**
-   * Frees the oldest pieces and clears the list, so that the next step follows if this one fails.
-   *
-   * @param request takes the offset below which a partition frees its segments
+   * Reports the lowest pressure of a step that restores the reserve, to the partitions it affects.
    */
-  private void free(List<Piece> pieces, LongFunction<TopicPartition.Command> request) {
-    Map<ActorRef<TopicPartition.Command>, Long> upTo = new HashMap<>();
-    pieces.sort(OLDEST_FIRST);
+  private void raisePressure(Step next) {
+    Set<ActorRef<TopicPartition.Command>> affected = new HashSet<>();
     long missing = reserve.missingBytes();
-    long chosen = 0;
-    for (Piece piece : pieces) {
-      if (chosen >= missing) {
-        break;
+    long untilMillis = 0;
+    long left = missing;
+    do {
+      Candidate oldest = candidates.remove();
+      if (!fruitless.contains(oldest.attempt())) {
+        affected.add(oldest.attempt().partition());
+        untilMillis = oldest.space().writtenMillis();
+        left -= oldest.space().diskBytes();
       }
-      upTo.merge(piece.partition(), piece.segment().endOffset(), Math::max);
-      chosen += piece.diskBytes();
+    } while (left > 0 && !candidates.isEmpty() && candidates.element().space().step() == next);
+    affected.forEach(each -> fruitless.add(new Attempt(each, next))); // until it reports otherwise
+    if (next != Step.EVICT && next != Step.SEAL) {
+      logDeletion();
     }
-    pieces.clear();
-    await(Phase.DELETING, upTo.size());
-    upTo.forEach((partition, offset) -> partition.tell(request.apply(offset)));
-  }
-
-  /** Compacts one partition at a time, so that no more is deleted than necessary. */
-  private void compact() {
-    unfinished.sort(OLDEST_FIRST);
-    ActorRef<TopicPartition.Command> partition = unfinished.remove(0).partition();
-    spared.add(partition);
-    logDeletion();
-    await(Phase.DELETING, 1);
-    partition.tell(
-        new TopicPartition.CompactUnfinished(
-            round, reserve.missingBytes(), getContext().getSelf()));
+    report(new DiskPressure(next, untilMillis, missing), affected);
   }
 
   private void logDeletion() {
@@ -401,18 +379,6 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
               DiskReserve.name(disk),
               DiskReserve.free(disk),
               ByteSize.format(disk.reserveBytes()));
-    }
-  }
-
-  /** Handles a round without a deletion: no segment was finished, or the store has failed. */
-  private void nothingDeleted() {
-    fruitlessRounds++;
-    boolean mayHelp = isClosing || (!waiting.isEmpty() && reserve.refusal() == null);
-    if (mayHelp && fruitlessRounds < ROUNDS_MAX) {
-      phase = Phase.PAUSING;
-      timers.startSingleTimer(AskAgain.INSTANCE, PAUSE);
-    } else {
-      rest();
     }
   }
 

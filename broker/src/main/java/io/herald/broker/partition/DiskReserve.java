@@ -109,6 +109,15 @@ public final class DiskReserve {
         .progressBytes();
   }
 
+  /**
+   * How much a compaction may write. With replication, its copy is stored twice for a while, and
+   * channels need the other half.
+   */
+  long copyBytesMax() {
+    return least(own(), others.needed(), Comparator.comparingLong(Level::freeBytes)).freeBytes()
+        / 4;
+  }
+
   /** Sets whether {@link #roomFor} returns {@link Room#SOON}. */
   void delayWrites(boolean delays) {
     delaysWrites = delays;

@@ -3,7 +3,7 @@ package io.herald.broker.partition;
 import io.herald.broker.channel.NeededMessages;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
-import io.herald.broker.partition.CompactionPlanner.Usage;
+import io.herald.broker.partition.SegmentPlanner.Usage;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.Headers;

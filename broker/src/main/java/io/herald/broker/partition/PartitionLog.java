@@ -50,13 +50,11 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
-import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
  * The log of a partition: the manifest that lists its segments, the open segment, and the newest
- * batches in memory. {@link LogCleaner} deletes old segments. Part of the actor {@link
+ * batches in memory. {@link SegmentLifecycle} handles sealed segments. Part of the actor {@link
  * TopicPartition}.
  *
  * <p>Each batch is one event of the open segment. If the store has an {@link EventWriter}, {@link
@@ -119,9 +117,8 @@ final class PartitionLog {
   private final EventWriter writer; // null if the store has none
 
   // Recomputed when the settings or the manifest change, because every batch needs these values.
-  private long nodeSegmentBytes;
-  private long segmentBytesMax;
-  private long limitBytes; // size at which the partition is full
+  private SegmentPlanner.Rules rules;
+  private long sealAtBytes;
   private long sealedBytes;
   private long sealedCount;
   private long oldestOffset; // first offset of the oldest segment
@@ -200,17 +197,16 @@ final class PartitionLog {
         id.isOverflow()
             ? Retention.ofOverflow(shared.store(), topic)
             : Retention.of(shared.store(), topic);
-    cleaner.configure(retention);
+    long segmentBytes = Math.min(shared.store().segmentBytes(), reserve.segmentBytesMax());
+    rules =
+        new SegmentPlanner.Rules(retention, LocalRetention.of(shared.store(), topic), segmentBytes);
+    sealAtBytes = rules.sealAtBytes(sealedBytes);
     isUncompressed = topic.compression() == TopicSettings.Codec.NONE;
-    tiering.configure(LocalRetention.of(shared.store(), topic));
-    nodeSegmentBytes = Math.min(shared.store().segmentBytes(), reserve.segmentBytesMax());
-    segmentBytesMax = retention.segmentBytesMax(nodeSegmentBytes);
-    limitBytes = retention.limit().bytes() > 0 ? retention.limit().bytes() : Long.MAX_VALUE;
+    tiering.proceed();
   }
 
-  /** Size at which the open segment is sealed. */
-  long segmentBytesMax() {
-    return segmentBytesMax;
+  SegmentPlanner.Rules rules() {
+    return rules;
   }
 
   ManifestState manifest() {
@@ -249,6 +245,7 @@ final class PartitionLog {
             .filter(each -> !each.isOpen())
             .mapToLong(Segment::messageCount)
             .sum();
+    sealAtBytes = rules.sealAtBytes(sealedBytes);
     oldestOffset = state.segments().isEmpty() ? 0 : state.segments().get(0).baseOffset();
     droppedTo = state.droppedTo();
   }
@@ -418,11 +415,12 @@ final class PartitionLog {
 
   /** The start of the stored range in which nothing is missing or being deleted. */
   long firstKept() {
-    return manifest.state().segments().stream()
-        .filter(cleaner::isComplete)
-        .findFirst()
-        .map(segment -> Math.max(segment.baseOffset(), firstOffset()))
-        .orElse(tail);
+    long first = tail;
+    List<Segment> all = manifest.state().segments();
+    for (int n = all.size() - 1; n >= 0 && cleaner.isComplete(all.get(n)); n--) {
+      first = Math.max(all.get(n).baseOffset(), firstOffset());
+    }
+    return first;
   }
 
   /** The error for a caller whose position has been deleted. */
@@ -568,11 +566,6 @@ final class PartitionLog {
     return refusal;
   }
 
-  /** Starts freeing space if the partition is full; returns why it rejects appends, or null. */
-  String refusalWhenFull(LongSupplier finishedTo, LongConsumer dropped) {
-    return storedBytes() < limitBytes ? null : cleaner.refusalWhenFull(finishedTo, dropped);
-  }
-
   /**
    * Stores a batch; no other write may be in progress.
    *
@@ -633,19 +626,10 @@ final class PartitionLog {
     }
     cache.add(batch);
     lastWrittenMillis = NodeClock.monotonicMillis();
-    if (!isEphemeral && state.bytes() >= segmentBytesMax && !isSmallForBacklog(state)) {
+    if (!isEphemeral && state.bytes() >= sealAtBytes) {
       roll();
     }
     return batch;
-  }
-
-  /**
-   * Whether the open segment should keep growing because the backlog exceeds the retention size.
-   * Each segment uses heap and files, and a tiny {@code retention-bytes} would otherwise create a
-   * segment for every publish.
-   */
-  private boolean isSmallForBacklog(SegmentState open) {
-    return open.bytes() < Math.min(nodeSegmentBytes, Math.min(sealedBytes, limitBytes) / 8);
   }
 
   private boolean takesExtraSnapshot() {
@@ -794,8 +778,8 @@ final class PartitionLog {
     return upTo;
   }
 
-  /** Deletes old segments, and clears the cache of an idle partition. */
-  void housekeep(long finishedTo, LongConsumer dropped) {
+  /** Drops what has expired from memory, and clears the cache of an idle partition. */
+  void housekeep() {
     forgetDeferrals();
     keyWindow.evict(NodeClock.millis());
     countKeys();
@@ -805,10 +789,6 @@ final class PartitionLog {
     if (!manifest.isWriting() && !compressionChange().isEmpty()) {
       manifest.persist(compressionChange(), () -> {}, () -> {}); // retried next time
     }
-    cleaner.clean(finishedTo, dropped);
-    manifest.state().replaced().stream()
-        .filter(each -> !each.isOpen())
-        .forEach(cleaner::deleteReplaced);
     tiering.housekeep();
     if (!wroteSinceHousekeeping) {
       cache.clear();

@@ -1,9 +1,7 @@
 package io.herald.broker.partition;
 
-import io.herald.broker.archive.LocalRetention;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
-import io.herald.broker.history.SegmentAges;
 import io.herald.broker.partition.ObjectChecker.Verdict;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.partition.ArchivedCopy;
@@ -20,8 +18,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.LongConsumer;
 
 /**
- * Uploads a partition's sealed segments to the archive, and evicts their local copies. Part of the
- * actor {@link TopicPartition}, so only the leader does this.
+ * Uploads a partition's sealed segments to the archive, and evicts their local copies, when {@link
+ * SegmentPlanner} says so. Part of the actor {@link TopicPartition}, so only the leader does this.
  *
  * <pre>
  * sealed ─upload─► (orphan) ─SegmentArchived─► archived ─verify─► ─purge─► ─SegmentEvicted─► evicted
@@ -51,7 +49,7 @@ final class Tiering {
 
   private final Set<Long> evicting = new HashSet<>();
   private final Set<Long> damaged = new HashSet<>();
-  private LocalRetention retention;
+  private Runnable replan; // null until started
   private boolean isRunning;
   private boolean isBackingOff;
   private long backoffMillis = BACKOFF_MIN_MILLIS;
@@ -64,13 +62,9 @@ final class Tiering {
     this.checker = new ObjectChecker(log, objects::sweepSoon);
   }
 
-  void configure(LocalRetention rules) {
-    retention = rules;
-    proceed();
-  }
-
-  /** Called once the log has been recovered. */
-  void start() {
+  /** Called once the log has been recovered; {@code onChange} runs when more may be possible. */
+  void start(Runnable onChange) {
+    replan = onChange;
     isRunning = archive.isConfigured() && !log.id.topic().isEphemeral();
     proceed();
   }
@@ -88,7 +82,6 @@ final class Tiering {
 
   void housekeep() {
     if (isRunning) {
-      proceed();
       objects.sweepIfDue();
     }
   }
@@ -102,59 +95,32 @@ final class Tiering {
 
   /** Starts the uploads and evictions that are due. */
   void proceed() {
-    if (!isRunning) {
-      return;
+    if (isRunning) {
+      replan.run();
     }
-    Local local = local();
-    countPending(bytes(local.pending()));
-    for (Segment next : local.pending()) {
+  }
+
+  SegmentPlanner.Archive health() {
+    return isRunning
+        ? new SegmentPlanner.Archive(
+            true,
+            archive.owner(),
+            archive.canEvict(log.id),
+            !evicting.isEmpty(),
+            each -> evicting.contains(each.number()) || damaged.contains(each.number()))
+        : SegmentPlanner.Archive.NONE;
+  }
+
+  /** Starts uploading the first of these segments, as far as the limits allow. */
+  void upload(List<Segment> pending) {
+    countPending(SegmentPlanner.bytes(pending));
+    for (Segment next : pending) {
       if (isBackingOff || uploading.size() >= UPLOADS_MAX) {
         break;
       } else if (!uploading.containsKey(next.number()) && !damaged.contains(next.number())) {
         upload(next);
       }
     }
-    // During an outage, only a full disk justifies making messages unreadable.
-    if (evicting.isEmpty() && !local.evictable().isEmpty() && !archive.isFailingUploads()) {
-      SegmentAges ages = log.ages();
-      long bytes = bytes(local.pending()) + bytes(local.evictable()) + log.openBytes();
-      evict(
-          retention.due(
-              local.evictable(),
-              bytes,
-              each -> ages.hasPassed(ages.writtenMillis(each), retention.ageMillis())),
-          freed -> {});
-    }
-  }
-
-  /** The sealed segments on the disk, oldest first. */
-  private record Local(List<Segment> pending, List<Segment> evictable) {}
-
-  /** A restored segment is uploaded again while it is local, because its owner may delete it. */
-  private Local local() {
-    Local local = new Local(new ArrayList<>(), new ArrayList<>());
-    if (isRunning && retention.isArchiving()) {
-      long owner = archive.owner();
-      for (Segment each : log.manifest().segments()) {
-        if (!each.isEvicted() && each.bytes() > 0 && isWanted(each)) {
-          boolean isOwn = each.isArchived() && each.archived().owner() == owner;
-          if (!isOwn || !damaged.contains(each.number())) {
-            (isOwn ? local.evictable() : local.pending()).add(each);
-          }
-        }
-      }
-    }
-    return local;
-  }
-
-  private boolean isWanted(Segment segment) {
-    return segment.endOffset() > log.manifest().droppedTo()
-        && !evicting.contains(segment.number())
-        && !log.cleaner().isBeingDeleted(segment);
-  }
-
-  private static long bytes(List<Segment> segments) {
-    return segments.stream().mapToLong(Segment::bytes).sum();
   }
 
   private void countPending(long bytes) {
@@ -242,33 +208,12 @@ final class Tiering {
         Duration.ofMillis(millis), log.context.getSelf(), new TopicPartition.Resumed(next));
   }
 
-  /** Whether a segment is evicted or can be, so that deleting it would free nothing more. */
-  boolean isOffloaded(Segment segment) {
-    return segment.isEvicted()
-        || (segment.isArchived()
-            && isRunning
-            && retention.isArchiving()
-            && segment.archived().owner() == archive.owner());
-  }
-
-  /** The oldest archived segments that still have a local copy, whether finished or not. */
-  List<Segment> evictable() {
-    return archive.canEvict(log.id)
-        ? local().evictable().stream().limit(EVICTIONS_MAX).toList()
-        : List.of();
-  }
-
   /**
-   * Evicts the {@link #evictable} segments that end at or below an offset, regardless of the local
-   * retention.
+   * Evicts the first of these segments.
    *
    * @param freed receives their uncompressed size once they are deleted; 0 after a failure
    */
-  void evict(long belowOffset, LongConsumer freed) {
-    evict(evictable().stream().filter(each -> each.endOffset() <= belowOffset).toList(), freed);
-  }
-
-  private void evict(List<Segment> due, LongConsumer freed) {
+  void evict(List<Segment> due, LongConsumer freed) {
     List<Segment> batch = due.stream().limit(EVICTIONS_MAX).toList();
     if (batch.isEmpty() || !archive.canEvict(log.id)) {
       freed.accept(0);

@@ -219,19 +219,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   /** Stops delivery and lets the channels store their progress. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
-  /** Requests the segments that can be evicted or deleted, because the disk is filling up. */
-  record OfferSegments(int round, ActorRef<DiskKeeper.Command> replyTo) implements Command {}
-
-  /** Deletes the local copies of the archived segments below {@code offset} now. */
-  record EvictArchived(int round, long offset, ActorRef<DiskKeeper.Command> replyTo)
-      implements Command {}
-
-  /** Deletes the finished segments below {@code offset} now. */
-  record DeleteFinished(int round, long offset, ActorRef<DiskKeeper.Command> replyTo)
-      implements Command {}
-
-  /** Frees about this many bytes by compacting segments that contain few needed messages. */
-  record CompactUnfinished(int round, long bytes, ActorRef<DiskKeeper.Command> replyTo)
+  /** A disk is filling up. The partition replies with a {@link DiskKeeper.Report}. */
+  record DiskLow(int round, DiskPressure pressure, ActorRef<DiskKeeper.Command> replyTo)
       implements Command {}
 
   /**
@@ -323,7 +312,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private final TimerScheduler<Command> timers;
   private final PartitionLog log;
   private final PartitionChannels channels;
-  private final Compaction compaction;
+  private final SegmentLifecycle lifecycle;
   private final PartitionSpace space;
   private final Requests requests;
   private final AppendQueue appends;
@@ -377,8 +366,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         new HistoryReader(
             shared.history(), shared.archive(), Materializer.matFromSystem(context.getSystem()));
     this.requests = new Requests(history);
-    this.compaction = new Compaction(log, channels, history);
-    this.space = new PartitionSpace(log, channels, compaction);
+    this.space = new PartitionSpace(log);
+    this.lifecycle = new SegmentLifecycle(log, channels, space, history);
     Duration check = shared.store().retentionCheckInterval();
     timers.startTimerWithFixedDelay(Housekeeping.INSTANCE, check);
   }
@@ -483,14 +472,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       resumeIfFreed(true);
     } else if (command == Housekeeping.INSTANCE) {
       onHousekeeping();
-    } else if (command instanceof OfferSegments offer) {
-      space.offer(offer);
-    } else if (command instanceof EvictArchived evict) {
-      space.evict(evict);
-    } else if (command instanceof CompactUnfinished request) {
-      space.compact(request);
-    } else if (command instanceof DeleteFinished delete) {
-      space.delete(delete);
+    } else if (command instanceof DiskLow low) {
+      lifecycle.relieve(low);
     } else if (command == DiskChecked.INSTANCE) {
       onDiskChecked();
     } else if (command instanceof HandOff handOver) {
@@ -525,8 +508,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     String refusal = append.isInternal() ? null : directory.refusal();
     refusal = refusal == null ? log.refusal(append) : refusal;
     if (refusal == null && !waitsForSpace) {
-      refusal = refusalWhenFull();
-      if (refusal != null && isFreeingSpace()) {
+      refusal = lifecycle.refusalWhenFull();
+      if (refusal != null && lifecycle.isFreeingSpace()) {
         waitsForSpace = true;
         timers.startSingleTimer(FullTimeout.INSTANCE, FULL_WAIT);
         refusal = null;
@@ -544,27 +527,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
   }
 
-  /** Starts freeing space if the partition is full; returns why it rejects appends, or null. */
-  private String refusalWhenFull() {
-    String refusal = log.refusalWhenFull(channels::finishedTo, channels::drop);
-    if (refusal != null && isReady && phase == Phase.ACTIVE) {
-      compaction.whenFull(NodeClock.monotonicMillis());
-    }
-    return refusal;
-  }
-
-  /** Whether a full partition may have space shortly; sealing a segment is the first step. */
-  private boolean isFreeingSpace() {
-    return log.isDown() || log.cleaner().isDeleting() || compaction.isBusy();
-  }
-
   /** Writes or rejects the appends that waited while a full partition freed space. */
   private void resumeIfFreed(boolean isTimeout) {
-    if (!waitsForSpace || phase != Phase.ACTIVE || (isFreeingSpace() && !isTimeout)) {
+    if (!waitsForSpace || phase != Phase.ACTIVE || (lifecycle.isFreeingSpace() && !isTimeout)) {
       return;
     }
-    String refusal = refusalWhenFull();
-    if (refusal != null && isFreeingSpace() && !isTimeout) {
+    String refusal = lifecycle.refusalWhenFull();
+    if (refusal != null && lifecycle.isFreeingSpace() && !isTimeout) {
       return;
     }
     waitsForSpace = false;
@@ -672,10 +641,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         stats.set(INHERITED, stats.total(MESSAGES) - stats.value(MESSAGES));
       }
       directory.runs(getContext().getSelf(), phase != Phase.DELETING);
-      if (phase == Phase.ACTIVE) {
-        log.tiering().start();
-      }
       channels.start(() -> topic.tell(new Topic.PartitionReady(id.index())));
+      if (phase == Phase.ACTIVE) {
+        lifecycle.start();
+      }
     }
     writeNext();
   }
@@ -707,10 +676,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     space.changed();
     channels.expireHeld();
     channels.expireUnused(now);
-    log.housekeep(channels.finishedTo(), channels::drop);
-    if (isReady && phase == Phase.ACTIVE) {
-      compaction.housekeep();
-    }
+    log.housekeep();
+    lifecycle.housekeep();
   }
 
   private void onDiskChecked() {
@@ -761,7 +728,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private void onHandOff(HandOff handOver) {
     if (phase != Phase.DELETING) {
       replyWhenEnded = handOver.replyTo();
-      log.tiering().stop();
+      lifecycle.stop();
       phase = phase == Phase.ACTIVE ? Phase.LEAVING : phase;
       handOffIfIdle();
     }
@@ -789,7 +756,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
   private void onDelete(Delete delete) {
     phase = Phase.DELETING;
-    log.tiering().stop();
+    lifecycle.stop();
     directory.runs(getContext().getSelf(), false);
     replyWhenEnded = delete.replyTo();
     appends.redirect();
@@ -936,7 +903,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
     @Override
     public Retention retention() {
-      return log.cleaner().retention();
+      return log.rules().retention();
     }
 
     @Override

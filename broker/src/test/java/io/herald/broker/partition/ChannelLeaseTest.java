@@ -105,7 +105,9 @@ class ChannelLeaseTest {
       world.subscribe("c", LONG);
       ownership.valid(false);
       TestProbe<DiskKeeper.Command> keeper = world.kit.createTestProbe();
-      world.tell(new TopicPartition.DeleteFinished(1, Long.MAX_VALUE, keeper.ref()));
+      world.tell(
+          new TopicPartition.DiskLow(
+              1, new DiskPressure(DiskPressure.Step.DELETE, Long.MAX_VALUE, 1), keeper.ref()));
       keeper.expectTerminated(world.partition(), TIMEOUT);
       assertThat(world.storedLogs()).contains(world.id.segmentPersistenceId(1));
     }

@@ -396,14 +396,15 @@ class ChannelSeekTest {
     var replyTo = world.kit.<PartitionReply>createTestProbe();
     var offsets = List.of(new Destination(0, first, Direction.EITHER));
     var seek = new SeekChannel(C, ALL, offsets, DiscardPolicy.CONFIRMED);
+    var pressure = new DiskPressure(DiskPressure.Step.COMPACT, Long.MAX_VALUE, Long.MAX_VALUE);
     Runnable backToBack =
         () -> {
-          world.tell(new TopicPartition.CompactUnfinished(1, Long.MAX_VALUE, diskKeeper.ref()));
+          world.tell(new TopicPartition.DiskLow(1, pressure, diskKeeper.ref()));
           world.tell(new TopicPartition.Ask(seek, 0, replyTo.ref()));
         };
     world.tell(new TopicPartition.Resumed(backToBack));
     replyTo.expectMessageClass(PartitionReply.Answered.class);
-    diskKeeper.expectMessage(new DiskKeeper.Deleted(1, 0, 0));
+    assertThat(diskKeeper.expectMessageClass(DiskKeeper.Report.class).messageBytes()).isZero();
   }
 
   private static SeekTarget time(long nanos) {

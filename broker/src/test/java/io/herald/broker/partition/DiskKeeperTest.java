@@ -10,17 +10,15 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
-import io.herald.broker.partition.DiskKeeper.Piece;
+import io.herald.broker.partition.DiskKeeper.Report;
+import io.herald.broker.partition.DiskPressure.Reclaimable;
+import io.herald.broker.partition.DiskPressure.Step;
 import io.herald.broker.partition.DiskReserve.Room;
-import io.herald.broker.partition.TopicPartition.DeleteFinished;
-import io.herald.broker.partition.TopicPartition.EvictArchived;
-import io.herald.broker.partition.TopicPartition.OfferSegments;
+import io.herald.broker.partition.TopicPartition.DiskLow;
 import io.herald.broker.stats.DiskStats;
 import io.herald.persistence.journal.Compression;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
-import io.herald.persistence.partition.OffsetIndex;
-import io.herald.persistence.partition.Segment;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.testkit.Await;
 import java.time.Duration;
@@ -31,6 +29,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Tests a disk that is filling up, with a simulated partition. */
@@ -115,13 +114,15 @@ class DiskKeeperTest {
       reserve.keptBy(
           kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
 
-      List<Segment> finished =
-          LongStream.range(0, 5)
-              .mapToObj(n -> new Segment(n + 1, n, n + 1, 90 * MIB, n + 1, OffsetIndex.EMPTY))
+      List<Reclaimable> finished =
+          LongStream.rangeClosed(1, 5)
+              .mapToObj(n -> new Reclaimable(Step.DELETE, n, 10 * MIB))
               .toList();
-      DeleteFinished delete = offer(partition, finished);
-      assertThat(delete.offset()).as("until twice its own reserve is free").isEqualTo(2);
-      delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 180 * MIB, 20 * MIB));
+      DiskLow delete = offer(partition, finished);
+      assertThat(delete.pressure().untilMillis())
+          .as("until twice its own reserve is free")
+          .isEqualTo(2);
+      freed(delete, partition.ref(), 180 * MIB, 20 * MIB);
       Await.until("nothing more is to be deleted", () -> reserve.missingBytes() == 0);
       assertThat(other.free.get()).as("credited with the compressed size").isEqualTo(32 * MIB);
       assertThat(reserve.trouble()).isNull();
@@ -202,6 +203,20 @@ class DiskKeeperTest {
   }
 
   @Test
+  void theLastResortIsTakenOnlyInsteadOfRejectingPublishes() {
+    try (var node = new LowNode(PeerDisks.NONE)) {
+      free.set(15 * MIB);
+      node.deletesAt = Step.LAST_RESORT;
+      node.until(() -> node.offers.get() > 2);
+      assertThat(node.steps).isEmpty();
+
+      free.set(8 * MIB);
+      node.until(() -> node.reserve.refusal() != null || !node.steps.isEmpty());
+      assertThat(node.reserve.refusal()).isNull();
+    }
+  }
+
+  @Test
   void publishesWaitForTheCompressionOnAnotherNode() {
     var other = new OtherDisk(12 * MIB);
     other.isNeeded = true;
@@ -224,6 +239,7 @@ class DiskKeeperTest {
     private final AtomicLong offers = new AtomicLong();
     private final ActorRef<TopicPartition.Command> partition;
     private boolean isStarted;
+    private volatile Step deletesAt = Step.DELETE;
     private volatile boolean hasArchived;
     private volatile boolean isUploading;
 
@@ -234,24 +250,24 @@ class DiskKeeperTest {
     }
 
     private Behavior<TopicPartition.Command> answer(TopicPartition.Command command) {
-      if (command instanceof OfferSegments offer) {
-        var segment = new Segment(1, 0, 10, 90 * MIB, 1, OffsetIndex.EMPTY);
-        List<Piece> one = List.of(new Piece(partition, segment, 10 * MIB));
-        List<Piece> archived = hasArchived ? one : List.of();
-        offer
-            .replyTo()
-            .tell(
-                new DiskKeeper.Offered(
-                    offer.round(), archived, one, List.of(), isUploading, false));
+      if (!(command instanceof DiskLow low)) {
+        return Behaviors.same();
+      }
+      if (low.pressure().step() == Step.LOW) {
+        List<Reclaimable> all =
+            Stream.concat(hasArchived ? Stream.of(Step.EVICT) : Stream.of(), Stream.of(deletesAt))
+                .map(step -> new Reclaimable(step, 1, 10 * MIB))
+                .toList();
+        low.replyTo().tell(new Report(low.round(), partition, 0, 0, isUploading, false, all));
         offers.incrementAndGet();
-      } else if (command instanceof EvictArchived evict) {
+      } else if (low.pressure().step() == Step.EVICT) {
         steps.add("evict");
         hasArchived = false;
-        evict.replyTo().tell(new DiskKeeper.Deleted(evict.round(), 0, 1));
-      } else if (command instanceof DeleteFinished delete) {
+        freed(low, partition, 0, 1);
+      } else {
         steps.add("delete");
         free.addAndGet(10 * MIB);
-        delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 90 * MIB, 10 * MIB));
+        freed(low, partition, 90 * MIB, 10 * MIB);
       }
       return Behaviors.same();
     }
@@ -350,12 +366,8 @@ class DiskKeeperTest {
   private static Behavior<TopicPartition.Command> withNothingToDelete(AtomicBoolean isWaiting) {
     return Behaviors.receive(
         (context, command) -> {
-          if (command instanceof OfferSegments offer) {
-            offer
-                .replyTo()
-                .tell(
-                    new DiskKeeper.Offered(
-                        offer.round(), List.of(), List.of(), List.of(), false, false));
+          if (command instanceof DiskLow low) {
+            freed(low, context.getSelf(), 0, 0);
           } else if (command == TopicPartition.DiskChecked.INSTANCE) {
             isWaiting.set(false);
           }
@@ -370,23 +382,29 @@ class DiskKeeperTest {
   /** The partition has finished messages, but its store cannot delete them. */
   private static void failToDeleteUntil(
       TestProbe<TopicPartition.Command> partition, Condition condition) {
-    Segment segment = new Segment(1, 0, 10, 5 * MIB, 1, OffsetIndex.EMPTY);
+    List<Reclaimable> finished = List.of(new Reclaimable(Step.DELETE, 1, MIB));
     int rounds = 0;
     while (!condition.holds()) {
       assertThat(rounds++).as("rounds without a pause").isLessThan(20);
-      DeleteFinished delete = offer(partition, List.of(segment));
-      delete.replyTo().tell(new DiskKeeper.Deleted(delete.round(), 0, 0));
+      freed(offer(partition, finished), partition.ref(), 0, 0);
     }
   }
 
-  private static DeleteFinished offer(
-      TestProbe<TopicPartition.Command> partition, List<Segment> finished) {
-    OfferSegments offer = partition.expectMessageClass(OfferSegments.class, PartitionWorld.TIMEOUT);
-    List<Piece> pieces =
-        finished.stream().map(each -> new Piece(partition.ref(), each, each.bytes() / 9)).toList();
-    offer
-        .replyTo()
-        .tell(new DiskKeeper.Offered(offer.round(), List.of(), pieces, List.of(), false, false));
-    return partition.expectMessageClass(DeleteFinished.class, PartitionWorld.TIMEOUT);
+  /** Answers until the keeper raises the pressure. */
+  private static DiskLow offer(
+      TestProbe<TopicPartition.Command> partition, List<Reclaimable> finished) {
+    while (true) {
+      DiskLow low = partition.expectMessageClass(DiskLow.class, PartitionWorld.TIMEOUT);
+      if (low.pressure().step() != Step.LOW) {
+        return low;
+      }
+      low.replyTo().tell(new Report(low.round(), partition.ref(), 0, 0, false, false, finished));
+    }
+  }
+
+  private static void freed(
+      DiskLow low, ActorRef<TopicPartition.Command> partition, long messageBytes, long diskBytes) {
+    low.replyTo()
+        .tell(new Report(low.round(), partition, messageBytes, diskBytes, false, false, List.of()));
   }
 }

@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change.ApplyConfig;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.seek.FindPosition;
+import io.herald.broker.seek.SeekTarget;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.PublishMetadata;
@@ -74,5 +77,25 @@ class FullDiskTest {
 
     disk.free(2);
     assertThat(isStored(DEAD_LETTER)).isFalse();
+  }
+
+  /** The first segment cannot shrink, so the later ones are removed out of order. */
+  @Test
+  void finishedSegmentsBehindUnfinishedOnesAreFreedAndHistoryStartsAfterThem() {
+    String body = "x".repeat(4_000); // one segment
+    TestConsumer consumer = world.subscribe("c", 600_000).ready(10);
+    world.publish(body);
+    long first = consumer.next().offset();
+    world.publish(body, body);
+    consumer.consume(2);
+    world.publish("last");
+    disk.free(0); // too little for a copy of the first segment
+
+    Await.until("they are freed", () -> world.shared.stats().disk().earlyDeletedBytes() > 8_000);
+    world.stop();
+    world.start(false, "c");
+    var found = (PartitionReply.Answered) world.ask(new FindPosition(SeekTarget.BEGINNING, 0));
+    assertThat(((FindPosition.Position) found.answer()).offset()).isEqualTo(first + 3);
+    assertThat(world.subscribe("c", 600_000).ready(10).consume(2)).containsExactly(body, "last");
   }
 }

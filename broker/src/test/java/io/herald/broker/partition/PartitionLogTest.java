@@ -43,7 +43,7 @@ class PartitionLogTest {
                         log.written(log.write(deferred(log.tail(), 1))); // due
                         log.written(log.write(deferred(log.tail(), later)));
                         known.ref().tell(log.deferrals());
-                        log.housekeep(log.tail(), upTo -> {});
+                        log.housekeep();
                         known.ref().tell(log.deferrals());
                       }
                       return Behaviors.same();

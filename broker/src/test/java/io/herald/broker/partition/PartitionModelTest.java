@@ -191,7 +191,7 @@ class PartitionModelTest {
     if (dice > 1) {
       queue.acknowledge(batch);
       expectAnswers(batch);
-      if (store.segment().bytes() >= rule.segmentBytesMax(SEGMENT_BYTES)) {
+      if (store.segment().bytes() >= Plans.rules(rule, SEGMENT_BYTES).sealAtBytes(0)) {
         roll();
       }
     } else { // it may have been written despite the reported failure
@@ -264,8 +264,8 @@ class PartitionModelTest {
     long open = store.segment().bytes();
     long finishedTo =
         channels.stream().mapToLong(SimulatedChannel::storedFloor).min().orElseThrow();
-    for (Segment segment :
-        rule.expired(manifest, finishedTo, open, RetentionTest.ages(manifest, now))) {
+    SegmentPlanner.Plan plan = Plans.routine(rule, manifest, finishedTo, open, now);
+    for (Segment segment : plan.delete()) {
       for (SimulatedChannel channel : channels) {
         assertThat(channel.hasStoredAllBelow(segment.endOffset()))
             .as("%s still needs %s", channel.name, segment)
@@ -275,8 +275,8 @@ class PartitionModelTest {
         going.add(segment);
       }
     }
-    long upTo = rule.overflow(manifest, open);
-    if (upTo > Math.max(finishedTo, manifest.droppedTo())) {
+    long upTo = plan.dropTo();
+    if (upTo > 0) {
       store.persist(new MessagesDropped(upTo));
       dropped++;
       if (random.nextInt(5) == 0) {

@@ -130,7 +130,7 @@ class RetentionModelTest {
       channels.forEach(channel -> channel.unfinished.add(offset));
     }
     openBytes += 1 + random.nextInt(200);
-    if (openBytes >= rule.segmentBytesMax(1000)) {
+    if (openBytes >= Plans.rules(rule, 1000).sealAtBytes(0)) {
       seal();
     }
   }
@@ -163,8 +163,7 @@ class RetentionModelTest {
    * Cleans as the partition does; it may crash after any step, and starts over on the next call.
    */
   private void clean() {
-    for (Segment gone :
-        rule.expired(manifest, finishedTo(), openBytes, RetentionTest.ages(manifest, now))) {
+    for (Segment gone : plan().delete()) {
       assertThat(gone.isOpen()).isFalse();
       for (NaiveChannel channel : channels) {
         assertThat(channel.floor(tail)).isGreaterThanOrEqualTo(gone.endOffset());
@@ -175,8 +174,8 @@ class RetentionModelTest {
       }
     }
     checkNothingStaysForNothing();
-    long upTo = rule.overflow(manifest, openBytes);
-    if (upTo > Math.max(finishedTo(), manifest.droppedTo())) {
+    long upTo = plan().dropTo();
+    if (upTo > 0) {
       checkDrop(upTo);
       manifest = manifest.apply(new MessagesDropped(upTo));
       if (random.nextInt(10) == 0) {
@@ -186,10 +185,13 @@ class RetentionModelTest {
     toldTo = manifest.droppedTo(); // immediately, or at the next start
     channels.forEach(channel -> channel.drop(toldTo));
     if (random.nextInt(20) > 0) {
-      rule.expired(manifest, finishedTo(), openBytes, RetentionTest.ages(manifest, now))
-          .forEach(gone -> manifest = manifest.apply(new SegmentDeleted(gone.number())));
+      plan().delete().forEach(gone -> manifest = manifest.apply(new SegmentDeleted(gone.number())));
       checkLimit();
     }
+  }
+
+  private SegmentPlanner.Plan plan() {
+    return Plans.routine(rule, manifest, finishedTo(), openBytes, now);
   }
 
   private void checkNothingStaysForNothing() {

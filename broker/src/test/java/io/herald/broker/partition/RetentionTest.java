@@ -3,7 +3,6 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.history.Retention;
-import io.herald.broker.history.SegmentAges;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -45,12 +44,16 @@ class RetentionTest {
     return new Retention(1_000_000, 0, new Retention.Limit("limit-bytes", limitBytes, true));
   }
 
-  static SegmentAges ages(ManifestState manifest, long nowMillis) {
-    return new SegmentAges(manifest, nowMillis, 0, age -> true);
+  private static long dropTo(Retention retention) {
+    return Plans.routine(retention, MANIFEST, 0, 50, 30).dropTo();
+  }
+
+  private static long sealAt(Retention retention, long sealedBytes) {
+    return Plans.rules(retention, 64).sealAtBytes(sealedBytes);
   }
 
   private static List<Long> expired(Retention retention, long finishedTo, long nowMillis) {
-    return retention.expired(MANIFEST, finishedTo, 50, ages(MANIFEST, nowMillis)).stream()
+    return Plans.routine(retention, MANIFEST, finishedTo, 50, nowMillis).delete().stream()
         .map(Segment::number)
         .toList();
   }
@@ -94,29 +97,30 @@ class RetentionTest {
 
   @Test
   void onlyAFullDropOldestPartitionDropsAndNoMoreThanNecessary() {
-    assertThat(retention(0, 0, 1).overflow(MANIFEST, 50)).isZero();
-    assertThat(dropping(1551).overflow(MANIFEST, 50)).isZero();
-    assertThat(dropping(1550).overflow(MANIFEST, 50)).isEqualTo(100);
-    assertThat(dropping(551).overflow(MANIFEST, 50)).isEqualTo(100);
-    assertThat(dropping(550).overflow(MANIFEST, 50)).isEqualTo(200);
-    assertThat(dropping(1).overflow(MANIFEST, 50)).as("the open segment stays").isEqualTo(200);
+    assertThat(dropTo(retention(0, 0, 1))).isZero();
+    assertThat(dropTo(dropping(1551))).isZero();
+    assertThat(dropTo(dropping(1550))).isEqualTo(100);
+    assertThat(dropTo(dropping(551))).isEqualTo(100);
+    assertThat(dropTo(dropping(550))).isEqualTo(200);
+    assertThat(dropTo(dropping(1))).as("the open segment stays").isEqualTo(200);
   }
 
   @Test
   void droppedSegmentsAreDeletedOnceEveryChannelHasPassedThem() {
     ManifestState dropped = MANIFEST.apply(new ManifestEvent.MessagesDropped(100));
     Retention none = retention(1_000_000, 0, 0);
-    assertThat(none.expired(dropped, 99, 50, ages(dropped, 30))).isEmpty();
-    assertThat(none.expired(dropped, 100, 50, ages(dropped, 30))).hasSize(1);
-    assertThat(none.expired(dropped, 200, 50, ages(dropped, 30))).hasSize(1);
+    assertThat(Plans.routine(none, dropped, 99, 50, 30).delete()).isEmpty();
+    assertThat(Plans.routine(none, dropped, 100, 50, 30).delete()).hasSize(1);
+    assertThat(Plans.routine(none, dropped, 200, 50, 30).delete()).hasSize(1);
   }
 
   @Test
   void segmentsAreSmallEnoughThatSomeCanBeDeleted() {
-    assertThat(retention(0, 0, 0).segmentBytesMax(64)).isEqualTo(64);
-    assertThat(retention(0, 100, 0).segmentBytesMax(64)).isEqualTo(25);
-    assertThat(retention(0, 100, 80).segmentBytesMax(64)).isEqualTo(20);
-    assertThat(retention(0, 1, 0).segmentBytesMax(64)).isEqualTo(1);
+    assertThat(sealAt(retention(0, 0, 0), 0)).isEqualTo(64);
+    assertThat(sealAt(retention(0, 100, 0), 0)).isEqualTo(25);
+    assertThat(sealAt(retention(0, 100, 80), 0)).isEqualTo(20);
+    assertThat(sealAt(retention(0, 1, 0), 0)).isEqualTo(1);
+    assertThat(sealAt(retention(0, 1, 0), 80)).as("grows with the backlog").isEqualTo(10);
   }
 
   @Test

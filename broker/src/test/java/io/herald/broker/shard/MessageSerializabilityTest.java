@@ -74,17 +74,14 @@ class MessageSerializabilityTest {
           "Topic$PartitionReady",
           "Topic$PartitionUnreadable",
           "Topic$Subscribe",
-          "TopicPartition$CompactUnfinished",
           "TopicPartition$ChannelDeserted",
           "TopicPartition$ChannelInUse",
           "TopicPartition$ChannelStopped",
-          "TopicPartition$DeleteFinished",
+          "TopicPartition$DiskLow",
           "TopicPartition$DiskChecked",
           "TopicPartition$Append", // sent in Appends
           "TopicPartition$Drain",
           "TopicPartition$HandOff",
-          "TopicPartition$OfferSegments",
-          "TopicPartition$EvictArchived",
           "TopicPartition$PausedInCursor",
           "TopicPartition$Read");
 

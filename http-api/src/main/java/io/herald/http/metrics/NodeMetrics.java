@@ -230,7 +230,7 @@ public final class NodeMetrics {
           counters.incompressibleFiles());
       counter(
           "herald_compression_failures",
-          "Failed attempts to compress a segment, which are retried.",
+          "Failed attempts to compress a segment, or to read the manifest that lists it.",
           counters.failures());
     }
 

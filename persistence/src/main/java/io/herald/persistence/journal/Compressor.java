@@ -157,7 +157,7 @@ public final class Compressor implements Compression {
   }
 
   private void run() {
-    attempt(null, this::findAll);
+    check("the store", this::findAll);
     for (Runnable next = next(); next != null; next = next()) {
       next.run();
     }
@@ -167,8 +167,8 @@ public final class Compressor implements Compression {
     Map<String, Long> modified = new HashMap<>();
     for (String id : store.ids()) {
       if (policy.reads(id) && !isClosed) {
-        attempt(
-            null,
+        check(
+            id,
             () -> policy.changed(id).forEach(log -> modified.put(log, files.modifiedMillis(log))));
       }
     }
@@ -184,7 +184,7 @@ public final class Compressor implements Compression {
         String id = changed.iterator().next();
         changed.remove(id);
         isWorking = true;
-        return () -> attempt(null, () -> examine(id));
+        return () -> check(id, () -> examine(id));
       }
       Job oldest = queue.isEmpty() ? null : queue.values().iterator().next();
       long nanos = oldest == null ? Long.MAX_VALUE : nanosUntil(oldest);
@@ -219,7 +219,7 @@ public final class Compressor implements Compression {
   private void enqueueAll(List<String> sealed) {
     for (String id : sealed) {
       if (!isClosed) {
-        attempt(null, () -> enqueue(id, measure(id)));
+        check(id, () -> enqueue(id, measure(id)));
       }
     }
   }
@@ -259,17 +259,40 @@ public final class Compressor implements Compression {
     }
   }
 
-  /** Runs a task. If it fails, its job, unless that is null, is retried after the others. */
+  /** Runs a task. If it fails, its job is retried after the others. */
   private void attempt(Job job, EventLog.FileTask task) {
     long begun = System.nanoTime();
     try {
       task.run();
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
-      if (job == null || isClosed) {
-        LOG.debug("Cannot check a log for compression; retrying when it changes", e);
-      } else {
+      if (!isClosed) {
         failed(job, e, System.nanoTime() - begun);
       }
+    }
+  }
+
+  /** Looks for work. Tries twice, because files may be deleted while they are being read. */
+  private void check(String subject, EventLog.FileTask task) {
+    Throwable cause = null;
+    for (int n = 0; n < 2 && !isClosed; n++) {
+      try {
+        task.run();
+        return;
+      } catch (IOException | RuntimeException | OutOfMemoryError e) {
+        cause = e;
+      }
+    }
+    synchronized (this) {
+      failures++;
+    }
+    String suffix = isClosed ? null : failureLog.suffix(System.nanoTime());
+    if (suffix != null) {
+      LOG.warn(
+          "Cannot read {} to find segments to compress: {}; they stay uncompressed until it changes"
+              + " or the node restarts{}",
+          subject,
+          FileErrors.describe(cause),
+          suffix);
     }
   }
 

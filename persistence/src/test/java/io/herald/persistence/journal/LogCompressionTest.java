@@ -335,8 +335,25 @@ class LogCompressionTest {
     }
   }
 
+  @Test
+  void aLogThatThePolicyCannotReadCountsAsAFailure() {
+    try (RawStore store = open("data")) {
+      write(store, 1, 2);
+      Compressor compressor = store.store().compression();
+      compressor.start(
+          new Everything() {
+            @Override
+            public List<String> changed(String persistenceId) {
+              throw new IllegalStateException("the manifest is damaged");
+            }
+          },
+          Duration.ZERO);
+      Await.until("it has failed", () -> compressor.counters().failures() > 0);
+    }
+  }
+
   /** Treats every log as sealed. */
-  private static final class Everything implements Compressor.Policy {
+  private static class Everything implements Compressor.Policy {
     @Override
     public boolean reads(String persistenceId) {
       return true;

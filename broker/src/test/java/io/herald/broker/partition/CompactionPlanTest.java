@@ -2,9 +2,13 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.partition.CompactionPlanner.Policy;
-import io.herald.broker.partition.CompactionPlanner.Step;
-import io.herald.broker.partition.CompactionPlanner.Usage;
+import io.herald.broker.history.Retention;
+import io.herald.broker.history.Retention.Limit;
+import io.herald.broker.partition.SegmentPlanner.Archive;
+import io.herald.broker.partition.SegmentPlanner.Compact;
+import io.herald.broker.partition.SegmentPlanner.Cursors;
+import io.herald.broker.partition.SegmentPlanner.Needs;
+import io.herald.broker.partition.SegmentPlanner.Usage;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import java.util.ArrayList;
@@ -20,20 +24,24 @@ import org.junit.jupiter.api.Test;
 
 /** Runs the planner on logs with random message sizes, whose messages are finished at random. */
 @Tag("fast")
-class CompactionPlannerTest {
-  private final CompactionPlanner planner = new CompactionPlanner();
+class CompactionPlanTest {
+  private static final Retention EXPIRED = new Retention(0, 0, new Limit("", 0, false));
+  private static final Retention FULL = new Retention(0, 0, new Limit("", 1, false));
+
+  private final Map<Long, Usage> measured = new HashMap<>();
   private final List<Segment> log = new ArrayList<>();
   private final Map<Long, List<Long>> neededSizes = new HashMap<>();
   private long lastNumber;
   private long tail;
   private long writtenBytes;
   private long copiedBytes;
+  private long copyBytesMax = Long.MAX_VALUE;
   private int measurements;
 
   @Test
   void finishedMessagesNeverUseMostOfTheLogAndCopyingIsBounded() {
     long seed = Long.getLong("herald.model.seed", System.nanoTime());
-    System.out.println("CompactionPlannerTest: -Dherald.model.seed=" + seed);
+    System.out.println("CompactionPlanTest: -Dherald.model.seed=" + seed);
     Random random = new Random(seed);
     for (int round = 0; round < 2_000; round++) {
       if (log.size() < 30) {
@@ -43,7 +51,7 @@ class CompactionPlannerTest {
         long threshold = random.nextInt(20) == 0 ? 1L << random.nextInt(17) : Long.MAX_VALUE;
         sizes.removeIf(size -> size >= threshold || random.nextInt(100) == 0);
       }
-      settle(Policy.ROUTINE);
+      settle(EXPIRED);
       long needed = log.stream().mapToLong(each -> usage(each).bytes()).sum();
       assertThat(log.stream().mapToLong(Segment::bytes).sum()).isLessThanOrEqualTo(2 * needed);
     }
@@ -54,16 +62,17 @@ class CompactionPlannerTest {
   void aFullPartitionIsCompactedEvenForASmallGain() {
     append(1_000, 1_000, 1_000);
     append(1_000).clear();
-    settle(Policy.ROUTINE);
+    settle(EXPIRED);
     assertThat(log).hasSize(2);
-    settle(Policy.PARTITION_FULL);
+    settle(FULL);
     assertThat(log).hasSize(1);
   }
 
   @Test
   void aFullDiskPreventsLargeCopies() {
     append(20 << 20, 1 << 30).remove(1);
-    settle(Policy.DISK_FULL);
+    copyBytesMax = 16 << 20;
+    settle(EXPIRED);
     assertThat(copiedBytes).isZero();
   }
 
@@ -72,7 +81,7 @@ class CompactionPlannerTest {
     List<Long> sizes = append(LongStream.generate(() -> 50).limit(100).toArray());
     while (sizes.size() > 51) {
       sizes.remove(0);
-      settle(Policy.ROUTINE);
+      settle(EXPIRED);
     }
     assertThat(measurements).isEqualTo(1);
   }
@@ -93,18 +102,25 @@ class CompactionPlannerTest {
     return new Usage(sizes.getCount(), sizes.getSum(), sizes.getMax());
   }
 
-  private void settle(Policy policy) {
+  private void settle(Retention retention) {
     for (int steps = 0; ; steps++) {
       assertThat(steps).as("steps").isLessThan(1_000);
-      planner.retain(log);
-      Optional<Step> step = planner.next(log, each -> usage(each).count(), policy);
+      var needs = new Needs(tail, each -> usage(each).count(), measured);
+      Optional<Compact> step =
+          SegmentPlanner.plan(
+                  Plans.log(Plans.manifest(log), tail, 0, 1, copyBytesMax),
+                  new Cursors(0, Optional.of(needs)),
+                  Plans.rules(retention, 1),
+                  DiskPressure.NONE,
+                  Archive.NONE)
+              .compact();
       if (step.isEmpty()) {
         return;
       }
       Segment segment = step.get().segment();
-      if (step.get().isMeasurement()) {
+      if (step.get().kind() == Compact.Kind.MEASURE) {
         measurements++;
-        planner.measured(segment, usage(segment));
+        measured.put(segment.number(), usage(segment));
       } else {
         rewrite(segment);
       }

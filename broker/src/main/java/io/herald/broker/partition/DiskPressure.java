@@ -1,0 +1,44 @@
+package io.herald.broker.partition;
+
+/**
+ * How urgently a partition must free disk space. {@link DiskKeeper} raises the pressure until
+ * enough is free, and {@link SegmentPlanner} decides what follows from it.
+ *
+ * @param untilMillis only segments written until then are evicted or deleted; epoch milliseconds
+ * @param missingBytes compaction stops when it has freed this much
+ */
+record DiskPressure(Step step, long untilMillis, long missingBytes) {
+  static final DiskPressure NONE = new DiskPressure(Step.NONE, 0, 0);
+  static final DiskPressure LOW = new DiskPressure(Step.LOW, 0, 0);
+
+  /** The ways to free space, from the least to the most costly. */
+  enum Step {
+    /** Only the retention settings apply. */
+    NONE,
+    /** Open segments with finished messages are sealed, so that they can be deleted. */
+    LOW,
+    /** Archived segments are evicted before their local retention ends. */
+    EVICT,
+    /** Finished segments are deleted before their retention ends. */
+    DELETE,
+    /** The oldest unfinished segments are compacted. */
+    COMPACT,
+    /** The disk is full: open segments are sealed, to be compressed, uploaded or compacted. */
+    SEAL,
+    /** The disk is still full: any finished messages are removed, with all history before them. */
+    LAST_RESORT
+  }
+
+  /**
+   * Space that a partition's plan would free at this pressure.
+   *
+   * @param writtenMillis the lowest {@link DiskPressure#untilMillis} that frees it
+   * @param diskBytes {@link Long#MAX_VALUE} for a compaction, whose result is not known in advance
+   */
+  record Reclaimable(Step step, long writtenMillis, long diskBytes) {}
+
+  /** The pressure that remains when this many bytes have been freed. */
+  DiskPressure less(long freedBytes) {
+    return new DiskPressure(step, untilMillis, missingBytes - freedBytes);
+  }
+}

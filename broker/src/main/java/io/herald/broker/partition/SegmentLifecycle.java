@@ -1,0 +1,173 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.history.HistoryReader;
+import io.herald.broker.history.Retention;
+import io.herald.broker.partition.DiskKeeper.Report;
+import io.herald.broker.partition.DiskPressure.Step;
+import io.herald.broker.partition.SegmentPlanner.Needs;
+import io.herald.broker.partition.SegmentPlanner.Plan;
+import io.herald.config.NodeClock;
+import io.herald.persistence.partition.Segment;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.LongConsumer;
+
+/**
+ * Asks {@link SegmentPlanner} for a plan and carries it out, through {@link PartitionLog}, {@link
+ * Tiering}, {@link Compaction} and {@link LogCleaner}. Part of the actor {@link TopicPartition}.
+ */
+final class SegmentLifecycle {
+  /** Minimum time between the plans that publishes to a full partition trigger in vain. */
+  private static final long FULL_CHECK_MILLIS = 100;
+
+  private final PartitionLog log;
+  private final PartitionChannels channels;
+  private final PartitionSpace space;
+  private final Compaction compaction;
+  private boolean isRunning;
+  private long nextFullCheckMillis = Long.MIN_VALUE; // monotonic
+
+  SegmentLifecycle(
+      PartitionLog log, PartitionChannels channels, PartitionSpace space, HistoryReader history) {
+    this.log = log;
+    this.channels = channels;
+    this.space = space;
+    this.compaction = new Compaction(log, channels, history);
+  }
+
+  /** Called once the channels have started, because until then nothing seems to be needed. */
+  void start() {
+    isRunning = !log.id.topic().isEphemeral();
+    log.tiering().start(() -> transfer(plan(DiskPressure.NONE, Optional.empty())));
+  }
+
+  /** Called when the partition is deleted or handed off. */
+  void stop() {
+    isRunning = false;
+    log.tiering().stop();
+  }
+
+  private Plan plan(DiskPressure pressure, Optional<Needs> needs) {
+    if (!isRunning) {
+      return Plan.NOTHING;
+    }
+    var state =
+        new SegmentPlanner.Log(
+            log.manifest(),
+            log.tail(),
+            log.openBytes(),
+            log.ages(),
+            log.cleaner()::isBeingDeleted,
+            space::diskBytesOf,
+            log.shared.reserve().copyBytesMax());
+    var cursors = new SegmentPlanner.Cursors(channels.finishedTo(), needs);
+    return SegmentPlanner.plan(state, cursors, log.rules(), pressure, log.tiering().health());
+  }
+
+  private void transfer(Plan plan) {
+    log.tiering().upload(plan.upload());
+    log.tiering().evict(plan.evict(), freed -> {});
+  }
+
+  /** Applies the retention settings. */
+  void housekeep() {
+    housekeep(freed -> {});
+  }
+
+  private void housekeep(LongConsumer onCompacted) {
+    if (!isRunning || log.isDown()) {
+      return;
+    }
+    compaction.cleanUp();
+    Plan plan = plan(DiskPressure.NONE, Optional.empty());
+    seal(plan);
+    if (!plan.delete().isEmpty()) {
+      log.cleaner().delete(plan.delete(), freed -> nextFullCheckMillis = Long.MIN_VALUE);
+    }
+    log.cleaner().drop(plan.dropTo(), channels::drop);
+    transfer(plan);
+    if (plan.compact().isPresent()) {
+      compact(
+          DiskPressure.NONE,
+          freed -> {
+            onCompacted.accept(freed);
+            nextFullCheckMillis = freed > 0 ? Long.MIN_VALUE : nextFullCheckMillis;
+          });
+    }
+  }
+
+  private void seal(Plan plan) {
+    if (plan.seals() && log.isWritable()) {
+      log.roll();
+      nextFullCheckMillis = Long.MIN_VALUE;
+    }
+  }
+
+  private void compact(DiskPressure pressure, LongConsumer onEnd) {
+    compaction.run((needs, freed) -> plan(pressure.less(freed), needs).compact(), onEnd);
+  }
+
+  /** Starts freeing space if the partition is full; returns why it rejects appends, or null. */
+  String refusalWhenFull() {
+    Retention retention = log.rules().retention();
+    if (!retention.isFull(log.storedBytes())) {
+      return null;
+    }
+    if (NodeClock.monotonicMillis() >= nextFullCheckMillis && !log.isDown()) {
+      postponeFullCheck();
+      housekeep(freed -> postponeFullCheck());
+    }
+    Retention.Limit limit = retention.limit();
+    return limit.dropsOldest()
+        ? null
+        : "topic %s is full: %s has %d bytes, its %s is %d"
+            .formatted(
+                log.id.topic(),
+                log.id.isOverflow() ? "the overflow" : "partition " + log.id.index(),
+                log.storedBytes(),
+                limit.setting(),
+                limit.bytes());
+  }
+
+  private void postponeFullCheck() {
+    nextFullCheckMillis = NodeClock.monotonicMillis() + FULL_CHECK_MILLIS;
+  }
+
+  /** Whether a full partition may have space shortly; sealing a segment is the first step. */
+  boolean isFreeingSpace() {
+    return log.isDown() || log.cleaner().isDeleting() || compaction.isBusy();
+  }
+
+  /** Carries out the plan for a pressure, and then reports the result. */
+  void relieve(TopicPartition.DiskLow low) {
+    Plan plan = plan(low.pressure(), Optional.empty());
+    boolean isEviction = low.pressure().step() == Step.EVICT;
+    List<Segment> affected =
+        plan.compact()
+            .map(first -> List.of(first.segment()))
+            .orElse(isEviction ? plan.evict() : plan.delete());
+    double diskShare = // the results are uncompressed sizes
+        (double) affected.stream().mapToLong(space::diskBytesOf).sum()
+            / Math.max(1, SegmentPlanner.bytes(affected));
+    LongConsumer report =
+        bytes ->
+            low.replyTo()
+                .tell(
+                    new Report(
+                        low.round(),
+                        log.context.getSelf(),
+                        isEviction ? 0 : bytes,
+                        Math.round(bytes * diskShare),
+                        log.tiering().isUploading(),
+                        plan.seals(),
+                        plan.reclaimable()));
+    seal(plan);
+    if (isEviction) {
+      log.tiering().evict(plan.evict(), report);
+    } else if (plan.compact().isPresent()) {
+      compact(low.pressure(), report);
+    } else {
+      log.cleaner().delete(plan.delete(), report);
+    }
+  }
+}

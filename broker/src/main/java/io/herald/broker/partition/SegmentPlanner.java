@@ -1,0 +1,462 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.archive.LocalRetention;
+import io.herald.broker.history.Retention;
+import io.herald.broker.history.SegmentAges;
+import io.herald.broker.partition.DiskPressure.Reclaimable;
+import io.herald.broker.partition.DiskPressure.Step;
+import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.Segment;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
+
+/**
+ * Decides what happens to the segments of one partition. {@link #plan} is a pure function, and
+ * {@link SegmentLifecycle} carries out its result. Every plan follows three rules:
+ *
+ * <ol>
+ *   <li>The last verified copy of an unfinished message is never deleted.
+ *   <li>If any action could free space, some {@link DiskPressure} causes it.
+ *   <li>History has no gap: deletion starts at the oldest segment, and history starts after the
+ *       newest compacted one.
+ * </ol>
+ */
+final class SegmentPlanner {
+  /** The number of segments per step that {@link DiskKeeper} can choose from in one round. */
+  private static final int RECLAIMABLE_MAX = 1024;
+
+  /** Disk pressure does not seal unfinished messages into tiny segments, which cost heap. */
+  private static final long SEALED_EARLY_FROM_BYTES = 1 << 20;
+
+  private static final int SEGMENTS_PER_LIMIT = 4;
+
+  // A rewrite must free at least one in this many bytes.
+  private static final int WORTHWHILE = 2;
+  private static final int WORTHWHILE_WHEN_FULL = 8;
+
+  /**
+   * The state of a partition's log.
+   *
+   * @param diskBytes the space that a sealed segment takes, which may be compressed
+   * @param copyBytesMax how much a compaction may write before it deletes the original
+   */
+  record Log(
+      ManifestState manifest,
+      long tail,
+      long openBytes,
+      SegmentAges ages,
+      Predicate<Segment> isBeingDeleted,
+      ToLongFunction<Segment> diskBytes,
+      long copyBytesMax) {}
+
+  /**
+   * The progress of all channels.
+   *
+   * @param finishedTo all messages below this offset are finished
+   * @param needs the details; empty until a plan has asked for them with {@link Compact.Kind#QUERY}
+   */
+  record Cursors(long finishedTo, Optional<Needs> needs) {}
+
+  /**
+   * The unfinished messages. Channels know how many they need, but only the log has their sizes.
+   *
+   * @param readTo all messages at or after this offset are needed
+   * @param count the number of needed messages in a segment below that offset
+   * @param measured earlier results of {@link Compact.Kind#MEASURE}, by segment number
+   */
+  record Needs(long readTo, ToLongFunction<Segment> count, Map<Long, Usage> measured) {}
+
+  /** The needed messages of a segment: their count, total size and largest size. */
+  record Usage(long count, long bytes, long largestBytes) {}
+
+  /** The settings of a partition; {@code segmentBytes} is the node's segment size. */
+  record Rules(Retention retention, LocalRetention local, long segmentBytes) {
+    /**
+     * The size at which the open segment is sealed. A partition with a small limit has smaller
+     * segments, so that old ones can be deleted. They grow with a backlog, because a tiny {@code
+     * retention-bytes} would otherwise create a segment for every publish.
+     */
+    long sealAtBytes(long sealedBytes) {
+      long limit = retention.limit().bytes() > 0 ? retention.limit().bytes() : Long.MAX_VALUE;
+      long bound = retention.bytesMax() > 0 ? Math.min(limit, retention.bytesMax()) : limit;
+      long wanted = Math.max(bound / SEGMENTS_PER_LIMIT, Math.min(sealedBytes, limit) / 8);
+      return Math.max(1, Math.min(segmentBytes, wanted));
+    }
+  }
+
+  /**
+   * The health of the archive.
+   *
+   * @param owner the owner of the objects that this node uploads
+   * @param canEvict whether every replica can read the archive now
+   * @param isEvicting whether an eviction is in progress
+   * @param isSkipped whether a segment is being evicted, or its eviction has just failed
+   */
+  record Archive(
+      boolean isConfigured,
+      long owner,
+      boolean canEvict,
+      boolean isEvicting,
+      Predicate<Segment> isSkipped) {
+    static final Archive NONE = new Archive(false, 0, false, false, segment -> false);
+  }
+
+  /**
+   * What to do now. All lists are oldest first.
+   *
+   * @param evict the objects must be verified before the local copies are deleted
+   * @param dropTo with {@code when-full=drop-oldest}, channels must skip to this offset; 0 = none
+   * @param reclaimable at {@link Step#LOW}, what a higher pressure would free
+   */
+  record Plan(
+      boolean seals,
+      List<Segment> upload,
+      List<Segment> evict,
+      Optional<Compact> compact,
+      List<Segment> delete,
+      long dropTo,
+      List<Reclaimable> reclaimable) {
+    static final Plan NOTHING =
+        new Plan(false, List.of(), List.of(), Optional.empty(), List.of(), 0, List.of());
+  }
+
+  /** The next step of a compaction, after which the planner is asked again. */
+  record Compact(Kind kind, Segment segment) {
+    enum Kind {
+      /** Ask the channels for their {@link Needs}. */
+      QUERY,
+      /** Read the segment to find its {@link Usage}. */
+      MEASURE,
+      /** Replace the segment with its needed messages. */
+      REWRITE
+    }
+  }
+
+  private record Deletion(Segment segment, Reclaimable at) {}
+
+  private final Log log;
+  private final Cursors cursors;
+  private final Rules rules;
+  private final Archive archive;
+  private final Retention retention;
+  private final long storedBytes;
+  private final boolean isArchiving;
+
+  // The sealed segments that are not being deleted, oldest first.
+  private final List<Segment> finished = new ArrayList<>();
+  private final List<Segment> unfinished = new ArrayList<>();
+  private final List<Segment> unarchived = new ArrayList<>();
+  private final List<Segment> evictable = new ArrayList<>();
+
+  private SegmentPlanner(Log log, Cursors cursors, Rules rules, Archive archive) {
+    this.log = log;
+    this.cursors = cursors;
+    this.rules = rules;
+    this.archive = archive;
+    this.retention = rules.retention();
+    this.isArchiving = archive.isConfigured() && rules.local().isArchiving();
+    for (Segment each : log.manifest().segments()) {
+      if (!each.isOpen() && !log.isBeingDeleted().test(each)) {
+        classify(each);
+      }
+    }
+    this.storedBytes = bytes(finished) + bytes(unfinished) + log.openBytes();
+  }
+
+  private void classify(Segment segment) {
+    (segment.endOffset() <= cursors.finishedTo() ? finished : unfinished).add(segment);
+    if (!isArchiving || !isLocal(segment) || segment.endOffset() <= log.manifest().droppedTo()) {
+      return;
+    }
+    // A restored segment is uploaded again while it is local, because its owner may delete it.
+    if (!segment.isArchived() || segment.archived().owner() != archive.owner()) {
+      unarchived.add(segment);
+    } else if (archive.canEvict() && !archive.isSkipped().test(segment)) {
+      evictable.add(segment);
+    }
+  }
+
+  /** Plans the next actions. Under pressure, the plan has only those of that step, and uploads. */
+  static Plan plan(Log log, Cursors cursors, Rules rules, DiskPressure pressure, Archive archive) {
+    SegmentPlanner planner = new SegmentPlanner(log, cursors, rules, archive);
+    return pressure.step() == Step.NONE ? planner.routine() : planner.under(pressure);
+  }
+
+  private Plan routine() {
+    List<Segment> due = due();
+    List<Segment> expired = due.stream().takeWhile(this::isFinished).toList();
+    Stream<Segment> replaced = log.manifest().replaced().stream().filter(each -> !each.isOpen());
+    boolean isBlocking =
+        cursors.finishedTo() >= log.tail()
+            && (retention.isFull(storedBytes) || log.ages().idleMillis() >= retention.ageMillis());
+    boolean isLarge = log.openBytes() >= rules.sealAtBytes(log.manifest().sealedBytes());
+    return new Plan(
+        log.openBytes() > 0 && (isBlocking || isLarge),
+        unarchived,
+        archive.isEvicting() ? List.of() : beyondLocalRetention(),
+        retention.isFull(bytes(unfinished) + log.openBytes())
+            ? compactWhenFull()
+            : inOrder(due.subList(expired.size(), due.size()), WORTHWHILE),
+        Stream.concat(expired.stream(), replaced).toList(),
+        dropTo(),
+        List.of());
+  }
+
+  /**
+   * The oldest segments whose retention has ended, whether finished or not. An unfinished compacted
+   * segment is likely to remain, so it neither ends the list nor counts as freed space.
+   */
+  private List<Segment> due() {
+    List<Segment> due = new ArrayList<>();
+    long bytes = storedBytes;
+    for (Segment each : sealed()) {
+      boolean remains = each.isCompacted() && !isFinished(each);
+      boolean isDue =
+          log.ages().isOlder(each, retention.ageMillis())
+              || (retention.bytesMax() > 0 && bytes >= retention.bytesMax())
+              || retention.isFull(bytes)
+              || each.endOffset() <= log.manifest().droppedTo();
+      if (!isDue && !each.isCompacted()) {
+        break;
+      }
+      due.add(each);
+      bytes -= remains ? 0 : each.bytes();
+    }
+    return due;
+  }
+
+  private long dropTo() {
+    long bytes = storedBytes;
+    long upTo = 0;
+    for (Segment each : sealed()) {
+      if (!retention.limit().dropsOldest() || !retention.isFull(bytes)) {
+        break;
+      }
+      upTo = each.endOffset();
+      bytes -= each.bytes();
+    }
+    return upTo > Math.max(cursors.finishedTo(), log.manifest().droppedTo()) ? upTo : 0;
+  }
+
+  private List<Segment> beyondLocalRetention() {
+    LocalRetention local = rules.local();
+    SegmentAges ages = log.ages();
+    List<Segment> due = new ArrayList<>();
+    long bytes = bytes(unarchived) + bytes(evictable) + log.openBytes();
+    for (Segment each : evictable) {
+      boolean isTooLarge = local.bytesMax() > 0 && bytes > local.bytesMax();
+      boolean isOld =
+          local.ageMillis() == 0 || ages.hasPassed(ages.writtenMillis(each), local.ageMillis());
+      if (!isTooLarge && !isOld) {
+        break;
+      }
+      due.add(each);
+      bytes -= each.bytes();
+    }
+    return due;
+  }
+
+  private Plan under(DiskPressure pressure) {
+    Step step = pressure.step();
+    Predicate<Reclaimable> isReached =
+        each -> each.step() == step && each.writtenMillis() <= pressure.untilMillis();
+    List<Deletion> deletions = deletions();
+    long deleteTo =
+        deletions.stream()
+            .filter(each -> isReached.test(each.at()))
+            .mapToLong(each -> each.segment().endOffset())
+            .max()
+            .orElse(-1);
+    List<Segment> candidates =
+        pressure.missingBytes() > 0 ? compactable(step, deletions) : List.of();
+    return new Plan(
+        seals(step),
+        unarchived,
+        evictable.stream().filter(each -> isReached.test(at(Step.EVICT, each))).toList(),
+        step == Step.COMPACT ? inOrder(candidates, WORTHWHILE) : anyOf(candidates),
+        finished.stream().takeWhile(each -> each.endOffset() <= deleteTo).toList(),
+        0,
+        step == Step.LOW ? reclaimable(deletions) : List.of());
+  }
+
+  private boolean seals(Step step) {
+    Segment open = log.manifest().openSegment();
+    if (open == null || log.openBytes() == 0) {
+      return false;
+    }
+    boolean isLarge =
+        log.openBytes() >= Math.min(SEALED_EARLY_FROM_BYTES, rules.segmentBytes() / 16);
+    long finishedTo = cursors.finishedTo();
+    return step == Step.LOW
+        ? finishedTo >= log.tail() || (finishedTo > open.baseOffset() && isLarge)
+        : step == Step.SEAL && isLarge;
+  }
+
+  /**
+   * The pressure at which each finished local segment is deleted. All older ones go with it, so
+   * from the first archived segment on, that is the last resort, and only if nothing can be
+   * evicted.
+   */
+  private List<Deletion> deletions() {
+    List<Deletion> deletions = new ArrayList<>();
+    Step step = Step.DELETE;
+    long millis = Long.MIN_VALUE; // never decreases, even if the clock has
+    for (Segment each : finished) {
+      step = isInArchive(each) ? Step.LAST_RESORT : step;
+      millis = Math.max(millis, log.ages().writtenMillis(each));
+      if (deletions.size() == RECLAIMABLE_MAX || (step == Step.LAST_RESORT && mayEvict())) {
+        break;
+      } else if (isLocal(each)) {
+        long bytes = log.diskBytes().applyAsLong(each);
+        deletions.add(new Deletion(each, new Reclaimable(step, millis, bytes)));
+      }
+    }
+    return deletions;
+  }
+
+  private boolean mayEvict() {
+    return archive.isEvicting() || !evictable.isEmpty();
+  }
+
+  /** The segments that a step may compact. Only the last resort costs archived history. */
+  private List<Segment> compactable(Step step, List<Deletion> deletions) {
+    if (step == Step.COMPACT && bytes(finished) == 0) {
+      return unfinished.stream().takeWhile(each -> !isInArchive(each)).toList();
+    }
+    return step == Step.LAST_RESORT && deletions.isEmpty() && !mayEvict()
+        ? unfinishedOnDisk()
+        : List.of();
+  }
+
+  private List<Reclaimable> reclaimable(List<Deletion> deletions) {
+    List<Reclaimable> all = new ArrayList<>();
+    evictable.stream().limit(RECLAIMABLE_MAX).forEach(each -> all.add(at(Step.EVICT, each)));
+    deletions.forEach(each -> all.add(each.at()));
+    for (Step step : List.of(Step.COMPACT, Step.LAST_RESORT)) {
+      List<Segment> candidates = compactable(step, deletions);
+      if (!candidates.isEmpty()) {
+        all.add(new Reclaimable(step, log.ages().writtenMillis(candidates.get(0)), Long.MAX_VALUE));
+      }
+    }
+    if (seals(Step.SEAL)) {
+      all.add(new Reclaimable(Step.SEAL, 0, 0)); // frees nothing by itself
+    }
+    return all;
+  }
+
+  private Reclaimable at(Step step, Segment segment) {
+    long bytes = log.diskBytes().applyAsLong(segment);
+    return new Reclaimable(step, log.ages().writtenMillis(segment), bytes);
+  }
+
+  /** During an outage, an evicted segment must not keep the local ones after it from shrinking. */
+  private Optional<Compact> compactWhenFull() {
+    boolean isCutOff = !archive.canEvict() && unfinished.stream().anyMatch(Segment::isEvicted);
+    return anyOf(isCutOff ? unfinishedOnDisk() : List.of())
+        .or(() -> inOrder(unfinished, WORTHWHILE_WHEN_FULL));
+  }
+
+  /**
+   * Compacted segments are judged individually. The others are rewritten oldest first, to keep as
+   * much history as possible, so the oldest is also rewritten for what the later ones will free.
+   */
+  private Optional<Compact> inOrder(List<Segment> segments, int freedOneIn) {
+    List<Segment> complete = segments.stream().filter(each -> !each.isCompacted()).toList();
+    return anyOf(segments.stream().filter(Segment::isCompacted).toList(), freedOneIn)
+        .or(() -> firstOf(complete, freedOneIn));
+  }
+
+  private Optional<Compact> anyOf(List<Segment> segments) {
+    return anyOf(segments, WORTHWHILE_WHEN_FULL);
+  }
+
+  private Optional<Compact> anyOf(List<Segment> segments, int freedOneIn) {
+    return segments.stream()
+        .filter(each -> each.bytes() > 0 || !followsComplete(log.manifest(), each))
+        .flatMap(each -> firstOf(List.of(each), freedOneIn).stream())
+        .findFirst();
+  }
+
+  /** Looks for the shortest prefix that is worth rewriting. */
+  private Optional<Compact> firstOf(List<Segment> segments, int freedOneIn) {
+    if (cursors.needs().isEmpty()) {
+      return segments.stream().findFirst().map(each -> new Compact(Compact.Kind.QUERY, each));
+    }
+    Needs needs = cursors.needs().get();
+    Segment uncertain = null;
+    long bytes = 0;
+    long least = 0;
+    for (Segment each : segments) {
+      Bounds bounds = bounds(each, needs);
+      if (each.endOffset() > needs.readTo() || bounds.least() > log.copyBytesMax()) {
+        break;
+      }
+      uncertain = uncertain == null && !bounds.isExact() ? each : uncertain;
+      bytes += each.bytes();
+      least += bounds.least();
+      if ((bytes - least) * freedOneIn >= bytes) {
+        return Optional.of(
+            uncertain == null
+                ? new Compact(Compact.Kind.REWRITE, segments.get(0))
+                : new Compact(Compact.Kind.MEASURE, uncertain));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** A lower bound for the size of the needed messages, and whether it is exact. */
+  private record Bounds(long least, boolean isExact) {}
+
+  /** The bound avoids reading a segment again until that can change the outcome. */
+  private static Bounds bounds(Segment segment, Needs needs) {
+    long count = needs.count().applyAsLong(segment);
+    if (count == 0 || count >= segment.messageCount()) {
+      return new Bounds(count == 0 ? 0 : segment.bytes(), true);
+    }
+    Usage usage = needs.measured().get(segment.number());
+    if (usage == null || count > usage.count()) { // a channel was rewound
+      return new Bounds(0, false);
+    }
+    long since = usage.count() - count;
+    return new Bounds(Math.max(0, usage.bytes() - since * usage.largestBytes()), since == 0);
+  }
+
+  /**
+   * Whether an older segment is not compacted. If so, a rewrite must leave a compacted segment,
+   * even an empty one, because that is where history starts.
+   */
+  static boolean followsComplete(ManifestState manifest, Segment segment) {
+    return manifest.segments().stream()
+        .takeWhile(each -> each.baseOffset() < segment.baseOffset())
+        .anyMatch(each -> !each.isCompacted());
+  }
+
+  private List<Segment> sealed() {
+    return Stream.concat(finished.stream(), unfinished.stream()).toList();
+  }
+
+  private List<Segment> unfinishedOnDisk() {
+    return unfinished.stream().filter(SegmentPlanner::isLocal).toList();
+  }
+
+  private boolean isFinished(Segment segment) {
+    return segment.endOffset() <= cursors.finishedTo();
+  }
+
+  private boolean isInArchive(Segment segment) {
+    return segment.isEvicted() || (isArchiving && segment.isArchived());
+  }
+
+  private static boolean isLocal(Segment segment) {
+    return !segment.isEvicted() && segment.bytes() > 0;
+  }
+
+  static long bytes(List<Segment> segments) {
+    return segments.stream().mapToLong(Segment::bytes).sum();
+  }
+}
