@@ -216,6 +216,7 @@ class OpenApiTest {
             "POST /channel/redrive" + CHANNEL,
             "POST /channel/seek" + CHANNEL + "&to=beginning",
             "POST /channel/config" + CHANNEL + "&rate-limit=5",
+            "POST /topic/skip-lost?topic=t",
             "POST /topic/config?topic=t&ttl=1h",
             "POST /message/trace/enable" + CHANNEL,
             "POST /message/trace/disable?topic=t",

@@ -51,6 +51,7 @@ final class AuditTrail {
           Map.entry("tombstone", new Verb("hide", "hid", "%s on a node")),
           Map.entry("seek", new Verb("move", "moved", "%s to another message")),
           Map.entry("setoffset", new Verb("move", "moved", "%s to another message")),
+          Map.entry("skip-lost", new Verb("skip", "skipped", "lost messages in %s")),
           Map.entry("cancel", new Verb("cancel", "canceled", "a deferred message in %s")),
           Map.entry("redrive", new Verb("redrive", "redrove", "dead letters to %s")),
           Map.entry("unblock", new Verb("unblock", "unblocked", "keys in %s")),
@@ -88,7 +89,7 @@ final class AuditTrail {
      */
     private boolean isPreview() {
       try {
-        return what.matches("POST /channel/(create|seek|setoffset|redrive)")
+        return what.matches("POST /(channel/(create|seek|setoffset|redrive)|topic/skip-lost)")
             && QueryParameters.parse(query).isTrue("dry_run");
       } catch (HttpError malformed) {
         return false;

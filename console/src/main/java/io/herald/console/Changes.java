@@ -39,6 +39,7 @@ record Changes(
           "topic/apply",
           "topic/config",
           "topic/empty",
+          "topic/skip-lost",
           "topic/partition/expand",
           "topic/pause",
           "topic/unpause",

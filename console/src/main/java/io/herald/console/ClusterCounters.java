@@ -6,6 +6,7 @@ import static io.herald.broker.stats.Count.GAVE_UP;
 import com.fasterxml.jackson.annotation.JsonAnyGetter;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.console.CounterPoller.Observation;
@@ -276,7 +277,8 @@ record ClusterCounters(
       String archiveError,
       double publishedPerSecond,
       double finishedPerSecond) {
-    private static NodeRow of(Node node, Observation seen, List<TopicRow> topics) {
+    private static NodeRow of(
+        Node node, Observation seen, List<TopicRow> topics, boolean isLimited) {
       NodeCounters nodeCounters = seen.now();
       boolean isKnown = seen.seconds() > 0;
       return new NodeRow(
@@ -290,14 +292,21 @@ record ClusterCounters(
           sum(topics, TopicRow::waiting),
           nodeCounters.connections().open(),
           nodeCounters.disk(),
-          nodeCounters.archiveError(),
+          isLimited && !nodeCounters.archiveError().isEmpty()
+              ? ArchiveStats.UNSPECIFIC_ERROR
+              : nodeCounters.archiveError(),
           isKnown ? topics.stream().mapToDouble(TopicRow::publishedPerSecond).sum() : UNKNOWN,
           isKnown ? topics.stream().mapToDouble(TopicRow::finishedPerSecond).sum() : UNKNOWN);
     }
   }
 
-  /** Sums the nodes' counters, omitting topics that the caller may not see. */
-  static ClusterCounters of(Gathered<Observation> gathered, Predicate<String> maySee) {
+  /**
+   * Sums the nodes' counters, omitting topics that the caller may not see.
+   *
+   * @param isLimited whether there may be such topics, which the archive's errors could name
+   */
+  static ClusterCounters of(
+      Gathered<Observation> gathered, Predicate<String> maySee, boolean isLimited) {
     Map<String, TopicRow> topics = new LinkedHashMap<>(); // Herald nodes list them sorted by name
     Map<String, List<TopicRow>> parts = new LinkedHashMap<>();
     List<NodeRow> nodes = new ArrayList<>();
@@ -308,7 +317,7 @@ record ClusterCounters(
               List<TopicRow> here = rows(node, seen, maySee);
               parts.put(node.name(), here);
               here.forEach(topic -> topics.merge(topic.topic(), topic, TopicRow::plus));
-              nodes.add(NodeRow.of(node, seen, here));
+              nodes.add(NodeRow.of(node, seen, here, isLimited));
             });
     List<TopicRow> byName = new ArrayList<>(topics.values());
     byName.sort(Comparator.comparing(TopicRow::topic));

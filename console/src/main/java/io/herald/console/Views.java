@@ -215,7 +215,8 @@ final class Views {
     if (last != null && last.isOf(gathered, user.caller())) {
       return last.snapshot();
     }
-    ClusterCounters snapshot = ClusterCounters.of(gathered, user::maySee);
+    ClusterCounters snapshot =
+        ClusterCounters.of(gathered, user::maySee, user.caller().isLimited());
     summed.set(new Summed(gathered, user.caller(), snapshot));
     return snapshot;
   }

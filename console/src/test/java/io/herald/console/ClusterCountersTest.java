@@ -62,7 +62,7 @@ class ClusterCountersTest {
   }
 
   private static ClusterCounters snapshot(Map<Node, Observation> seen, Problem... problems) {
-    return ClusterCounters.of(new Gathered<>(seen, List.of(problems)), topic -> true);
+    return ClusterCounters.of(new Gathered<>(seen, List.of(problems)), topic -> true, false);
   }
 
   @Test
@@ -143,7 +143,9 @@ class ClusterCountersTest {
     NodeCounters now = node(topic("mine", 1, 1, 1), topic("yours", 1, 1, 1));
     ClusterCounters snapshot =
         ClusterCounters.of(
-            new Gathered<>(Map.of(ONE, new Observation(now, now, 0)), List.of()), "mine"::equals);
+            new Gathered<>(Map.of(ONE, new Observation(now, now, 0)), List.of()),
+            "mine"::equals,
+            true);
     assertThat(snapshot.topics()).hasSize(1);
     assertThat(snapshot.nodes().get(0).waiting()).isEqualTo(1);
   }

@@ -6,6 +6,8 @@ import static java.util.function.Predicate.not;
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.Broker;
 import io.herald.broker.inspect.CancelMessage;
+import io.herald.broker.inspect.SkipLost;
+import io.herald.broker.inspect.SkipLost.LostMessages;
 import io.herald.broker.inspect.UnblockKeys;
 import io.herald.broker.inspect.UnblockKeys.KeysUnblocked;
 import io.herald.broker.request.BrokerException;
@@ -21,6 +23,7 @@ import io.herald.broker.seek.SeekTarget;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.Cancelled;
 import io.herald.http.response.ResponseBodies.ChannelCreated;
+import io.herald.http.response.ResponseBodies.LostSkipped;
 import io.herald.http.response.ResponseBodies.Moved;
 import io.herald.http.response.ResponseBodies.Unblocked;
 import io.herald.http.response.Responses;
@@ -43,8 +46,8 @@ import java.util.function.Function;
 import java.util.function.ToLongFunction;
 
 /**
- * Channel endpoints that nsqd does not have: replay, canceling deferred messages and unblocking
- * keys.
+ * Channel endpoints that nsqd does not have: replay, canceling deferred messages, unblocking keys,
+ * and skipping lost messages in all channels.
  */
 record ChannelRoutes(Broker broker) {
   private static final int BODY_BYTES_MAX = 256;
@@ -56,6 +59,7 @@ record ChannelRoutes(Broker broker) {
         .add("POST", "/channel/create", ADMIN_TOPIC, it -> of.apply(it).create(it))
         .addReading("POST", "/channel/setoffset", ADMIN_TOPIC, it -> of.apply(it).setOffset(it))
         .addOwn("POST", "/channel/seek", ADMIN_TOPIC, it -> of.apply(it).seek(it))
+        .addOwn("POST", "/topic/skip-lost", ADMIN_TOPIC, it -> of.apply(it).skipLost(it))
         .addOwn("POST", "/channel/cancel", ADMIN_TOPIC, it -> of.apply(it).cancel(it))
         .addOwn("POST", "/channel/unblock", ADMIN_TOPIC, it -> of.apply(it).unblock(it));
   }
@@ -129,6 +133,16 @@ record ChannelRoutes(Broker broker) {
 
   private static long sum(Collection<SeekResult> all, ToLongFunction<SeekResult> count) {
     return all.stream().mapToLong(count).sum();
+  }
+
+  private CompletionStage<LostSkipped> skipLost(Exchange exchange) {
+    TopicName topic = exchange.topic();
+    DiscardPolicy policy = exchange.query().discardPolicy();
+    return SkipLost.run(broker, topic, policy, exchange.query().isTrue("archive_lost"))
+        .thenApply(
+            answers ->
+                LostSkipped.of(
+                    topic, policy == DiscardPolicy.DRY_RUN, answers.rows(LostMessages.class)));
   }
 
   /** The partition to seek in; all by default. It cannot be combined with a message ID. */

@@ -38,6 +38,7 @@ import io.herald.broker.request.PartitionResults.Row;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.cluster.membership.ReplicaReport;
+import io.herald.config.NodeClock;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;
@@ -80,6 +81,11 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
   private static final int KEYS_LIMIT_DEFAULT = 20;
   private static final int PARTITION_MAX = MessageId.OVERFLOW_PARTITION;
   private static final int TEXT_MAX = 4096;
+
+  /** How long a consistency check may spend on the archive, for all topics together. */
+  private static final long VERIFY_ARCHIVE_MILLIS = 30_000;
+
+  private static final long LISTING_MILLIS = 2_000;
 
   /** How much of each partition one search may read. */
   private static final long SCAN_BYTES_MAX = 64 << 20;
@@ -165,11 +171,14 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
   private CompletionStage<ConsistencyReport> verify(List<TopicName> topics) {
     CompletionStage<List<OfTopic<PartitionMessageCounts>>> counts =
         CompletableFuture.completedFuture(new ArrayList<>());
-    for (TopicName topic : topics) { // sequentially, so that other topics are not held up
+    long deadline = NodeClock.monotonicMillis() + VERIFY_ARCHIVE_MILLIS;
+    for (int n = 0; n < topics.size(); n++) { // sequentially, so that other topics are not held up
+      TopicName topic = topics.get(n);
+      int left = topics.size() - n;
       counts =
           counts.thenCompose(
               sofar ->
-                  ask(topic, new CheckConsistency(), PartitionMessageCounts.class)
+                  ask(topic, checkUntil(deadline, left), PartitionMessageCounts.class)
                       .handle(
                           (found, failure) -> {
                             if (failure == null) {
@@ -185,6 +194,13 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
         all -> new ConsistencyReport(all.stream().allMatch(InspectRoutes::isConsistent), all));
   }
 
+  /** Gives a topic its share of the remaining time, but enough to list its objects. */
+  private static CheckConsistency checkUntil(long deadlineMillis, int topicsLeft) {
+    long remaining = Math.max(1, deadlineMillis - NodeClock.monotonicMillis());
+    long share = Math.max(remaining / topicsLeft, Math.min(remaining, LISTING_MILLIS));
+    return new CheckConsistency(Math.min(share, CheckConsistency.ARCHIVE_MILLIS_MAX));
+  }
+
   /** With {@code start=true}, starts a replica comparison unless one is in progress. */
   private CompletionStage<ReplicaReport> verifyReplicas(Exchange exchange) {
     boolean isNew = exchange.query().isTrue("start");
@@ -197,8 +213,10 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
 
   private static boolean isConsistent(OfTopic<PartitionMessageCounts> counts) {
     return counts.partitions().stream()
-        .flatMap(partition -> partition.answer().channels().stream())
-        .allMatch(channel -> channel.differences().isEmpty());
+            .flatMap(partition -> partition.answer().channels().stream())
+            .allMatch(channel -> channel.differences().isEmpty())
+        && counts.partitions().stream()
+            .allMatch(each -> each.answer().archive().differences().isEmpty());
   }
 
   private CompletionStage<Trace> trace(Exchange exchange) {

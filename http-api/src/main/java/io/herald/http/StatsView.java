@@ -6,6 +6,7 @@ import static io.herald.broker.stats.Count.GAVE_UP_AT;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.herald.broker.limit.TopicTraffic;
+import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.ClientAuth;
@@ -165,7 +166,9 @@ record StatsView(
       }
       Optional<String> archiveError = view.stats().archive().error();
       if (archiveError.isPresent()) {
-        json.writeStringField("archive_error", archiveError.get());
+        json.writeStringField(
+            "archive_error",
+            view.caller().isLimited() ? ArchiveStats.UNSPECIFIC_ERROR : archiveError.get());
       }
       json.writeEndObject();
     }

@@ -6,12 +6,15 @@ import io.herald.persistence.fencing.OwnedEvents;
 import io.herald.persistence.journal.StoreCheck;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import java.io.NotSerializableException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
@@ -77,6 +80,19 @@ public final class MissingSegments implements StoreCheck.Contents {
           }
         });
     return missing;
+  }
+
+  /** The manifests that have been read. */
+  public Map<PartitionId, ManifestState> manifests() {
+    Map<PartitionId, ManifestState> all =
+        new TreeMap<>(Comparator.comparing(PartitionId::manifestPersistenceId));
+    states.forEach(
+        (id, known) -> {
+          if (known.state() instanceof ManifestState manifest) {
+            all.put(PartitionId.of(id), manifest);
+          }
+        });
+    return all;
   }
 
   private void addMissing(

@@ -1,7 +1,9 @@
 package io.herald.apps.admin;
 
+import io.herald.persistence.MissingSegments;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.Restore;
+import io.herald.persistence.journal.StoreCheck;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -19,6 +22,7 @@ import picocli.CommandLine.Parameters;
     name = "restore",
     description = {
       "Create a data directory from a herald backup file. You can then start a" + " node on it.",
+      "A backup does not contain evicted segments. With --archive, they are checked afterwards, and the exit status is 1 if any are missing or corrupt.",
       "To restore a cluster, start one node with --store=replicated and this directory, and the"
           + " others with empty ones."
     })
@@ -35,6 +39,8 @@ public final class RestoreCommand implements Callable<Integer> {
       paramLabel = "DIR",
       description = "A new or empty directory.")
   private Path dataPath;
+
+  @Mixin private ArchiveOptions archive;
 
   public RestoreCommand(InputStream in, PrintStream err) {
     this.in = in;
@@ -54,6 +60,17 @@ public final class RestoreCommand implements Callable<Integer> {
       throw new NodeException(refusal.getMessage(), refusal);
     }
     err.println(dataPath + " is complete");
-    return 0;
+    return archive.check(manifests(), err) ? 0 : 1;
+  }
+
+  private MissingSegments manifests() throws NodeException {
+    var manifests = new MissingSegments();
+    try {
+      StoreCheck.read(dataPath, manifests);
+    } catch (IOException failure) {
+      throw new NodeException(
+          "cannot read the restored manifests: " + FileErrors.describe(failure), failure);
+    }
+    return manifests;
   }
 }

@@ -6,10 +6,12 @@ import io.herald.broker.inspect.DescribePartition.AppliedSettings;
 import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionContents;
 import io.herald.broker.inspect.DescribePartition.TopicOrder;
+import io.herald.broker.inspect.SkipLost.LostMessages;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.config.TopicSettings.WhenFull;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.Declared;
+import io.herald.http.response.ResponseBodies.LostSkipped;
 import io.herald.http.response.ResponseBodies.TopicDescription;
 import io.herald.http.response.TopicPublishers;
 import io.herald.protocol.message.MessageId;
@@ -297,6 +299,59 @@ public final class TopicCommand extends CommandGroup {
       throws NodeException {
     confirmation.demand(spec, consent.isGiven(), "empty", topic.subject(), node);
     node.empty(out, topic.subject());
+  }
+
+  @Command(
+      name = "skip-lost",
+      description =
+          "Make all channels skip the messages whose objects in the archive are lost for good.")
+  void skipLost(
+      @Mixin NodeOptions node,
+      @Mixin Subject.OfTopic topic,
+      @Option(names = "--dry-run", description = "Show the effect without changing anything.")
+          boolean dryRun,
+      @Option(
+              names = "--archive-lost",
+              description =
+                  "Proceed even if the objects were uploaded to a different archive, because that one is lost for good.")
+          boolean isArchiveLost,
+      @Mixin Confirmation.Consent consent)
+      throws NodeException {
+    Subject subject = topic.subject();
+    RequestTarget target =
+        subject.to("skip-lost").with("dry_run", dryRun).with("archive_lost", isArchiveLost);
+    NodeResponses skipped =
+        confirmation.change(spec, consent.isGiven(), "skip-lost", subject, target, node::change);
+    node.print(out, skipped, LostSkipped.class, LostSkipped::plus, TopicCommand::lines);
+  }
+
+  private static List<String> lines(LostSkipped lost) {
+    List<String> lines = new ArrayList<>();
+    for (Row<LostMessages> row : lost.partitions()) {
+      if (row.answer().objects() > 0) {
+        lines.add(
+            "partition %d: offsets %s"
+                .formatted(row.partition(), String.join(", ", row.answer().offsets())));
+        row.answer()
+            .channels()
+            .forEach(
+                each ->
+                    lines.add("  %s: %d unfinished".formatted(each.channel(), each.discarded())));
+      }
+    }
+    String verb = lost.isDryRun() ? "would skip " : "skipped ";
+    lines.add(
+        lines.isEmpty()
+            ? "found no lost messages in topic " + lost.topic()
+            : verb
+                + TextTable.count(lost.messages(), "lost message")
+                + " in topic "
+                + lost.topic());
+    if (lost.remaining() > 0) {
+      lines.add(
+          TextTable.count(lost.remaining(), "more object") + " may be lost; run the command again");
+    }
+    return lines;
   }
 
   @Command(name = "delete", description = "Delete a topic with its channels and messages.")

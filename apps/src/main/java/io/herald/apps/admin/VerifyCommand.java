@@ -2,6 +2,7 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.inspect.CheckConsistency.ArchiveCheck;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.Discrepancy;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
@@ -25,6 +26,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -44,8 +46,9 @@ import picocli.CommandLine.Spec;
       "Each channel must account for all of its messages: published ="
           + " finished + dropped + ready + in flight + deferred + dead-lettered +"
           + " expired.",
+      "Archived segments must exist, and are read for a few seconds per topic; the next run continues from there.",
       "With --replicas, compare the data on all replicas of a replicated store.",
-      "With --data-path, check every checksum in the data directory of a stopped node."
+      "With --data-path, check every checksum in the data directory of a stopped node, and with --archive also in its objects."
     },
     exitCodeListHeading = "%nExit status:%n",
     exitCodeList = {
@@ -78,6 +81,8 @@ public final class VerifyCommand implements Callable<Integer> {
       paramLabel = "DIR",
       description = "The data directory of a stopped node; it is not changed.")
   private Path dataPath;
+
+  @Mixin private ArchiveOptions archive;
 
   @Option(
       names = "--replicas",
@@ -127,7 +132,57 @@ public final class VerifyCommand implements Callable<Integer> {
       err.println("herald: " + incomplete.getMessage());
       return isBalanced ? incomplete.exitCode() : DIFFERENT;
     }
-    return isBalanced ? CLEAN : DIFFERENT;
+    List<String> unchecked =
+        counts.read(ConsistencyReport.class).stream()
+            .flatMap(VerifyCommand::archives)
+            .filter(row -> !row.check().error().isEmpty())
+            .map(
+                row ->
+                    "herald: cannot check the archive of %s: %s"
+                        .formatted(row.partition(), row.check().error()))
+            .toList();
+    unchecked.forEach(err::println);
+    if (!isBalanced) {
+      return DIFFERENT;
+    }
+    return unchecked.isEmpty() ? CLEAN : NOT_ASKED;
+  }
+
+  private record ArchiveRow(String partition, ArchiveCheck check) {}
+
+  private static Stream<ArchiveRow> archives(ConsistencyReport report) {
+    return report.topics().stream()
+        .flatMap(
+            topic ->
+                topic.partitions().stream()
+                    .map(
+                        each ->
+                            new ArchiveRow(
+                                topic.topic() + "/" + each.partition(), each.answer().archive())))
+        .filter(row -> row.check() != null && row.check().objects() > 0);
+  }
+
+  private static List<String> archiveLines(ConsistencyReport report) {
+    List<String> lines = new ArrayList<>();
+    long objects = 0;
+    long read = 0;
+    for (ArchiveRow row : archives(report).toList()) {
+      row.check()
+          .differences()
+          .forEach(
+              each ->
+                  lines.add(
+                      "difference in the archive of %s: %s"
+                          .formatted(row.partition(), text(each))));
+      objects += row.check().objects();
+      read += row.check().read();
+    }
+    if (objects > 0) {
+      lines.add(
+          "archive: %d of %s were read in full and are intact"
+              .formatted(read, TextTable.count(objects, "object")));
+    }
+    return lines;
   }
 
   private record CountsRow(
@@ -152,6 +207,8 @@ public final class VerifyCommand implements Callable<Integer> {
                 .formatted(row.topic(), row.partition(), row.counts().channel(), text(difference)));
       }
     }
+    lines.addAll(archiveLines(counts));
+    differences += archives(counts).mapToInt(row -> row.check().differences().size()).sum();
     long channels =
         rows.stream()
             .map(row -> row.node() + " " + row.topic() + " " + row.counts().channel())
@@ -255,11 +312,13 @@ public final class VerifyCommand implements Callable<Integer> {
     }
   }
 
-  private int verifyStore() throws IOException {
+  private int verifyStore() throws IOException, NodeException {
     refuseTopic("--data-path");
     StoreReport report = new StoreReport(out, node.isJson());
-    report.end(StoreCheck.run(dataPath, report::damaged, new MissingSegments()));
-    return report.isClean() ? CLEAN : DIFFERENT;
+    var manifests = new MissingSegments();
+    report.end(StoreCheck.run(dataPath, report::damaged, manifests));
+    boolean isArchiveIntact = archive.check(manifests, node.isJson() ? err : out);
+    return report.isClean() && isArchiveIntact ? CLEAN : DIFFERENT;
   }
 
   /** Prints the findings of a {@link StoreCheck}: damage as it is found, then a summary. */

@@ -101,11 +101,10 @@ final class ArchiveMonitor {
   /** Whether every replica of a log that is not down has proved that it can read this archive. */
   synchronized boolean isReadableByReplicas(String persistenceId) {
     exchangeProofs();
-    return access.canRead()
-        && peers.replicasOf(persistenceId).stream()
-            .map(others::get)
-            .filter(Objects::nonNull)
-            .allMatch(peer -> peer.isVerified);
+    return peers.replicasOf(persistenceId).stream()
+        .map(others::get)
+        .filter(Objects::nonNull)
+        .allMatch(peer -> peer.isVerified);
   }
 
   synchronized void tick() {

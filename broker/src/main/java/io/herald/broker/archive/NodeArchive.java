@@ -2,30 +2,43 @@ package io.herald.broker.archive;
 
 import akka.Done;
 import akka.NotUsed;
+import akka.actor.Cancellable;
 import akka.actor.Scheduler;
 import akka.persistence.query.EventEnvelope;
 import akka.stream.Materializer;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
+import io.herald.broker.archive.ArchiveAudit.BadObject;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.ArchiveStats.Operation;
 import io.herald.config.LogLimit;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.archive.SegmentArchive.Access;
+import io.herald.persistence.archive.SegmentArchive.Damage;
+import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.replicated.status.PeerArchives;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,8 +50,12 @@ public final class NodeArchive {
   /** How long a request waits for archived data that it can do without. */
   public static final Duration OPTIONAL_WAIT = Duration.ofSeconds(5);
 
+  /** How long a request waits for data that it needs from an archive that hangs. */
+  private static final Duration REQUEST_WAIT = Duration.ofSeconds(8);
+
   private static final Logger LOG = LoggerFactory.getLogger(NodeArchive.class);
   private static final int CONCURRENT_DELETES = 4;
+  private static final int SUSPECTS_MAX = 1000;
 
   /** During an outage, further reads fail at once when a read has been waiting this long. */
   private static final long HANGING_NANOS = Duration.ofSeconds(1).toNanos();
@@ -56,8 +73,11 @@ public final class NodeArchive {
   private final ArchiveHealth checks;
   private final ArchiveStats stats;
   private final LogLimit repairLines = new LogLimit(Duration.ofSeconds(10));
+  private final LogLimit lossLines = new LogLimit(10, Duration.ofMinutes(1));
   private volatile long evictsFromNanos = System.nanoTime();
   private final AtomicReference<Probe> probe = new AtomicReference<>();
+  private final Set<String> suspects = new LinkedHashSet<>(); // keys, oldest first
+  private CompletableFuture<?> lastCopy = CompletableFuture.completedFuture(null);
   private CompletableFuture<?> lastCleanup = CompletableFuture.completedFuture(null);
 
   /** A read that started during an outage and has no result yet. */
@@ -117,7 +137,8 @@ public final class NodeArchive {
                     : CompletableFuture.failedFuture(failure));
   }
 
-  private static ArchiveException classify(Throwable failure) {
+  /** The archive failure behind any failure; an unknown one counts as an outage. */
+  public static ArchiveException classify(Throwable failure) {
     return causeOf(failure)
         .orElseGet(() -> new ArchiveException(Kind.UNAVAILABLE, failure.toString(), failure));
   }
@@ -149,18 +170,77 @@ public final class NodeArchive {
     return objects != null
         && System.nanoTime() - evictsFromNanos >= 0
         && objects.stall().isEmpty()
-        && monitor.isReadableByReplicas(id.manifestPersistenceId());
+        && monitor.access().canRead()
+        && isSharedByReplicas(id);
   }
 
-  /** Downloads the object of an archived segment and verifies its content. */
+  /** Whether the other replicas of a partition have proved that they can read this archive. */
+  public boolean isSharedByReplicas(PartitionId id) {
+    return monitor.isReadableByReplicas(id.manifestPersistenceId());
+  }
+
+  /** Downloads the object of an archived segment, and verifies what has not been declared lost. */
   public CompletionStage<Done> verify(PartitionId id, Segment segment) {
+    String key = ObjectKeys.of(id, segment);
     String log = id.segmentPersistenceId(segment.number());
-    return checked(id, objects.verify(ObjectKeys.of(id, segment), segment.archived().bytes(), log));
+    OffsetRanges known = segment.archived().loss().events();
+    CompletionStage<Done> check =
+        known.isEmpty()
+            ? objects.verify(key, segment.archived().bytes(), log)
+            : objects
+                .findDamage(key, segment, log)
+                .thenCompose(
+                    damage ->
+                        damage.loss().events().without(known).isEmpty()
+                            ? CompletableFuture.completedStage(Done.getInstance())
+                            : CompletableFuture.failedStage(moreDamage(key)));
+    return checked(id, check)
+        .whenComplete((done, failure) -> suspect(key, failure != null && isLost(failure)));
   }
 
-  /** Verifies that the object of an archived segment exists and has the right size. */
-  public CompletionStage<Done> verifySize(PartitionId id, Segment segment) {
-    return checked(id, objects.verifySize(ObjectKeys.of(id, segment), segment.archived().bytes()));
+  private ArchiveException moreDamage(String key) {
+    return new ArchiveException(
+        Kind.CORRUPT,
+        "cannot read %s/%s: the object has further damage".formatted(location(), key));
+  }
+
+  /** Finds out what cannot be read from the object of an archived segment. */
+  public CompletionStage<Damage> findDamage(PartitionId id, Segment segment) {
+    return objects.findDamage(
+        ObjectKeys.of(id, segment), segment, id.segmentPersistenceId(segment.number()));
+  }
+
+  private void suspect(String key, boolean isBad) {
+    synchronized (suspects) {
+      suspects.remove(key);
+      if (isBad && suspects.add(key) && suspects.size() > SUSPECTS_MAX) {
+        suspects.remove(suspects.iterator().next());
+      }
+    }
+  }
+
+  /** Whether a recent read on this node has found this object missing or corrupt. */
+  public boolean isSuspect(String key) {
+    synchronized (suspects) {
+      return suspects.contains(key);
+    }
+  }
+
+  /** Reads the archive's ID now, because {@link #id} may be half a minute old. */
+  public CompletionStage<Integer> currentId() {
+    return objects.probe().thenCompose(access -> idIf(access.canRead(), access));
+  }
+
+  /** The value of {@code --archive}, for messages. */
+  public String location() {
+    return objects.location();
+  }
+
+  /** Describes the hang or outage if reads from the archive are not getting through. */
+  public Optional<ArchiveException> stall() {
+    return objects == null
+        ? Optional.empty()
+        : objects.stall().or(() -> Optional.ofNullable(reads.outage()));
   }
 
   /** Verifies that this node has all messages of a sealed segment on its disk. */
@@ -205,6 +285,49 @@ public final class NodeArchive {
     return uploadedTo != 0 && id() != 0 && uploadedTo != id();
   }
 
+  /**
+   * Reports the evicted segments of a partition whose objects are missing or corrupt, until the
+   * next call.
+   */
+  public void reportLost(PartitionId id, Collection<BadObject> bad) {
+    String problem = "";
+    if (!bad.isEmpty()) {
+      BadObject first = bad.iterator().next();
+      problem =
+          "partition %s: the objects of %d evicted segment%s are missing or corrupt (%s). %s"
+              .formatted(
+                  id,
+                  bad.size(),
+                  bad.size() == 1 ? "" : "s",
+                  first.reason(),
+                  advice(id, first.segment()));
+    }
+    String suffix =
+        stats.setProblem(id, problem) && !bad.isEmpty()
+            ? lossLines.suffix(System.nanoTime())
+            : null;
+    if (suffix != null) {
+      LOG.error("{}{}", problem, suffix);
+    }
+  }
+
+  private String advice(PartitionId id, Segment segment) {
+    return isElsewhere(segment)
+        ? "They were uploaded to a different archive, whose ID is %s. Channels that need them wait until you copy them here or set --archive back"
+            .formatted(ArchiveMonitor.name(segment.archived().archiveId()))
+        : "Channels that need offsets %d to %d wait. Put the object back, or give up on the lost messages with: herald topic skip-lost %s"
+            .formatted(segment.baseOffset(), segment.endOffset() - 1, id.topic());
+  }
+
+  /** Reports that an object exists although a listing did not have it, and returns the report. */
+  public String reportUnlisted(PartitionId id, Segment segment) {
+    String problem =
+        "the listing of %s is incomplete: it lacks %s, which exists"
+            .formatted(location(), ObjectKeys.of(id, segment));
+    deletes.failed(id, new ArchiveException(Kind.UNAVAILABLE, problem), "");
+    return problem;
+  }
+
   /** Whether a failure means that an object is missing or corrupt, as opposed to an outage. */
   public static boolean isLost(Throwable failure) {
     Kind kind = classify(failure).kind();
@@ -213,14 +336,13 @@ public final class NodeArchive {
 
   /** Fails unless the latest probe could write and read, so that useless objects never pile up. */
   private CompletionStage<Integer> writableId() {
-    return monitor
-        .probed()
-        .thenCompose(
-            access ->
-                access.canUpload()
-                    ? CompletableFuture.completedStage(access.archiveId())
-                    : CompletableFuture.failedStage(
-                        new ArchiveException(Kind.UNAVAILABLE, access.problem())));
+    return monitor.probed().thenCompose(access -> idIf(access.canUpload(), access));
+  }
+
+  private static CompletionStage<Integer> idIf(boolean isUsable, Access access) {
+    return isUsable
+        ? CompletableFuture.completedStage(access.archiveId())
+        : CompletableFuture.failedStage(new ArchiveException(Kind.UNAVAILABLE, access.problem()));
   }
 
   /** Whether the object store failed the last upload on this node. */
@@ -247,6 +369,26 @@ public final class NodeArchive {
                                     own, attempt, uploaded.bytes(), false, archiveId))));
   }
 
+  /** Copies another owner's object to this owner. One copy runs at a time, so uploads continue. */
+  public synchronized CompletionStage<ArchivedCopy> copy(
+      PartitionId id, Segment segment, long attempt) {
+    long own = owner();
+    long bytes = segment.archived().bytes();
+    String key = ObjectKeys.of(id, segment.baseOffset(), own, attempt);
+    CompletableFuture<ArchivedCopy> copied =
+        lastCopy
+            .thenComposeAsync(any -> writableId(), materializer.executionContext())
+            .thenCompose(
+                archiveId ->
+                    objects
+                        .copy(ObjectKeys.of(id, segment), bytes, key)
+                        .thenApply(
+                            done ->
+                                uploaded(new ArchivedCopy(own, attempt, bytes, false, archiveId))));
+    lastCopy = copied.exceptionally(failure -> null);
+    return copied;
+  }
+
   private ArchivedCopy uploaded(ArchivedCopy copy) {
     uploads.succeeded();
     stats.addUploadedBytes(copy.bytes());
@@ -259,6 +401,27 @@ public final class NodeArchive {
     monitor.suspect();
     uploads.failed(id, reason, "The segment stays on the disk, and the upload is retried later");
     return reason.kind();
+  }
+
+  /**
+   * Fails a request's read early if the archive hangs, so that the error names the archive before
+   * the request times out.
+   */
+  public <T> CompletionStage<T> unlessHanging(CompletionStage<T> read) {
+    if (objects == null) {
+      return read;
+    }
+    CompletableFuture<T> result = read.toCompletableFuture().copy();
+    Cancellable timer =
+        materializer
+            .system()
+            .scheduler()
+            .scheduleWithFixedDelay(
+                REQUEST_WAIT,
+                Duration.ofSeconds(1),
+                () -> stall().ifPresent(result::completeExceptionally),
+                materializer.executionContext());
+    return result.whenComplete((value, failure) -> timer.cancel());
   }
 
   /** Why a read should fail at once instead of waiting behind others that hang; otherwise null. */
@@ -306,37 +469,42 @@ public final class NodeArchive {
             });
   }
 
+  /** Leaves out the events that have been declared lost. */
   private Source<EventEnvelope, NotUsed> events(String log, Segment segment, long from) {
-    return objects == null
-        ? Source.failed(new ArchiveException(Kind.UNAVAILABLE, "this node has no --archive"))
-        : objects.read(
-            ObjectKeys.of(PartitionId.of(log), segment), segment.archived().bytes(), log, from);
+    OffsetRanges intact = segment.archived().loss().intactEvents(from);
+    if (objects == null && !intact.isEmpty()) {
+      return Source.failed(new ArchiveException(Kind.UNAVAILABLE, "this node has no --archive"));
+    }
+    String key = ObjectKeys.of(PartitionId.of(log), segment);
+    IntFunction<Source<EventEnvelope, NotUsed>> run =
+        n -> objects.read(key, segment.archived().bytes(), log, intact.start(n), intact.end(n) - 1);
+    return intact.rangeCount() == 1
+        ? run.apply(0)
+        : Source.from(IntStream.range(0, intact.rangeCount()).boxed().toList())
+            .flatMapConcat(run::apply);
   }
 
   private void readFailed(String persistenceId, Segment segment, ArchiveException reason) {
     PartitionId where = PartitionId.of(persistenceId);
-    String advice =
-        ("Channels that need offsets %d to %d wait. Put the object back, or give up on these"
-                + " messages with: herald channel seek %s CHANNEL --partition %d --to offset:%d")
-            .formatted(
-                segment.baseOffset(),
-                segment.endOffset() - 1,
-                where.topic(),
-                where.index(),
-                segment.endOffset());
+    if (isLost(reason)) {
+      suspect(ObjectKeys.of(where, segment), true);
+    }
     monitor.suspect();
-    reads.failed(where, reason, advice);
+    reads.failed(where, reason, advice(where, segment));
   }
 
-  /** The keys of this owner's objects for a partition. */
-  public CompletionStage<List<String>> list(PartitionId id) {
+  /** The sizes of a partition's objects by key, for these owners. */
+  public CompletionStage<Map<String, Long>> list(PartitionId id, Set<Long> owners) {
     return cleanUp(
         id,
         () ->
-            objects
-                .list(ObjectKeys.prefix(owner(), id))
-                .map(SegmentArchive.Listed::key)
-                .runWith(Sink.seq(), materializer));
+            Source.from(owners)
+                .flatMapConcat(each -> objects.list(ObjectKeys.prefix(each, id)))
+                .runWith(Sink.seq(), materializer)
+                .thenApply(
+                    all ->
+                        all.stream()
+                            .collect(Collectors.toMap(Listed::key, Listed::bytes, Math::max))));
   }
 
   /** Deletes objects that no manifest refers to. The objects of other owners are left alone. */

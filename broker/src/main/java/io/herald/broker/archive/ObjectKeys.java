@@ -6,6 +6,8 @@ import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import java.util.HexFormat;
 import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * The keys of objects. Several nodes and clusters can share an archive, because each writes and
@@ -18,6 +20,7 @@ import java.util.UUID;
  */
 public final class ObjectKeys {
   private static final HexFormat HEX = HexFormat.of();
+  private static final Pattern NAME = Pattern.compile(".*/([0-9]{1,19})-[0-9a-f]{16}");
 
   private ObjectKeys() {}
 
@@ -33,7 +36,7 @@ public final class ObjectKeys {
   }
 
   /** The start of the keys of an owner's objects for a partition. */
-  static String prefix(long owner, PartitionId id) {
+  public static String prefix(long owner, PartitionId id) {
     String incarnation = Long.toHexString(id.incarnation());
     return HEX.toHexDigits(owner)
         + "/topic="
@@ -48,6 +51,17 @@ public final class ObjectKeys {
   /** The key of an archived segment. */
   public static String of(PartitionId id, Segment segment) {
     return of(id, segment.baseOffset(), segment.archived().owner(), segment.archived().attempt());
+  }
+
+  /** The first offset in a key; −1 if Herald did not write the object. */
+  public static long baseOffset(String key) {
+    Matcher name = NAME.matcher(key);
+    return name.matches() ? Long.parseUnsignedLong(name.group(1)) : -1;
+  }
+
+  /** The attempt in a key that has a {@link #baseOffset}. */
+  public static long attempt(String key) {
+    return HexFormat.fromHexDigitsToLong(key.substring(key.lastIndexOf('-') + 1));
   }
 
   /** The key of a copy of the segment that starts at an offset. */

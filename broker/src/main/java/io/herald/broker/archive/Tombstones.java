@@ -32,12 +32,18 @@ public final class Tombstones {
     String tombstone = id.tombstonePersistenceId();
     return purge
         .purge(tombstone)
-        .thenCompose(done -> writer.write(tombstone, 1, OwnedEvents.NoOpEvent.INSTANCE));
+        .thenCompose(done -> writer.write(tombstone, 1, OwnedEvents.NoOpEvent.INSTANCE))
+        .thenCompose(
+            done ->
+                writer
+                    .sync()); // a power loss must not bring back the partition without its objects
   }
 
   /** Deletes all of this owner's objects for a partition that has a tombstone. */
   public static CompletionStage<Done> deleteObjects(NodeArchive archive, PartitionId id) {
-    return archive.list(id).thenCompose(keys -> archive.delete(id, keys));
+    return archive
+        .list(id, Set.of(archive.owner()))
+        .thenCompose(listed -> archive.delete(id, List.copyOf(listed.keySet())));
   }
 
   /**

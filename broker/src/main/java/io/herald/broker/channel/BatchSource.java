@@ -101,6 +101,7 @@ final class BatchSource {
   long makeReadable(Channel.ReadableTo readable, long foreignCount) {
     deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
     deferred.exclude(ledger.cancelledUnread());
+    deferred.exclude(ledger.lost());
     return makeReadable(readable.offset(), foreignCount);
   }
 
@@ -121,7 +122,29 @@ final class BatchSource {
       return 0;
     }
     long notForIt = foreign.countFrom(ledger.readOffset()) + ledger.cancelledUnread().size();
-    return Math.max(0, ahead - notForIt - unreadDeferred());
+    return Math.max(0, ahead - notForIt - unreadLost() - unreadDeferred());
+  }
+
+  private long unreadLost() {
+    if (ledger.lost().isEmpty()) {
+      return 0;
+    }
+    OffsetRanges lost = ledger.unreadWithin(ledger.lost(), readableTo);
+    return lost.isEmpty() ? 0 : lost.without(foreign.known()).offsetCount();
+  }
+
+  /** Forgets what was read of the offsets that the ledger has just been told are lost. */
+  void offsetsLost() {
+    deferred.exclude(ledger.lost());
+    clear();
+  }
+
+  /** Skips lost offsets at the read position, which needs no read and no consumer. */
+  void skipLost() {
+    OffsetRanges lost = ledger.lost();
+    if (!lost.isEmpty() && lost.contains(ledger.readOffset())) {
+      ledger.skipUnread(Math.min(readableTo, lost.end(lost.rangeAt(ledger.readOffset()))));
+    }
   }
 
   long unreadDeferred() {
@@ -146,6 +169,7 @@ final class BatchSource {
         .union(foreign.known())
         .union(OffsetRanges.copyOf(ledger.cancelledUnread()))
         .union(restores.gaps())
+        .union(ledger.lost())
         .gapsWithin(ledger.readOffset(), readableTo);
   }
 
@@ -271,6 +295,9 @@ final class BatchSource {
   private void lose(long upTo) {
     long end = Math.min(upTo, readableTo);
     long lost = restores.count(ledger.readOffset(), end);
+    if (lost > 0) { // an operator knows about these
+      lost -= ledger.lost().within(ledger.readOffset(), end).offsetCount();
+    }
     if (lost > 0) {
       context.spec().logSkipped(context.log(), lost, ledger.readOffset());
     }

@@ -115,6 +115,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   /** Drops all messages below {@code upTo}, because the topic has reached its limit. */
   public record Drop(long upTo) implements Command {}
 
+  /** Carries all offsets that an operator has declared lost, which the channel skips. */
+  public record Lost(OffsetRanges offsets) implements Command {}
+
   /** Requests the set of messages that the channel still needs. */
   public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
 
@@ -288,6 +291,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     private ReadableTo newest; // the latest end of the log, if it has advanced since the first
     private long newestForeignCount; // messages for other channels that were appended in between
     private long droppedTo;
+    private OffsetRanges lost = OffsetRanges.EMPTY;
     private boolean isDraining;
     private String loadFailure; // why the last attempt to load the cursor failed, or null
 
@@ -371,6 +375,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         newestForeignCount += foreign.note(advanced.batch(), spec.name());
       } else if (command instanceof Drop drop) {
         droppedTo = Math.max(droppedTo, drop.upTo());
+      } else if (command instanceof Lost declared) {
+        lost = declared.offsets();
       } else if (command instanceof Drain drain) {
         isDraining = true; // if the channel opens later, it must not deliver
         drain.replyTo().tell(Done.getInstance()); // there is no progress to store
@@ -410,6 +416,9 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         channel.delivery.makeReadable(newest, newestForeignCount);
       }
       channel.onDrop(droppedTo);
+      if (!lost.isEmpty()) {
+        channel.delivery.lose(lost);
+      }
       if (isDraining) {
         channel.end(Phase.DRAINING, getContext().getSystem().ignoreRef());
       }
@@ -514,6 +523,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       configure(configured);
     } else if (command instanceof Drop drop) {
       onDrop(drop.upTo());
+    } else if (command instanceof Lost lost) {
+      delivery.lose(lost.offsets());
     } else if (command instanceof GetNeeded asked) {
       cursor.stored(ledger, stored -> asked.replyTo().tell(NeededMessages.of(ledger, stored)));
     } else if (command instanceof Drain drain) {

@@ -155,6 +155,22 @@ public final class DeferredAhead {
     }
   }
 
+  /** Stops counting the messages at lost offsets; repeating it has no effect. */
+  void exclude(OffsetRanges lost) {
+    for (int left = lost.isEmpty() ? 0 : spans.size(); left > 0; left--) {
+      DeferredSpan span = spans.removeFirst();
+      count -= notDue(span);
+      OffsetRanges kept = lost.gapsWithin(span.from(), span.to());
+      for (int range = 0; range < kept.rangeCount(); range++) {
+        DeferredSpan rest = surelyWithin(span, kept.start(range), kept.end(range));
+        if (rest != null) {
+          spans.addLast(rest);
+          count += notDue(rest);
+        }
+      }
+    }
+  }
+
   /** Returns a span without these offsets, or null if nothing is left. */
   private static DeferredSpan without(DeferredSpan span, SortedSet<Long> offsets) {
     if (offsets.isEmpty()) {

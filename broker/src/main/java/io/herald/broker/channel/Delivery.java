@@ -386,6 +386,14 @@ final class Delivery {
     return Math.min(next, expiry.nextMillis(areUnreadLeft, areReadyLeft));
   }
 
+  /** Skips the messages at these offsets, now or when the channel reaches them. */
+  void lose(OffsetRanges offsets) {
+    ledger.lose(offsets);
+    batches.offsetsLost();
+    offered = null;
+    publishConsumerStats();
+  }
+
   /** Drops all readable messages below {@code upTo}; returns how many were unfinished. */
   long dropBelow(long upTo) {
     boolean isReadingThere = ledger.readOffset() < upTo;
@@ -424,6 +432,7 @@ final class Delivery {
       applyFilters(true);
     }
     memory.limit();
+    batches.skipLost();
     if (!isCaughtUp()) {
       offerWaiting(now);
     }

@@ -18,6 +18,7 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Collections;
 import java.util.SortedSet;
 import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
 
 /**
  * Makes all delivery decisions for one channel in one partition: which consumer gets which message,
@@ -105,6 +106,7 @@ public final class ChannelLedger {
   final KeyOrder order;
   private final SortedSet<Long> cancelledUnread;
   private final Counters recoveredCounters;
+  private OffsetRanges lost = OffsetRanges.EMPTY;
 
   /** Creates the ledger of an unordered channel. */
   public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random) {
@@ -647,6 +649,50 @@ public final class ChannelLedger {
     empty(upTo);
     changes.dropped(unfinished);
     return unfinished;
+  }
+
+  /**
+   * Finishes the messages at these offsets that have been read, in any state, because their bytes
+   * are lost for good. Later FINs for them fail. The caller skips the unread ones in due course.
+   *
+   * @param offsets all lost offsets of the partition
+   */
+  public void lose(OffsetRanges offsets) {
+    lost = offsets;
+    long[] slotted = slottedWithin(offsets);
+    long[] queuedFirst = order.remove(offsets, slotted);
+    window.remove(offsets::contains);
+    LongStream.of(queuedFirst).forEach(changes::finished);
+    parked.remove(offsets);
+  }
+
+  /** The offsets of the last call to {@link #lose}. */
+  public OffsetRanges lost() {
+    return lost;
+  }
+
+  /** How many of these messages have been read and are unfinished; an estimate for parked ones. */
+  public long unfinishedWithin(OffsetRanges offsets) {
+    return slottedWithin(offsets).length
+        + order.waiting.within(offsets).offsetCount()
+        + parked.countWithin(offsets);
+  }
+
+  /** The offsets that are unread and not cancelled, up to a limit. */
+  public OffsetRanges unreadWithin(OffsetRanges offsets, long upTo) {
+    OffsetRanges unread = offsets.within(readOffset(), upTo);
+    return unread.isEmpty() ? unread : unread.without(OffsetRanges.copyOf(cancelledUnread));
+  }
+
+  private long[] slottedWithin(OffsetRanges offsets) {
+    LongStream.Builder found = LongStream.builder();
+    messages.forEach(
+        (offset, slots, index) -> {
+          if (offsets.contains(offset)) {
+            found.add(offset);
+          }
+        });
+    return found.build().toArray();
   }
 
   public SeekEffect seekEffect(Seek seek) {

@@ -230,7 +230,8 @@ final class InFlightWindow {
     redeliveries.restarted();
   }
 
-  private void remove(LongPredicate isRemoved) {
+  /** Frees the slots of messages in any state. The caller records why they are gone. */
+  void remove(LongPredicate isRemoved) {
     messages.forEach(
         (offset, slots, i) -> {
           if (!isRemoved.test(offset)) {

@@ -15,6 +15,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 
@@ -541,6 +542,29 @@ public final class KeyOrder {
       waiting.clear();
       keys.wentStale(count);
     }
+  }
+
+  /**
+   * Finishes the messages at these offsets that have no slot, and returns the others in the order
+   * in which they must be finished. Queued messages go first, or they would become active.
+   */
+  long[] remove(OffsetRanges offsets, long[] slotted) {
+    for (int range = 0; range < offsets.rangeCount(); range++) {
+      long end = offsets.end(range);
+      for (long at = nextWaiting(offsets.start(range)); at < end; at = nextWaiting(at)) {
+        drop(at);
+      }
+      for (long at = unknown.next(offsets.start(range)); at < end; at = unknown.next(at)) {
+        unknown.remove(at);
+      }
+    }
+    passed = isLearning() ? passed : null;
+    stoppedAt = -1;
+    LongPredicate isActive = offset -> keys.of(offset) != null && keys.of(offset).active == offset;
+    return LongStream.concat(
+            LongStream.of(slotted).filter(isActive.negate()),
+            LongStream.of(slotted).filter(isActive))
+        .toArray();
   }
 
   /** Drops the messages below an offset; call this while they still have their slots. */

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 
 /**
  * Messages that were published as deferred and wait in the log instead of in memory (decision 41).
@@ -334,6 +335,29 @@ public final class ParkedMessages {
   /** The number of messages below an offset; an estimate if the offset falls within a span. */
   long countBelow(long offset) {
     return count - DeferredSpan.count(DeferredSpan.within(spans(), offset, Long.MAX_VALUE));
+  }
+
+  /** The number of messages at these offsets; an estimate for a span that has others too. */
+  long countWithin(OffsetRanges offsets) {
+    List<DeferredSpan> all = spans();
+    return IntStream.range(0, offsets.rangeCount())
+        .mapToLong(
+            n -> DeferredSpan.count(DeferredSpan.within(all, offsets.start(n), offsets.end(n))))
+        .sum();
+  }
+
+  /** Finishes the messages at these offsets. */
+  void remove(OffsetRanges offsets) {
+    close();
+    for (DeferredSpan span : spans()) {
+      if (!offsets.within(span.from(), span.to()).isEmpty()) {
+        voidScanOf(span);
+        replace(span, null);
+        OffsetRanges kept = offsets.gapsWithin(span.from(), span.to());
+        IntStream.range(0, kept.rangeCount())
+            .forEach(n -> put(span.within(kept.start(n), kept.end(n))));
+      }
+    }
   }
 
   void removeBelow(long floor) {

@@ -221,7 +221,12 @@ public final class HistoryReader {
    * Like {@link #scan}, but client scans are limited so that streams remain available for channels.
    */
   CompletionStage<Boolean> scanForClient(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
-    return memory.runForClient(() -> scan(stored, visitor));
+    return forClient(stored, memory.runForClient(() -> scan(stored, visitor)));
+  }
+
+  /** Limits how long a client's read waits for an archive that hangs. */
+  public <T> CompletionStage<T> forClient(ReadReply.Stored stored, CompletionStage<T> read) {
+    return stored.isEvicted() ? archive.unlessHanging(read) : read;
   }
 
   private <T> CompletionStage<Optional<T>> first(

@@ -31,7 +31,7 @@ public final class PartitionHistory {
   private final LogExtent extent;
   private final ManifestState manifest;
   private final long firstOffset;
-  private final List<Segment> segments; // excludes empty and open segments
+  private final List<Segment> segments; // excludes empty, open and lost segments
 
   public PartitionHistory(
       ReadReply.Locator locator,
@@ -47,6 +47,7 @@ public final class PartitionHistory {
     this.segments =
         extent.segments().stream()
             .filter(each -> each.endOffset() > Math.max(each.baseOffset(), firstOffset))
+            .filter(each -> !each.archived().loss().isTotal())
             .toList();
   }
 
@@ -195,7 +196,8 @@ public final class PartitionHistory {
 
   private CompletionStage<Optional<MessageBatch>> first(
       Segment segment, long sequenceNr, Predicate<MessageBatch> wanted) {
-    return reader.readFirst(locator.locate(segment, sequenceNr), wanted);
+    ReadReply.Stored stored = locator.locate(segment, sequenceNr);
+    return reader.forClient(stored, reader.readFirst(stored, wanted));
   }
 
   private static long firstNanos(MessageBatch batch) {

@@ -84,7 +84,8 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
     compare("read", finished + unfinished, restores.count(from, ledger.readOffset()), differences);
 
     long readableTo = channel.readableTo();
-    long cancelled = channel.ledger().cancelledUnread().headSet(readableTo).size();
+    long lost = channel.ledger().unreadWithin(channel.ledger().lost(), readableTo).offsetCount();
+    long cancelled = channel.ledger().cancelledUnread().headSet(readableTo).size() + lost;
     return new ChannelAudit(
         readableTo,
         ledger.ackFloor(),

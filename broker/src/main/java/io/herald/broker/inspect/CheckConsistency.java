@@ -1,17 +1,33 @@
 package io.herald.broker.inspect;
 
+import io.herald.broker.archive.ArchiveAudit;
+import io.herald.broker.archive.ArchiveAudit.BadObject;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
 import io.herald.persistence.partition.Restores;
+import io.herald.persistence.partition.Segment;
 import io.herald.protocol.name.ChannelName;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Verifies the message counts of all channels; returns {@link PartitionMessageCounts}. */
-public record CheckConsistency() implements PartitionRequest, Retryable {
+/**
+ * Verifies the message counts of all channels, and the archived segments; returns {@link
+ * PartitionMessageCounts}.
+ *
+ * @param archiveMillis how long the check of the archive may take
+ */
+public record CheckConsistency(long archiveMillis) implements PartitionRequest, Retryable {
+  /** Well within the timeout of a request. */
+  public static final long ARCHIVE_MILLIS_MAX = 8_000;
+
+  /** Allows the longest time for the archive. */
+  public CheckConsistency() {
+    this(ARCHIVE_MILLIS_MAX);
+  }
 
   /**
    * The message counts of a partition.
@@ -21,8 +37,49 @@ public record CheckConsistency() implements PartitionRequest, Retryable {
    * @param channels sorted by name
    */
   public record PartitionMessageCounts(
-      long firstOffset, long endOffset, List<ChannelMessageCounts> channels)
+      long firstOffset, long endOffset, List<ChannelMessageCounts> channels, ArchiveCheck archive)
       implements PartitionResult {}
+
+  /**
+   * The state of a partition's objects in the archive.
+   *
+   * @param objects the number of archived segments
+   * @param read how many objects were downloaded and are intact; the next check continues from
+   *     there
+   * @param differences the first missing or corrupt objects, at most {@value #BAD_OBJECTS_MAX}
+   * @param error why the check is incomplete; empty if it is not
+   */
+  public record ArchiveCheck(int objects, int read, List<Discrepancy> differences, String error) {
+    static final int BAD_OBJECTS_MAX = 100;
+
+    static ArchiveCheck of(ArchiveAudit audit) {
+      List<Discrepancy> found = new ArrayList<>();
+      for (BadObject bad : audit.bad().subList(0, Math.min(BAD_OBJECTS_MAX, audit.bad().size()))) {
+        Segment segment = bad.segment();
+        String what =
+            bad.reason()
+                + (bad.isLocal()
+                    ? "; it is uploaded again from the disk"
+                    : "; there is no other copy");
+        found.add(
+            new Discrepancy(
+                what,
+                segment.messageCount(),
+                List.of(Discrepancy.range(segment.baseOffset(), segment.endOffset()))));
+      }
+      int more = audit.bad().size() - found.size() + audit.unchecked();
+      if (more > 0 && !found.isEmpty()) {
+        found.add(
+            new Discrepancy(more + " more objects appear to be missing or corrupt", 0, List.of()));
+      }
+      boolean isLate = audit.error().isEmpty() && found.isEmpty() && more > 0;
+      return new ArchiveCheck(
+          audit.objects(),
+          audit.read(),
+          found,
+          isLate ? more + " suspect objects were not read in time" : audit.error());
+    }
+  }
 
   /**
    * Counts a channel's messages by state, from three independent sources: the stored cursor tracks
@@ -94,6 +151,13 @@ public record CheckConsistency() implements PartitionRequest, Retryable {
 
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+    partition.when(
+        partition.auditArchive(Duration.ofMillis(archiveMillis), true),
+        replyTo,
+        audit -> count(partition, replyTo, ArchiveCheck.of(audit)));
+  }
+
+  private static void count(PartitionAccess partition, ReplyTarget replyTo, ArchiveCheck archive) {
     long releasedBefore = partition.releasedTo();
     long firstBefore = partition.firstOffset();
     partition.visitAll(
@@ -112,7 +176,8 @@ public record CheckConsistency() implements PartitionRequest, Retryable {
                                     .close(
                                         partition.tail(),
                                         against(partition, releasedBefore, firstBefore, audit)))
-                        .toList())));
+                        .toList(),
+                    archive)));
   }
 
   /**

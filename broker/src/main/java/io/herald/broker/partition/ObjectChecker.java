@@ -1,18 +1,23 @@
 package io.herald.broker.partition;
 
+import io.herald.broker.archive.ArchiveAudit.BadObject;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.partition.ManifestEvent.SegmentUnarchived;
 import io.herald.persistence.partition.Segment;
+import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Checks a partition's objects, and has the segment of a bad one uploaded again. Part of the actor
- * {@link TopicPartition}.
+ * Checks a partition's objects, and has the segment of a bad one uploaded again or reports it as
+ * lost. Part of the actor {@link TopicPartition}.
  *
  * <p>The local copy is deleted only right after the object was verified, and the object is
  * forgotten only right after the local copy was. A segment is locked for either step, because the
@@ -24,9 +29,12 @@ final class ObjectChecker {
 
   private final PartitionLog log;
   private final NodeArchive archive;
-  private final Set<Long> locked = new HashSet<>(); // segment numbers
+  private final Map<Long, List<Runnable>> locked = new HashMap<>(); // waiting repairs, by segment
   private final Map<Long, Integer> repairs = new HashMap<>(); // since the last intact object
+  private final NavigableMap<Long, BadObject> lost = new TreeMap<>(); // by first offset
   private final Runnable sweepSoon;
+  private boolean isRechecking;
+  private boolean isReported;
 
   /** The outcome of a check before an eviction. */
   enum Verdict {
@@ -47,7 +55,7 @@ final class ObjectChecker {
 
   /** Decides whether the local copy of a segment may be deleted now. */
   void beforeEviction(Segment segment, Consumer<Verdict> next) {
-    if (!isCurrent(segment) || !locked.add(segment.number())) {
+    if (current(segment) == null || !lock(segment)) {
       next.accept(Verdict.KEEP);
       return;
     }
@@ -56,7 +64,7 @@ final class ObjectChecker {
         (done, failure) -> {
           // A failed write of the manifest may yet unarchive the segment.
           if (failure == null
-              && isCurrent(segment)
+              && current(segment) != null
               && !log.manifest.isInDoubt()
               && archive.canEvict(log.id)) {
             repairs.clear();
@@ -70,51 +78,128 @@ final class ObjectChecker {
             repair(
                 segment,
                 failure,
-                isLocal -> next.accept(isLocal && mayRepeat ? Verdict.KEEP : Verdict.DAMAGED));
+                bad ->
+                    next.accept(
+                        mayRepeat && bad.filter(it -> !it.isLocal()).isEmpty()
+                            ? Verdict.KEEP
+                            : Verdict.DAMAGED));
           } else {
             next.accept(Verdict.KEEP);
           }
         });
   }
 
-  void unlock(Segment segment) {
-    locked.remove(segment.number());
+  private boolean lock(Segment segment) {
+    return locked.putIfAbsent(segment.number(), new ArrayList<>()) == null;
   }
 
-  /** Whether the manifest still refers to the same object. */
-  private boolean isCurrent(Segment segment) {
+  void unlock(Segment segment) {
+    locked.remove(segment.number()).forEach(Runnable::run);
+  }
+
+  /** The latest entry of a segment if it still needs the same object; otherwise null. */
+  Segment current(Segment segment) {
     Segment current = log.current(segment);
-    return current != null && current.isArchived() && current.archived().equals(segment.archived());
+    return current != null
+            && current.hasObject()
+            && current.archived().attempt() == segment.archived().attempt()
+            && !log.cleaner().isBeingDeleted(current)
+        ? current
+        : null;
   }
 
   /**
-   * Makes a segment with a bad object unarchived, if its local copy is intact. That copy may be
-   * gone although the manifest does not say so, and then the object is all that is left.
+   * Handles a bad object. If the local copy is intact, the segment becomes unarchived. That copy
+   * may be gone although the manifest does not say so, and then the object must not be forgotten.
    *
-   * @param next receives false if the segment has no intact local copy
+   * @param next receives nothing if the object is not needed anymore
    */
-  void repair(Segment segment, Throwable reason, Consumer<Boolean> next) {
-    if (segment.isEvicted() || !isCurrent(segment) || !locked.add(segment.number())) {
-      next.accept(!segment.isEvicted());
-      return;
+  void repair(Segment segment, Throwable failure, Consumer<Optional<BadObject>> next) {
+    Segment current = current(segment);
+    ArchiveException reason = NodeArchive.classify(failure);
+    Consumer<Boolean> end =
+        isLocal -> {
+          var bad =
+              new BadObject(segment, reason.getMessage(), reason.kind() == Kind.MISSING, isLocal);
+          if (!isLocal) {
+            lost.put(segment.baseOffset(), bad);
+          }
+          next.accept(Optional.of(bad));
+        };
+    if (current == null) {
+      next.accept(Optional.empty());
+    } else if (current.isEvicted()) {
+      end.accept(false);
+    } else if (!lock(segment)) {
+      locked.get(segment.number()).add(() -> repair(segment, failure, next));
+    } else {
+      unarchive(
+          current,
+          failure,
+          isLocal -> {
+            unlock(segment);
+            end.accept(isLocal);
+          });
     }
+  }
+
+  private void unarchive(Segment segment, Throwable reason, Consumer<Boolean> next) {
     log.when(
         archive.verifyLocal(log.id, segment),
         (done, failure) -> {
-          Runnable end =
-              () -> {
-                unlock(segment);
-                next.accept(failure == null);
-              };
           if (failure != null || !log.tiering().isRunning()) {
-            end.run();
+            next.accept(failure == null || NodeArchive.classify(failure).kind() != Kind.LOCAL);
             return;
           }
           archive.reportRepair(log.id, segment, reason);
           var event =
               new SegmentUnarchived(
                   segment.number(), segment.baseOffset(), segment.archived().attempt());
-          log.persist(List.of(event), end, end);
+          log.persist(List.of(event), () -> next.accept(true), () -> next.accept(true));
         });
+  }
+
+  /** Whether a segment has no intact copy, as of its last check. */
+  boolean isLost(Segment segment) {
+    BadObject known = lost.get(segment.baseOffset());
+    return known != null && !isResolved(known);
+  }
+
+  /** Records that the object of a segment has just been read in full. */
+  void intact(Segment segment) {
+    lost.remove(segment.baseOffset());
+  }
+
+  /** Checks the first lost object again. If it is back, the others may be too. */
+  void housekeep() {
+    report();
+    if (lost.isEmpty() || isRechecking) {
+      return;
+    }
+    isRechecking = true;
+    Segment first = lost.firstEntry().getValue().segment();
+    log.when(
+        archive.verify(log.id, first),
+        (done, failure) -> {
+          isRechecking = false;
+          if (failure == null) {
+            intact(first);
+            sweepSoon.run();
+          }
+        });
+  }
+
+  /** Reports the lost objects, except for segments that were deleted, replaced or skipped. */
+  void report() {
+    lost.values().removeIf(each -> !log.tiering().isRunning() || isResolved(each));
+    if (isReported || !lost.isEmpty()) {
+      archive.reportLost(log.id, lost.values());
+      isReported = !lost.isEmpty();
+    }
+  }
+
+  private boolean isResolved(BadObject bad) {
+    Segment current = current(bad.segment());
+    return current == null || !current.archived().loss().equals(bad.segment().archived().loss());
   }
 }

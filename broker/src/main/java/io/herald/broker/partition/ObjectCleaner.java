@@ -1,19 +1,25 @@
 package io.herald.broker.partition;
 
+import io.herald.broker.archive.ArchiveAudit;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
 import io.herald.config.NodeClock;
+import io.herald.persistence.partition.ArchivedCopy;
+import io.herald.persistence.partition.ManifestEvent.SegmentArchived;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Deletes the objects of a partition that its manifest does not refer to. Part of the actor {@link
+ * Keeps a partition's objects in line with its manifest: it deletes those that the manifest does
+ * not refer to, looks for missing ones, and copies those of another owner. Part of the actor {@link
  * TopicPartition}. The list of obsolete objects is not stored, because a sweep finds them again.
  *
  * <p>A sweep lists the objects, then writes to the manifest, and only then compares. If the write
@@ -26,23 +32,45 @@ final class ObjectCleaner {
   /** Also finds the objects that a former leader has uploaded late. */
   private static final Duration SWEEP_INTERVAL = Duration.ofHours(6);
 
+  final ObjectChecker checker;
+  final ObjectAuditor auditor;
+  private final ObjectCopier copier;
   private final PartitionLog log;
   private final NodeArchive archive;
   private final Collection<String> uploading;
   private final List<String> obsolete = new ArrayList<>();
   private long nextSweepMillis = Long.MIN_VALUE; // monotonic
-  private boolean isBusy;
-  private boolean isStopped;
+  private int sweptArchiveId;
+  private boolean isDeleting;
+  private boolean isSweeping;
 
   /** Creates a cleaner; {@code uploading} is a live view of the keys that may yet be recorded. */
   ObjectCleaner(PartitionLog log, Collection<String> uploading) {
     this.log = log;
     this.archive = log.shared.archive();
     this.uploading = uploading;
+    this.checker = new ObjectChecker(log, this::sweepSoon);
+    this.auditor = new ObjectAuditor(log, checker);
+    this.copier = new ObjectCopier(log, checker, this::sweepSoon);
+  }
+
+  void start() {
+    copier.proceed();
   }
 
   void stop() {
-    isStopped = true;
+    checker.report();
+    copier.proceed();
+  }
+
+  void housekeep() {
+    checker.housekeep();
+    copier.proceed();
+    boolean isOtherArchive = archive.id() != 0 && archive.id() != sweptArchiveId;
+    boolean isDue = isOtherArchive || NodeClock.monotonicMillis() >= nextSweepMillis;
+    if (isDue && !isSweeping && !isDeleting && log.manifest().everSealedBytes() > 0) {
+      sweep();
+    }
   }
 
   /** Deletes an object that the stored manifest does not refer to, and never will. */
@@ -52,22 +80,28 @@ final class ObjectCleaner {
   }
 
   private void deleteObsolete() {
-    if (isBusy || obsolete.isEmpty()) {
+    if (isDeleting || obsolete.isEmpty()) {
       return;
     }
-    isBusy = true;
+    isDeleting = true;
     List<String> batch = List.copyOf(obsolete);
     obsolete.clear();
-    log.when(archive.delete(log.id, batch), (done, failure) -> ended(failure == null));
-  }
-
-  private void ended(boolean isSuccess) {
-    isBusy = false;
-    if (!isSuccess) {
-      obsolete.clear();
-      sweepSoon();
-    }
-    deleteObsolete();
+    // With --durability=process, a power loss could otherwise bring back a segment without its
+    // object.
+    log.when(
+        log.shared
+            .eventWriter()
+            .orElseThrow()
+            .sync()
+            .thenCompose(synced -> archive.delete(log.id, batch)),
+        (done, failure) -> {
+          isDeleting = false;
+          if (failure != null) {
+            obsolete.clear();
+            sweepSoon();
+          }
+          deleteObsolete();
+        });
   }
 
   /** Requests a sweep with the next housekeeping run. */
@@ -75,35 +109,114 @@ final class ObjectCleaner {
     nextSweepMillis = Long.MIN_VALUE;
   }
 
-  void sweepIfDue() {
-    long now = NodeClock.monotonicMillis();
-    if (isBusy || now < nextSweepMillis || log.manifest().everSealedBytes() == 0) {
-      return;
-    }
-    isBusy = true;
-    nextSweepMillis = now + SWEEP_INTERVAL.toMillis();
+  private void sweep() {
+    isSweeping = true;
+    nextSweepMillis = NodeClock.monotonicMillis() + SWEEP_INTERVAL.toMillis();
+    sweptArchiveId = archive.id();
     log.when(
-        archive.list(log.id),
-        (listed, failure) -> {
-          if (failure != null || isStopped || orphans(listed).isEmpty()) {
-            ended(failure == null);
-            return;
+        auditor.audit(),
+        (audit, failure) -> {
+          boolean isComplete = failure == null && audit.error().isEmpty();
+          if (isComplete && log.tiering().isRunning() && !orphans(audit).isEmpty()) {
+            log.manifest.fence(() -> resolve(audit), () -> ended(false));
+          } else {
+            ended(isComplete);
           }
-          log.manifest.fence(
-              () -> {
-                obsolete.addAll(orphans(listed));
-                ended(true);
-              },
-              () -> ended(false));
         });
   }
 
-  private Set<String> orphans(List<String> listed) {
-    Set<String> orphans = new HashSet<>(listed);
+  private void ended(boolean isSuccess) {
+    isSweeping = false;
+    if (!isSuccess) {
+      sweepSoon();
+    }
+    deleteObsolete();
+  }
+
+  private Set<String> orphans(ArchiveAudit audit) {
+    Set<String> orphans = new HashSet<>(audit.listed().keySet());
+    String own = ObjectKeys.prefix(archive.owner(), log.id);
+    orphans.removeIf(key -> !key.startsWith(own) || copier.isWriting(key));
     uploading.forEach(orphans::remove);
     Stream.concat(log.manifest().segments().stream(), log.manifest().replaced().stream())
         .filter(Segment::isArchived)
         .forEach(each -> orphans.remove(ObjectKeys.of(log.id, each)));
     return orphans;
+  }
+
+  private void resolve(ArchiveAudit audit) {
+    resolveNext(new ArrayDeque<>(orphans(audit)), audit);
+  }
+
+  /**
+   * An orphan of an archived segment may be its last copy, for example after the node has used
+   * another archive for a while. It is deleted only after the recorded object has been read.
+   */
+  private void resolveNext(Queue<String> orphans, ArchiveAudit audit) {
+    while (!orphans.isEmpty() && log.tiering().isRunning()) {
+      String key = orphans.remove();
+      long offset = ObjectKeys.baseOffset(key);
+      Segment segment = log.manifest().segmentFor(offset);
+      boolean isNeeded = segment != null && segment.baseOffset() == offset;
+      if (!isNeeded || !segment.hasObject()) {
+        if (!isNeeded || !log.tiering().isLeftOut(segment)) { // else the local copy is damaged
+          obsolete.add(key);
+        }
+        continue;
+      }
+      var orphan =
+          new ArchivedCopy(
+              archive.owner(),
+              ObjectKeys.attempt(key),
+              audit.listed().get(key),
+              false,
+              archive.id());
+      Runnable next = () -> resolveNext(orphans, audit);
+      log.when(
+          archive.verify(log.id, segment),
+          (done, failure) -> verified(segment, orphan, failure, next));
+      return;
+    }
+    ended(true);
+  }
+
+  private void verified(Segment segment, ArchivedCopy orphan, Throwable failure, Runnable next) {
+    Segment spare = segment.with(orphan);
+    if (failure == null) {
+      obsolete.add(ObjectKeys.of(log.id, spare));
+      next.run();
+    } else if (!NodeArchive.isLost(failure)) {
+      ended(false);
+    } else {
+      checker.repair(
+          segment,
+          failure,
+          bad -> {
+            if (bad.isEmpty() || bad.get().isLocal()) {
+              sweepSoon();
+              next.run();
+            } else {
+              log.when(
+                  archive.verify(log.id, spare),
+                  (done, unusable) -> adopt(segment, orphan, unusable, next));
+            }
+          });
+    }
+  }
+
+  /** Makes an orphan the object of its segment, unless it is bad too. */
+  private void adopt(Segment segment, ArchivedCopy orphan, Throwable failure, Runnable next) {
+    Segment current = checker.current(segment);
+    if (failure != null && !NodeArchive.isLost(failure)) {
+      ended(false);
+    } else if (failure != null || current == null || !log.tiering().isRunning()) {
+      next.run();
+    } else {
+      var event =
+          new SegmentArchived(
+              current.number(), current.baseOffset(), current.archived().movedTo(orphan));
+      sweepSoon(); // for the bad object
+      log.persist(List.of(event), next, () -> ended(false));
+    }
   }
 }

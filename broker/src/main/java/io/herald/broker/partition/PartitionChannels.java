@@ -386,6 +386,9 @@ final class PartitionChannels {
     if (log.manifest().droppedTo() > 0) {
       actor.tell(new Channel.Drop(log.manifest().droppedTo()));
     }
+    if (!log.lost().isEmpty()) {
+      actor.tell(new Channel.Lost(log.lost()));
+    }
     shared.listener().channelOpened(id.topic(), name);
   }
 
@@ -778,6 +781,11 @@ final class PartitionChannels {
       dropped.complete(StatusReply.ack());
     }
     return dropped;
+  }
+
+  /** Makes the channels skip the offsets that the manifest lists as lost. */
+  void skipLost() {
+    channels.values().forEach(channel -> channel.tell(new Channel.Lost(log.lost())));
   }
 
   /** Drops all messages below {@code upTo}, because the topic is full. */

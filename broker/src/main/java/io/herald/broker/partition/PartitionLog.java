@@ -30,6 +30,7 @@ import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
@@ -123,6 +124,7 @@ final class PartitionLog {
   private long sealedCount;
   private long oldestOffset; // first offset of the oldest segment
   private long droppedTo;
+  private OffsetRanges lost = OffsetRanges.EMPTY;
   private boolean isUncompressed; // the topic's setting, which the manifest repeats
 
   private String segmentId; // the persistence ID of the open segment; null after a purge
@@ -248,6 +250,7 @@ final class PartitionLog {
     sealAtBytes = rules.sealAtBytes(sealedBytes);
     oldestOffset = state.segments().isEmpty() ? 0 : state.segments().get(0).baseOffset();
     droppedTo = state.droppedTo();
+    lost = state.lostOffsets();
   }
 
   private void openSegment() {
@@ -364,6 +367,11 @@ final class PartitionLog {
     return !isEphemeral
         && shared.restoredMillis().getAsLong()
             > Math.max(id.incarnation(), restores().lastMillis());
+  }
+
+  /** The stored offsets that an operator has declared lost. */
+  OffsetRanges lost() {
+    return lost;
   }
 
   Restores restores() {
@@ -719,6 +727,9 @@ final class PartitionLog {
    * following batches.
    */
   ReadReply read(long offset, int aheadBytes) {
+    if (!lost.isEmpty() && lost.contains(offset)) {
+      return new ReadReply.Missing(lost.end(lost.rangeAt(offset)));
+    }
     List<MessageBatch> cached = cache.find(offset, aheadBytes);
     if (!cached.isEmpty()) {
       return new ReadReply.Found(cached);

@@ -48,6 +48,7 @@ final class Tiering {
   private final Map<Long, String> uploading = new HashMap<>();
 
   private final Set<Long> evicting = new HashSet<>();
+  private final Set<Long> recordedLate = new HashSet<>(); // after their deletion had started
   private final Set<Long> damaged = new HashSet<>();
   private Runnable replan; // null until started
   private boolean isRunning;
@@ -59,13 +60,14 @@ final class Tiering {
     this.log = log;
     this.archive = log.shared.archive();
     this.objects = new ObjectCleaner(log, uploading.values());
-    this.checker = new ObjectChecker(log, objects::sweepSoon);
+    this.checker = objects.checker;
   }
 
   /** Called once the log has been recovered; {@code onChange} runs when more may be possible. */
   void start(Runnable onChange) {
     replan = onChange;
     isRunning = archive.isConfigured() && !log.id.topic().isEphemeral();
+    objects.start();
     proceed();
   }
 
@@ -76,18 +78,30 @@ final class Tiering {
     countPending(0);
   }
 
+  ObjectCleaner objects() {
+    return objects;
+  }
+
+  /** Whether uploads and evictions leave out a segment for now, because they have failed for it. */
+  boolean isLeftOut(Segment segment) {
+    return damaged.contains(segment.number());
+  }
+
   boolean isRunning() {
     return isRunning;
   }
 
   void housekeep() {
     if (isRunning) {
-      objects.sweepIfDue();
+      objects.housekeep();
     }
   }
 
   /** Called after the manifest has recorded that a segment is deleted. */
   void deleted(Segment segment) {
+    if (recordedLate.remove(segment.number())) {
+      objects.sweepSoon();
+    }
     if (isRunning && segment.isArchived()) {
       objects.delete(ObjectKeys.of(log.id, segment));
     }
@@ -163,6 +177,8 @@ final class Tiering {
           backoffMillis = BACKOFF_MIN_MILLIS;
           if (isRunning && log.current(segment) == null) { // deleted during the upload
             objects.delete(key);
+          } else if (log.cleaner().isBeingDeleted(segment)) {
+            recordedLate.add(segment.number());
           }
         },
         () -> {

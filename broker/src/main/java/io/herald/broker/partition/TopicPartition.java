@@ -13,6 +13,8 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.pattern.StatusReply;
 import akka.stream.Materializer;
+import io.herald.broker.archive.ArchiveAudit;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.channel.Subscriber;
 import io.herald.broker.connection.ConnectionMessage.AppendReply;
@@ -43,6 +45,8 @@ import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.config.NodeClock;
 import io.herald.config.OrderBy;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
@@ -655,7 +659,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   private void onManifestReplied(EventKeeper.Reply<ManifestState> reply) {
+    OffsetRanges lostBefore = log.lost();
     log.manifestReplied(reply);
+    if (!log.lost().isEmpty() && !log.lost().without(lostBefore).isEmpty()) {
+      channels.skipLost(); // also if the write seemed to fail, and recovery has found it
+    }
     space.changed();
     if (reply instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
       rejectIfUnreadable(unreadable.reason());
@@ -715,9 +723,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     if (!isReady) {
       return;
     }
-    stats.set(
-        DEPTH,
-        log.restores().count(Math.max(channels.releasedTo(), log.firstOffset()), log.tail()));
+    long heldFrom = Math.max(channels.releasedTo(), log.firstOffset());
+    long lost = log.lost().isEmpty() ? 0 : log.lost().within(heldFrom, log.tail()).offsetCount();
+    stats.set(DEPTH, log.restores().count(heldFrom, log.tail()) - lost);
     stats.set(STORED_BYTES, log.storedBytes());
     stats.set(DISK_BYTES, space.diskBytes());
     stats.set(ARCHIVED_BYTES, space.archivedBytes());
@@ -965,9 +973,30 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       if (reply instanceof ReadReply.Found found) {
         return CompletableFuture.completedFuture(Optional.of(found.first()));
       } else if (reply instanceof ReadReply.Stored stored) {
-        return history.readOne(stored, offset);
+        return history.forClient(stored, history.readOne(stored, offset));
       }
       return CompletableFuture.completedFuture(Optional.empty());
+    }
+
+    @Override
+    public NodeArchive archive() {
+      return log.shared.archive();
+    }
+
+    @Override
+    public CompletionStage<ArchiveAudit> auditArchive(Duration limit, boolean readsAll) {
+      return log.tiering().objects().auditor.audit(limit, readsAll);
+    }
+
+    @Override
+    public void declareLost(List<MessagesLost> losses, Consumer<StatusReply<Done>> done) {
+      log.persist(
+          List.copyOf(losses),
+          () -> {
+            log.tiering().objects().checker.report();
+            getContext().getSelf().tell(new Resumed(() -> done.accept(StatusReply.ack())));
+          },
+          () -> done.accept(StatusReply.error("the manifest cannot be written")));
     }
 
     @Override

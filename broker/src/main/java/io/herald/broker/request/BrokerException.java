@@ -35,6 +35,10 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     PARTITION_NOT_FOUND,
     /** The request would discard unfinished messages. The message says how many. */
     CONFIRMATION_REQUIRED,
+    /**
+     * The request needs the archive that the segments were uploaded to, and this is another one.
+     */
+    DIFFERENT_ARCHIVE,
     /** The message never existed or is no longer stored. */
     MESSAGE_NOT_FOUND,
     /** The message is not deferred. The exception reports its actual state. */

@@ -2,15 +2,19 @@ package io.herald.broker.request;
 
 import akka.Done;
 import akka.pattern.StatusReply;
+import io.herald.broker.archive.ArchiveAudit;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
 import io.herald.config.OrderBy;
+import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.name.ChannelName;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -93,6 +97,19 @@ public interface PartitionAccess {
 
   /** Like {@link #read}, but returns the segment's next batch if this offset is not stored. */
   CompletionStage<Optional<MessageBatch>> readFrom(long offset);
+
+  NodeArchive archive();
+
+  /**
+   * Compares the manifest with the archive, and completes within the limit. Local segments with bad
+   * objects are uploaded again.
+   *
+   * @param readsAll whether to use the time to read objects that appear to be intact
+   */
+  CompletionStage<ArchiveAudit> auditArchive(Duration limit, boolean readsAll);
+
+  /** Stores that messages are lost. Channels skip them before they handle any later request. */
+  void declareLost(List<MessagesLost> losses, Consumer<StatusReply<Done>> done);
 
   /** The partition's retained messages, readable from any thread. Ephemeral topics have none. */
   PartitionHistory history();

@@ -22,7 +22,7 @@ public record SeekResult(long was, long offset, long end, long replayed, long sk
     long offset = seek.offset();
     SeekEffect effect = channel.ledger().seekEffect(seek);
     long read = channel.ledger().readOffset();
-    OffsetRanges gaps = channel.restores().gaps();
+    OffsetRanges gaps = channel.restores().gaps().union(channel.ledger().lost());
     OffsetRanges notForIt = gaps.union(channel.unreadForeign());
     return new SeekResult(
         channel.ledger().ackFloor(),

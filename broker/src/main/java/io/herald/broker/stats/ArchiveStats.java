@@ -26,6 +26,9 @@ public final class ArchiveStats {
     }
   }
 
+  /** Replaces an {@link #error} for callers that must not learn the names of topics and paths. */
+  public static final String UNSPECIFIC_ERROR = "a request has failed; see the node's log";
+
   private record Failure(String reason, long nanos) {}
 
   /** Longer than the pauses between retries. A failed read for a request is never retried. */

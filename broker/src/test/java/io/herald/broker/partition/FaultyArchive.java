@@ -32,6 +32,9 @@ final class FaultyArchive implements SegmentArchive {
   /** A listing starts only when this completes. */
   volatile CompletableFuture<Done> listsStart = NOW;
 
+  /** A listing silently leaves out this many objects. */
+  volatile int unlisted;
+
   final AtomicInteger uploads = new AtomicInteger();
   final AtomicInteger lists = new AtomicInteger();
 
@@ -79,8 +82,8 @@ final class FaultyArchive implements SegmentArchive {
   }
 
   @Override
-  public CompletionStage<Done> verifySize(String key, long bytes) {
-    return unlessDown(() -> real.verifySize(key, bytes));
+  public CompletionStage<Damage> findDamage(String key, Segment segment, String persistenceId) {
+    return unlessDown(() -> real.findDamage(key, segment, persistenceId));
   }
 
   @Override
@@ -104,10 +107,12 @@ final class FaultyArchive implements SegmentArchive {
   }
 
   @Override
-  public Source<EventEnvelope, NotUsed> read(String key, long bytes, String log, long from) {
+  public Source<EventEnvelope, NotUsed> read(
+      String key, long bytes, String log, long from, long to) {
     return isDown
         ? Source.failed(outage())
-        : Source.completionStage(readsStart).flatMapConcat(go -> real.read(key, bytes, log, from));
+        : Source.completionStage(readsStart)
+            .flatMapConcat(go -> real.read(key, bytes, log, from, to));
   }
 
   @Override
@@ -120,6 +125,6 @@ final class FaultyArchive implements SegmentArchive {
     lists.incrementAndGet();
     return isDown
         ? Source.failed(outage())
-        : Source.completionStage(listsStart).flatMapConcat(go -> real.list(prefix));
+        : Source.completionStage(listsStart).flatMapConcat(go -> real.list(prefix)).drop(unlisted);
   }
 }

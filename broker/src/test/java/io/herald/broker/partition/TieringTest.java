@@ -12,38 +12,44 @@ import akka.stream.Materializer;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.Tombstones;
 import io.herald.broker.channel.Channel;
+import io.herald.broker.inspect.CheckConsistency;
+import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.ReadHistory;
+import io.herald.broker.inspect.SkipLost;
+import io.herald.broker.inspect.SkipLost.ChannelLoss;
+import io.herald.broker.inspect.SkipLost.LostMessages;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.DiscardPolicy;
-import io.herald.broker.request.MoveChannel.Destination;
-import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.seek.FindPosition;
-import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
+import io.herald.broker.stats.Count;
 import io.herald.config.ArchiveSettings;
 import io.herald.config.ChannelSettings;
+import io.herald.config.Endpoint;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
-import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -63,10 +69,11 @@ class TieringTest {
   private static final Limits SMALL = new Limits(4_000, 1, Duration.ofDays(1), 0);
 
   @TempDir private Path data;
-  @TempDir private Path bucket;
+  @TempDir private Path bucket; // a test may switch to another one
   private PartitionWorld world;
   private FaultyArchive archive;
   private ArchiveStats stats;
+  private PeerArchives peers = PeerArchives.NONE;
 
   @BeforeEach
   void start() {
@@ -80,7 +87,7 @@ class TieringTest {
     archive = new FaultyArchive(ObjectArchive.open(world.kit.system(), settings).orElseThrow());
     stats = new ArchiveStats();
     Materializer streams = Materializer.matFromSystem(world.kit.system());
-    world.archiveIn(new NodeArchive(archive, () -> owner, streams, stats));
+    world.archiveIn(new NodeArchive(archive, () -> owner, peers, streams, stats));
   }
 
   private void restartAs(long owner) {
@@ -352,26 +359,174 @@ class TieringTest {
         .contains("deferred");
   }
 
+  private LostMessages skipLost(DiscardPolicy policy) {
+    PartitionReply reply = world.ask(new SkipLost(policy, false));
+    assertThat(reply).isInstanceOf(PartitionReply.Answered.class);
+    return (LostMessages) ((PartitionReply.Answered) reply).answer();
+  }
+
+  private BrokerException.Reason skipLostRefusal() {
+    return ((PartitionReply.Refused) world.ask(new SkipLost(DiscardPolicy.DRY_RUN, false)))
+        .reason()
+        .reason();
+  }
+
+  private PartitionMessageCounts verify() {
+    return (PartitionMessageCounts)
+        ((PartitionReply.Answered) world.ask(new CheckConsistency())).answer();
+  }
+
+  @Test
+  void skippingLostMessagesFinishesThemInEveryStateAndKeepsTheRest() throws Exception {
+    world.open("idle");
+    publishAndEvict();
+    TestConsumer consumer = world.subscribe("c", LONG).ready(25);
+    List<Received> held = IntStream.range(0, 25).mapToObj(n -> consumer.next()).toList();
+    consumer.ready(0);
+    consumer.finish(held.get(20));
+    consumer.requeue(held.get(21), LONG);
+    consumer.requeue(held.get(22), 0);
+    Files.delete(objects().get(1));
+    corrupt(objects().get(2)); // the last one
+    assertThat(verify().archive().differences()).hasSize(2);
+    assertThat(stats.error().orElseThrow()).contains("herald topic skip-lost orders");
+
+    LostMessages preview = skipLost(DiscardPolicy.DRY_RUN);
+    assertThat(preview.messages()).isEqualTo(40);
+    assertThat(preview.channels()).map(ChannelLoss::discarded).containsExactly(39L, 40L);
+    assertThat(skipLost(DiscardPolicy.CONFIRMED)).isEqualTo(preview);
+
+    assertThat(skipLost(DiscardPolicy.CONFIRMED).messages()).isZero();
+    assertThat(world.stats("idle").total(Count.DEPTH)).isEqualTo(MESSAGES - 40);
+    assertThat(world.stats("c").total(Count.IN_FLIGHT)).isEqualTo(20);
+    assertThat(world.stats("c").total(Count.DEFERRED)).isZero();
+    assertThat(verify().archive().differences()).isEmpty();
+    assertThat(verify().channels()).allMatch(each -> each.differences().isEmpty());
+    world.close(); // before the cursors are stored
+    open(1);
+    world.start(false, "c", "idle");
+    List<String> kept =
+        Stream.of(bodies(0, 20), bodies(40, 60), bodies(80, MESSAGES))
+            .flatMap(List::stream)
+            .toList();
+    assertThat(world.subscribe("idle", LONG).ready(7).consume(kept.size())).isEqualTo(kept);
+    assertThat(world.subscribe("c", LONG).ready(7).consume(kept.size()))
+        .containsExactlyInAnyOrderElementsOf(kept);
+    configure(Map.of("retention-age", "1ms"));
+    awaitObjects(0);
+  }
+
+  @Test
+  void skippingLostMessagesReleasesTheirKey() throws Exception {
+    configure(AT_ONCE);
+    List<String> keyed =
+        bodies(0, MESSAGES).stream().map("{\"k\":1,\"v\":\"%s\"}"::formatted).toList();
+    for (int n = 0; n < MESSAGES; n += 10) {
+      world.expectAppended(world.append(0, keyed.subList(n, n + 10)));
+    }
+    awaitLocal(0);
+    TestConsumer consumer = world.subscribe("c", LONG);
+    var byKey = ChannelSettings.of(Map.of("order-by", "json:k"));
+    consumer.channel().tell(new Channel.Configured(TopicSettings.DEFAULTS, byKey));
+    consumer.ready(7).next();
+    Await.until(
+        "the others wait", () -> world.stats("c").total(Count.WAITING_FOR_KEY) == MESSAGES - 1);
+    Files.delete(objects().get(0));
+
+    assertThat(skipLost(DiscardPolicy.CONFIRMED).discarded()).isEqualTo(SEGMENT_MESSAGES);
+
+    assertThat(consumer.consume(MESSAGES - SEGMENT_MESSAGES))
+        .isEqualTo(keyed.subList(SEGMENT_MESSAGES, MESSAGES));
+  }
+
+  @Test
+  void nothingIsEvictedUntilEveryReplicaHasProvedThatItReadsThisArchive() throws Exception {
+    Endpoint replica = Endpoint.parse("replica:4550");
+    AtomicReference<String> proof = new AtomicReference<>("probes/private 1");
+    peers =
+        new PeerArchives() {
+          @Override
+          public Map<Endpoint, String> exchange(String ownProof) {
+            return Map.of(replica, proof.get());
+          }
+
+          @Override
+          public Collection<Endpoint> replicasOf(String persistenceId) {
+            return List.of(replica);
+          }
+        };
+    restartAs(1);
+    configure(AT_ONCE);
+    publish();
+    awaitRecorded();
+    Await.until(
+        "the report",
+        () -> stats.error().orElse("").contains("replica:4550 uses a different archive"));
+    assertThat(world.shared.archive().canEvict(world.id)).isFalse();
+    awaitLocal(SEALED);
+
+    proof.set(archive.probe().toCompletableFuture().join().proof());
+    awaitLocal(0);
+  }
+
+  private Path switchTo(Path directory) {
+    Path before = bucket;
+    bucket = directory;
+    restartAs(1);
+    return before;
+  }
+
+  @Test
+  void nothingCountsAsLostWhileTheArchiveIsDownOrADifferentOne(@TempDir Path other)
+      throws Exception {
+    publishAndEvict();
+    archive.isDown = true;
+    assertThat(skipLostRefusal()).isEqualTo(BrokerException.Reason.NOT_AVAILABLE);
+    assertThat(verify().archive().error()).contains("access denied");
+
+    switchTo(other);
+    Await.until("the report", () -> stats.error().orElse("").contains("a different archive"));
+    assertThat(skipLostRefusal()).isEqualTo(BrokerException.Reason.DIFFERENT_ARCHIVE);
+    assertThat(world.ask(new SkipLost(DiscardPolicy.CONFIRMED, true)))
+        .isInstanceOf(PartitionReply.Answered.class);
+    assertThat(world.subscribe("c", LONG).ready(7).consume(10)).isEqualTo(bodies(80, MESSAGES));
+  }
+
+  @Test
+  void localSegmentsAreUploadedToANewArchiveAndFoundAgainInTheOldOne(@TempDir Path other)
+      throws Exception {
+    publish();
+    awaitRecorded();
+    Path original = switchTo(other);
+    awaitObjects(SEALED);
+    configure(AT_ONCE);
+    awaitLocal(0);
+
+    switchTo(original); // its objects are orphans now, and the only copies here
+    assertDeliversAll();
+  }
+
+  @Test
+  void aSweepNoticesAnIncompleteListing() throws Exception {
+    publishAndEvict();
+    archive.unlisted = 1;
+    assertThat(verify().archive().error()).contains("is incomplete");
+    assertThat(verify().archive().differences()).isEmpty();
+    assertThat(stats.error().orElseThrow()).contains("is incomplete");
+  }
+
   @Test
   @Tag("long")
-  void aChannelWaitsForAMissingObjectUntilItIsMovedPastIt() throws Exception {
+  void aReadThatHangsNamesTheArchive() throws Exception {
     publishAndEvict();
-    Files.delete(objects().get(0));
-    TestConsumer consumer = world.subscribe("c", LONG).ready(7);
-    Await.until("failures", () -> stats.failures(READ) > 1);
-    consumer.expectNothing();
-    long next = first() + SEGMENT_MESSAGES;
-    var seek =
-        new SeekChannel(
-            new ChannelName("c"),
-            0,
-            List.of(new Destination(0, next, Direction.EITHER)),
-            DiscardPolicy.CONFIRMED);
-    assertThat(world.ask(new FindPosition(SeekTarget.offset(next), 0)))
-        .isInstanceOf(PartitionReply.Answered.class);
-    assertThat(world.ask(seek)).isInstanceOf(PartitionReply.Answered.class);
-    assertThat(consumer.consume(MESSAGES - SEGMENT_MESSAGES))
-        .isEqualTo(bodies(SEGMENT_MESSAGES, MESSAGES));
+    restartAs(1); // empties the cache
+    archive.readsStart = new CompletableFuture<>();
+    try {
+      assertThat(((PartitionReply.Refused) read()).reason())
+          .hasMessageContaining("cannot read from the archive: it has not responded");
+    } finally {
+      archive.readsStart.complete(Done.getInstance());
+    }
   }
 
   @Test
@@ -426,16 +581,18 @@ class TieringTest {
   }
 
   @Test
-  void aRestoredPartitionReadsButNeverDeletesTheObjectsOfTheOriginal() throws Exception {
+  void aRestoredPartitionCopiesTheObjectsOfTheOriginalAndNeverDeletesThem() throws Exception {
     configure(Map.of("local-retention-bytes", "12000"));
     publish();
     awaitRecorded();
     awaitLocal(2);
     List<Path> originals = objects();
     restartAs(2);
-    awaitObjects(SEALED + 2); // its own copies of the local segments
+    awaitRecorded();
+    Files.delete(originals.get(0)); // as the original's retention would
     assertDeliversAll();
     configure(Map.of("retention-age", "1ms"));
-    Await.until("only the originals remain", TIMEOUT, this::objects, originals::equals);
+    Await.until(
+        "only the originals remain", TIMEOUT, this::objects, originals.subList(1, SEALED)::equals);
   }
 }

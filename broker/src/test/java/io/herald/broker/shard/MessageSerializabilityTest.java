@@ -46,6 +46,7 @@ class MessageSerializabilityTest {
           "Channel$CloseIfUnused",
           "Channel$Drain",
           "Channel$Drop",
+          "Channel$Lost",
           "Channel$Move",
           "Channel$ReadableTo",
           "Channel$Subscribe",

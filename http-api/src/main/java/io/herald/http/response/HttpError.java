@@ -209,7 +209,8 @@ public final class HttpError extends RuntimeException {
       case INVALID -> invalid(refusal.getMessage());
       case FORBIDDEN -> new HttpError(403, reason, refusal.getMessage());
       case CHANNEL_EXISTS -> new HttpError(409, reason);
-      case CONFIRMATION_REQUIRED -> new HttpError(409, reason + " - " + refusal.getMessage());
+      case CONFIRMATION_REQUIRED, DIFFERENT_ARCHIVE ->
+          new HttpError(409, reason + " - " + refusal.getMessage());
       case PARTITION_NOT_FOUND, MESSAGE_NOT_FOUND, MESSAGE_NOT_DEFERRED, MESSAGE_NOT_BLOCKED ->
           new HttpError(404, reason, refusal.getMessage());
       case NOT_ORDERED -> new HttpError(409, "TOPIC_NOT_ORDERED");

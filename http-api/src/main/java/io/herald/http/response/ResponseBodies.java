@@ -16,6 +16,7 @@ import io.herald.broker.inspect.DescribePartition.TopicOrder;
 import io.herald.broker.inspect.ListKeys.BusyKey;
 import io.herald.broker.inspect.ListKeys.KeysListed;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
+import io.herald.broker.inspect.SkipLost.LostMessages;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.broker.request.SeekResult;
@@ -193,6 +194,32 @@ public final class ResponseBodies {
           skipped + other.skipped,
           dropped + other.dropped,
           join(partitions, other.partitions));
+    }
+  }
+
+  /** {@code POST /topic/skip-lost}: the totals and the result for each partition. */
+  public record LostSkipped(
+      TopicName topic,
+      boolean isDryRun,
+      long messages,
+      long discarded,
+      long remaining,
+      List<Row<LostMessages>> partitions) {
+    /** Adds up the results. */
+    public static LostSkipped of(TopicName topic, boolean isDryRun, List<Row<LostMessages>> rows) {
+      List<LostMessages> all = rows.stream().map(Row::answer).toList();
+      return new LostSkipped(
+          topic,
+          isDryRun,
+          all.stream().mapToLong(LostMessages::messages).sum(),
+          all.stream().mapToLong(LostMessages::discarded).sum(),
+          all.stream().mapToLong(LostMessages::remaining).sum(),
+          rows);
+    }
+
+    /** Adds the result of another node. */
+    public LostSkipped plus(LostSkipped other) {
+      return of(topic, isDryRun, join(partitions, other.partitions));
     }
   }
 

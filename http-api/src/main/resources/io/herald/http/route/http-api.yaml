@@ -325,6 +325,20 @@ nsqd:
     errors: *noTopic
   POST /topic/unpause: {<<: *onTopic, id: unpauseTopic, summary: Resume a paused topic}
   POST /topic/empty: {<<: *onTopic, id: emptyTopic, summary: Discard the messages that wait in a topic}
+  POST /topic/skip-lost:
+    id: skipLost
+    tag: Topics
+    role: admin
+    cluster: true
+    summary: Skip the messages that are lost in the archive
+    description: All channels skip the messages whose only copy is a missing or corrupt object. It fails with 503 while the archive is unavailable.
+    query:
+      <<: *topic
+      dry_run?: boolean=false Only report what would happen.
+      confirm?: boolean=false Proceed even if this discards unfinished messages.
+      archive_lost?: boolean=false Proceed even if the objects were uploaded to a different archive, because that one is lost for good.
+    returns: LostMessages
+    errors: {404: TOPIC_NOT_FOUND, 409: CONFIRMATION_REQUIRED DIFFERENT_ARCHIVE}
   POST /topic/delete:
     <<: *onTopic
     id: deleteTopic
@@ -1097,6 +1111,26 @@ schemas:
       offset: int64 The new offset.
       end: int64 The offset after the newest message.
       <<: *moved
+  LostMessages:
+    fields:
+      topic: TopicName
+      dry_run: boolean
+      <<: &lostMessages
+        messages: int64 Messages that cannot be read, finished or not.
+        discarded: int64 The unfinished ones, summed over the channels.
+        remaining: int64 Further objects that appear to be lost. Repeat the request until this is 0.
+      partitions: PartitionLostMessages[]
+  PartitionLostMessages:
+    extends: [OfPartition]
+    fields:
+      objects: integer Missing or corrupt objects.
+      <<: *lostMessages
+      offsets: string[] Ranges, as `FIRST..LAST`.
+      channels: ChannelLoss[]
+  ChannelLoss:
+    fields:
+      channel: ChannelName
+      discarded: int64 Lost messages that the channel had not finished.
   Cancellation:
     extends: [OfChannel]
     fields:
@@ -1292,6 +1326,14 @@ schemas:
       first_offset: int64
       end_offset: int64
       channels: ChannelCounts[]
+      archive: ArchiveCheck
+  ArchiveCheck:
+    description: The partition's objects in the archive. All are listed, and as many as time allows are read.
+    fields:
+      objects: integer The number of archived segments.
+      read: integer How many objects were downloaded and are intact. The next check continues from there.
+      differences: Discrepancy[] Missing or corrupt objects.
+      error: string Why the check is incomplete, such as an outage; normally empty.
   ChannelCounts:
     description: The messages since `from_offset`, by state.
     fields:

@@ -48,7 +48,7 @@ final class DirectoryStore implements ObjectStore {
   private static final long SYNC_BYTES = 8 << 20;
 
   private final Path root;
-  private final Path seen;
+  private final Path seen; // null without a data directory
   private final Object directories = new Object(); // held to create or remove one
   private String recorded; // the content of that file; null until it has been read
 
@@ -60,6 +60,13 @@ final class DirectoryStore implements ObjectStore {
   DirectoryStore(Path root, Path seen) {
     this.root = root;
     this.seen = seen;
+  }
+
+  /** A store for reading an archive that must have its marker already. */
+  static DirectoryStore existing(Path root) {
+    var store = new DirectoryStore(root, null);
+    store.recorded = root.toString();
+    return store;
   }
 
   @Override
@@ -249,8 +256,10 @@ final class DirectoryStore implements ObjectStore {
   }
 
   private synchronized void record(String current) throws IOException {
-    PrivateDirectory.replace(seen, current.getBytes(StandardCharsets.UTF_8));
-    PrivateDirectory.sync(seen.getParent());
+    if (seen != null) {
+      PrivateDirectory.replace(seen, current.getBytes(StandardCharsets.UTF_8));
+      PrivateDirectory.sync(seen.getParent());
+    }
     recorded = current;
   }
 

@@ -18,6 +18,7 @@ import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.LogBundle;
 import io.herald.persistence.journal.LogBundleReader;
+import io.herald.persistence.partition.ArchivedCopy.Loss;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
@@ -44,7 +45,7 @@ import java.util.stream.Stream;
  */
 public final class ObjectArchive implements SegmentArchive {
   /** How long an operation may make no progress. */
-  private static final String TIMEOUT = "herald.archive.timeout";
+  static final String TIMEOUT = "herald.archive.timeout";
 
   /** A request without progress for this long counts as hanging, well before it times out. */
   private static final Duration STALL = Duration.ofSeconds(5);
@@ -94,13 +95,7 @@ public final class ObjectArchive implements SegmentArchive {
     this.probe =
         new ArchiveProbe(
             store, requests, location, UUID.nameUUIDFromBytes(node.getBytes(UTF_8)).toString());
-    this.shared =
-        new RangeReader.Shared(
-            store,
-            new Workers("herald-archive-read-ahead", 8, timeout),
-            new IndexCache(HeapBudget.CACHE),
-            budget,
-            new HeapBudget("archive read-ahead", budget.bytesMax() / 4));
+    this.shared = RangeReader.Shared.of(store, timeout, budget);
     system.classicSystem().registerOnTermination(this::close);
   }
 
@@ -125,7 +120,7 @@ public final class ObjectArchive implements SegmentArchive {
         new ObjectArchive(system, settings.location(), store, timeout, HeapBudget.READS));
   }
 
-  private static ObjectStore s3(ArchiveSettings settings, Duration timeout) {
+  static ObjectStore s3(ArchiveSettings settings, Duration timeout) {
     try {
       return S3Store.of(settings.bucket().orElseThrow(), settings.archiveEndpoint(), timeout);
     } catch (NoClassDefFoundError e) {
@@ -254,16 +249,25 @@ public final class ObjectArchive implements SegmentArchive {
   }
 
   @Override
-  public CompletionStage<Done> verifySize(String key, long bytes) {
+  public CompletionStage<Damage> findDamage(String key, Segment segment, String persistenceId) {
     checkKey(key);
-    return run(
-        requests,
-        Operation.READ,
-        key,
-        () -> {
-          store.get(key, bytes, 0, 1);
-          return Done.getInstance();
-        });
+    return run(checks, Operation.READ, key, () -> salvage(key, segment, persistenceId));
+  }
+
+  private Damage salvage(String key, Segment segment, String persistenceId) throws IOException {
+    shared.indexes().forget(key);
+    try (var ranges = new RangeReader(shared, key, segment.archived().bytes())) {
+      var finder = new DamageFinder(segment);
+      new LogBundleReader(system, ranges, persistenceId, 1, Long.MAX_VALUE).salvage(finder);
+      return finder.result();
+    } catch (LogBundleReader.CorruptException e) {
+      return new Damage(Loss.of(segment), 0);
+    } catch (ArchiveException e) {
+      if (e.kind() == Kind.UNAVAILABLE) {
+        throw e;
+      }
+      return new Damage(Loss.of(segment), 0);
+    }
   }
 
   @Override
@@ -283,12 +287,13 @@ public final class ObjectArchive implements SegmentArchive {
 
   @Override
   public Source<EventEnvelope, NotUsed> read(
-      String key, long bytes, String persistenceId, long fromSequenceNr) {
+      String key, long bytes, String persistenceId, long fromSequenceNr, long toSequenceNr) {
     checkKey(key);
     return Source.<List<EventEnvelope>, Pair<RangeReader, LogBundleReader>>unfoldResourceAsync(
             () -> {
               var ranges = new RangeReader(shared, key, bytes);
-              var events = new LogBundleReader(system, ranges, persistenceId, fromSequenceNr);
+              var events =
+                  new LogBundleReader(system, ranges, persistenceId, fromSequenceNr, toSequenceNr);
               return CompletableFuture.completedFuture(Pair.create(ranges, events));
             },
             reader -> run(reads, Operation.READ, key, () -> nextChunk(reader, key)),

@@ -4,6 +4,7 @@ import io.herald.config.HeapBudget;
 import io.herald.persistence.journal.LogBundleReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
@@ -51,6 +52,15 @@ final class RangeReader implements LogBundleReader.Bytes, AutoCloseable {
       IndexCache indexes,
       HeapBudget budget,
       HeapBudget aheadBudget) {
+    static Shared of(ObjectStore store, Duration timeout, HeapBudget budget) {
+      return new Shared(
+          store,
+          new Workers("herald-archive-read-ahead", 8, timeout),
+          new IndexCache(HeapBudget.CACHE),
+          budget,
+          new HeapBudget("archive read-ahead", budget.bytesMax() / 4));
+    }
+
     private boolean tryTake(int bytes) {
       if (budget.hasWaiters() || !aheadBudget.tryTake(bytes)) {
         return false;

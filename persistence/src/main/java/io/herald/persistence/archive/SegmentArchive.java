@@ -4,6 +4,7 @@ import akka.Done;
 import akka.NotUsed;
 import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
+import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.Segment;
 import java.util.Optional;
 import java.util.Set;
@@ -23,6 +24,9 @@ public interface SegmentArchive {
    * @param bytes the size of the object, which {@link #read} needs
    */
   record Uploaded(long bytes) {}
+
+  /** What cannot be read from an object, and how many messages can. */
+  record Damage(ArchivedCopy.Loss loss, long intactMessages) {}
 
   /** An object in a listing. */
   record Listed(String key, long bytes) {}
@@ -81,8 +85,11 @@ public interface SegmentArchive {
   /** Downloads an object and verifies that all events of the log can be read from it. */
   CompletionStage<Done> verify(String key, long bytes, String persistenceId);
 
-  /** Verifies that an object exists and has this size, with one small request. */
-  CompletionStage<Done> verifySize(String key, long bytes);
+  /**
+   * Downloads the object of an archived segment, and finds out what cannot be read from it. Fails
+   * only if the archive is unavailable.
+   */
+  CompletionStage<Damage> findDamage(String key, Segment segment, String persistenceId);
 
   /** Verifies that the local replica of a segment could be uploaded; fails with {@code LOCAL}. */
   CompletionStage<Done> verifyLocal(String persistenceId, Segment segment);
@@ -102,12 +109,13 @@ public interface SegmentArchive {
   /**
    * Streams the events of an archived segment, like the read journal. The first request is small,
    * and read-ahead grows while the stream is consumed, so this also suits reading one event. The
-   * stream completes only at the end of the segment; it never skips an event.
+   * stream completes only at the end of the segment or the inclusive range; it never skips an
+   * event.
    *
    * @param bytes {@link Uploaded#bytes}
    */
   Source<EventEnvelope, NotUsed> read(
-      String key, long bytes, String persistenceId, long fromSequenceNr);
+      String key, long bytes, String persistenceId, long fromSequenceNr, long toSequenceNr);
 
   /** Deletes an object. Succeeds if there is none. */
   CompletionStage<Done> delete(String key);

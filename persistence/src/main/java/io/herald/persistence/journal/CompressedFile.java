@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.ToLongFunction;
 
 /**
@@ -100,6 +101,14 @@ final class CompressedFile implements Storage.File {
         ? new LogFile.SparseIndex.Entry(LogFile.HEADER_BYTES, summary.firstSequenceNr())
         : new LogFile.SparseIndex.Entry(
             frames.get(found).recordPosition(), frames.get(found).sequenceNr());
+  }
+
+  /** Where to continue after damage: the first indexed write that starts after a position. */
+  OptionalLong writeAfter(long position) throws IOException {
+    return frames().stream()
+        .mapToLong(Frame::recordPosition)
+        .filter(at -> at > position)
+        .findFirst();
   }
 
   /** The index of the last frame whose key is at most the value; −1 if there is none. */

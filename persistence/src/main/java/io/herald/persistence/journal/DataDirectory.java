@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  *   DIR/format                          the data format version, at most {@value #FORMAT}, as text
  *   DIR/restoring                       exists during a {@link Restore} and blocks startup
  *   DIR/restored                        its mtime is the time of the last restore; see {@link RestoreMark}
- *   DIR/archive-owner                   a random ID for an independent node's objects in the archive
+ *   DIR/archive-owner                   a random ID for this node's objects in the archive
  *   DIR/clean                           exists after a clean shutdown; see {@link CleanMark}
  *   DIR/journal/NAME/FIRST.log .idx     events, see {@link LogFile}; NAME: see {@link EscapedName}
  *   DIR/journal/NAME/FIRST.skip         marks FIRST.log as incompressible; see {@link LogCompression}

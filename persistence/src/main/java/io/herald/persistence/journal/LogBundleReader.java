@@ -12,10 +12,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 
 /**
- * Reads the events of a {@link LogBundle} in order, one chunk per call. It never skips damage.
- * Blocking; successive calls may come from different threads.
+ * Reads the events of a {@link LogBundle} in order, one chunk per call. Only {@link #salvage} skips
+ * damage. Blocking; successive calls may come from different threads.
  */
 public final class LogBundleReader {
   /** How far before its last read the reader may read again, in bytes: one frame. */
@@ -30,8 +31,11 @@ public final class LogBundleReader {
   private final Bytes source;
   private final String persistenceId;
   private final long fromSequenceNr;
+  private final long toSequenceNr;
   private ByteBuffer table; // the entries of the parts not opened yet; null at first
   private long nextPartAt;
+  private CompressedFile file; // the current part
+  private long salt;
   private StrictRecords records; // null between parts
 
   /** The bytes of a bundle. Reads fill their target completely. */
@@ -45,6 +49,15 @@ public final class LogBundleReader {
     void read(ByteBuffer target, long position) throws IOException;
   }
 
+  /** Receives what is left of a damaged bundle, in order. */
+  public interface Remains {
+    /** An intact record; {@code event} is null for a filler. */
+    void intact(long sequenceNr, Object event) throws IOException;
+
+    /** Records are missing before the next intact one. */
+    void damaged();
+  }
+
   /** Thrown if a bundle is damaged or belongs to another log. */
   public static final class CorruptException extends IOException {
     private static final long serialVersionUID = 1L;
@@ -54,22 +67,32 @@ public final class LogBundleReader {
     }
   }
 
-  /** Creates a reader without reading anything. */
+  /** Creates a reader for an inclusive range of events, without reading anything. */
   public LogBundleReader(
-      ClassicActorSystemProvider system, Bytes source, String persistenceId, long fromSequenceNr) {
+      ClassicActorSystemProvider system,
+      Bytes source,
+      String persistenceId,
+      long fromSequenceNr,
+      long toSequenceNr) {
     this(
         new LogRecord.Converter((ExtendedActorSystem) system.classicSystem()),
         source,
         persistenceId,
-        fromSequenceNr);
+        fromSequenceNr,
+        toSequenceNr);
   }
 
   private LogBundleReader(
-      LogRecord.Converter converter, Bytes source, String persistenceId, long fromSequenceNr) {
+      LogRecord.Converter converter,
+      Bytes source,
+      String persistenceId,
+      long fromSequenceNr,
+      long toSequenceNr) {
     this.converter = converter;
     this.source = source;
     this.persistenceId = persistenceId;
     this.fromSequenceNr = fromSequenceNr;
+    this.toSequenceNr = toSequenceNr;
   }
 
   /**
@@ -78,7 +101,8 @@ public final class LogBundleReader {
    * @throws CorruptException if an event cannot be read
    */
   public static void verify(Bytes source, String persistenceId) throws IOException {
-    var reader = new LogBundleReader((LogRecord.Converter) null, source, persistenceId, 1);
+    var reader =
+        new LogBundleReader((LogRecord.Converter) null, source, persistenceId, 1, Long.MAX_VALUE);
     reader.table = reader.readTable();
     try {
       while (reader.table.hasRemaining()) {
@@ -89,6 +113,45 @@ public final class LogBundleReader {
       }
     } catch (DamagedException e) {
       throw corruptRecord(e);
+    }
+  }
+
+  /**
+   * Reads the whole bundle, and continues after damage with the next intact frame. Another reader
+   * can read each run of intact records.
+   *
+   * @throws CorruptException if nothing can be read
+   */
+  public void salvage(Remains remains) throws IOException {
+    table = readTable();
+    while (table.hasRemaining()) {
+      try {
+        openNextPart();
+      } catch (CorruptException e) {
+        remains.damaged();
+      }
+      while (records != null) {
+        salvageRecord(remains);
+      }
+    }
+  }
+
+  private void salvageRecord(Remains remains) throws IOException {
+    long position = records.position();
+    try {
+      LogRecord.Header header = records.next();
+      if (header == null) {
+        records = null;
+      } else {
+        Object event =
+            header.isFiller() ? null : converter.decoder().payload(header, records.body());
+        remains.intact(header.sequenceNr(), event);
+      }
+    } catch (DamagedException e) {
+      remains.damaged();
+      OptionalLong next = file.writeAfter(position);
+      records =
+          next.isEmpty() ? null : new StrictRecords(file, salt, next.getAsLong(), file.bytes());
     }
   }
 
@@ -147,10 +210,10 @@ public final class LogBundleReader {
     long lastSequenceNr = table.getLong();
     nextPartAt += part.bytes();
     if (lastSequenceNr >= fromSequenceNr) {
-      CompressedFile file = CompressedFile.open(part).orElseThrow(LogBundleReader::corruptIndex);
+      file = CompressedFile.open(part).orElseThrow(LogBundleReader::corruptIndex);
       long start = file.floor(fromSequenceNr).position();
       part.isIndexLoaded = true;
-      long salt = LogFile.salt(persistenceId, file.summary().firstSequenceNr());
+      salt = LogFile.salt(persistenceId, file.summary().firstSequenceNr());
       records = new StrictRecords(file, salt, start, file.bytes());
     }
   }
@@ -174,6 +237,11 @@ public final class LogBundleReader {
                   decoder.payload(header, records.body()),
                   header.timestamp(),
                   decoder.metadata()));
+        }
+        if (header.sequenceNr() >= toSequenceNr) { // the next record may be damaged
+          records = null;
+          table.position(table.limit());
+          return;
         }
       }
     } catch (DamagedException e) {

@@ -84,20 +84,29 @@ public final class StoreCheck {
   public static Summary run(Path directory, Consumer<RepairReport> damaged, Contents contents)
       throws IOException {
     try (DataDirectory data = DataDirectory.openToRead(directory)) {
-      return new StoreCheck(data, damaged, contents).check();
+      return new StoreCheck(data, damaged, contents).check(any -> true);
     }
   }
 
-  private Summary check() throws IOException {
+  /**
+   * Reads only the logs that {@code contents} wants, and ignores damage. Throws like {@link #run}.
+   */
+  public static void read(Path directory, Contents contents) throws IOException {
+    try (DataDirectory data = DataDirectory.openToRead(directory)) {
+      var unused = new StoreCheck(data, damage -> {}, contents).check(contents::wants);
+    }
+  }
+
+  private Summary check(Predicate<String> isChecked) throws IOException {
     for (Path directory : directories(data.snapshots())) {
-      Optional<String> persistenceId = EscapedName.persistenceIdOf(directory);
+      Optional<String> persistenceId = EscapedName.persistenceIdOf(directory).filter(isChecked);
       if (persistenceId.isPresent()) {
         checkSnapshots(persistenceId.get(), directory);
       }
     }
     CleanMark before = CleanMark.read(data.cleanMark());
     for (Path directory : directories(data.journal())) {
-      Optional<String> persistenceId = EscapedName.persistenceIdOf(directory);
+      Optional<String> persistenceId = EscapedName.persistenceIdOf(directory).filter(isChecked);
       if (persistenceId.isPresent()) {
         logs++;
         long expected = before.take(persistenceId.get());

@@ -26,6 +26,11 @@ final class StrictRecords {
     this.limit = limit;
   }
 
+  /** Where the next record starts. */
+  long position() {
+    return position;
+  }
+
   /** Moves to the next record and returns its header, or null at the limit. */
   LogRecord.Header next() throws IOException {
     if (position == limit) {

@@ -1,5 +1,7 @@
 package io.herald.persistence.partition;
 
+import io.herald.persistence.cursor.OffsetRanges;
+
 /**
  * The object in the archive that contains a sealed segment. Its key is derived from these numbers,
  * because tens of thousands of keys would not fit in a manifest's snapshot.
@@ -10,14 +12,64 @@ package io.herald.persistence.partition;
  * @param isEvicted whether the local copy has been deleted. It is recorded afterwards, so the local
  *     copy of any archived segment may be missing
  * @param archiveId the ID of the archive that the object was uploaded to; 0 in older data
+ * @param loss the part of the object that an operator has declared lost
  */
-public record ArchivedCopy(long owner, long attempt, long bytes, boolean isEvicted, int archiveId) {
+public record ArchivedCopy(
+    long owner, long attempt, long bytes, boolean isEvicted, int archiveId, Loss loss) {
   /** An ID takes three bytes for each segment in a snapshot, which must fit in a Raft entry. */
   public static final int ARCHIVE_ID_MAX = (1 << 20) - 1;
 
   public static final ArchivedCopy NONE = new ArchivedCopy(0, 0, 0, false, 0);
 
+  /**
+   * What cannot be read from an object.
+   *
+   * @param events sequence numbers; the last range is open-ended if the end of the object is lost
+   * @param offsets the offsets of the messages in these events
+   */
+  public record Loss(OffsetRanges events, OffsetRanges offsets) {
+    public static final Loss NONE = new Loss(OffsetRanges.EMPTY, OffsetRanges.EMPTY);
+
+    /** The end of an open-ended range of sequence numbers. */
+    public static final long END = 1L << 62;
+
+    private static final OffsetRanges ALL_EVENTS = OffsetRanges.of(1, END);
+
+    /** The loss of a whole sealed segment. */
+    public static Loss of(Segment segment) {
+      return new Loss(ALL_EVENTS, OffsetRanges.of(segment.baseOffset(), segment.endOffset()));
+    }
+
+    public boolean isTotal() {
+      return !events.isEmpty() && events.equals(ALL_EVENTS);
+    }
+
+    /** The events that can still be read, starting at a sequence number. */
+    public OffsetRanges intactEvents(long from) {
+      return events.gapsWithin(Math.max(1, from), END);
+    }
+
+    public Loss plus(Loss more) {
+      return new Loss(events.union(more.events), offsets.union(more.offsets));
+    }
+  }
+
+  /** An intact object. */
+  public ArchivedCopy(long owner, long attempt, long bytes, boolean isEvicted, int archiveId) {
+    this(owner, attempt, bytes, isEvicted, archiveId, Loss.NONE);
+  }
+
   public ArchivedCopy evicted() {
-    return new ArchivedCopy(owner, attempt, bytes, true, archiveId);
+    return new ArchivedCopy(owner, attempt, bytes, true, archiveId, loss);
+  }
+
+  ArchivedCopy withLoss(Loss more) {
+    return new ArchivedCopy(owner, attempt, bytes, isEvicted, archiveId, loss.plus(more));
+  }
+
+  /** The same segment in another object. */
+  public ArchivedCopy movedTo(ArchivedCopy object) {
+    return new ArchivedCopy(
+        object.owner, object.attempt, object.bytes, isEvicted, object.archiveId, loss);
   }
 }

@@ -74,6 +74,13 @@ public sealed interface ManifestEvent {
    */
   record SegmentUnarchived(long segment, long baseOffset, long attempt) implements ManifestEvent {}
 
+  /**
+   * An operator has declared a part or all of a segment's object lost, so readers and channels skip
+   * it. Has no effect if the segment has another object by now.
+   */
+  record MessagesLost(long segment, long baseOffset, long attempt, ArchivedCopy.Loss loss)
+      implements ManifestEvent {}
+
   /** The data of a segment was deleted. */
   record SegmentDeleted(long segment) implements ManifestEvent {}
 

@@ -1,5 +1,6 @@
 package io.herald.persistence.partition;
 
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
 import io.herald.persistence.partition.ManifestEvent.ChannelClosed;
 import io.herald.persistence.partition.ManifestEvent.ChannelOpened;
@@ -86,6 +87,16 @@ public record ManifestState(
   /** The total size of the frames in sealed segments. */
   public long sealedBytes() {
     return segments.stream().mapToLong(Segment::bytes).sum();
+  }
+
+  /** The offsets in these segments that an operator has declared lost. */
+  public OffsetRanges lostOffsets() {
+    OffsetRanges lost = OffsetRanges.EMPTY;
+    for (Segment each : segments) {
+      OffsetRanges more = each.archived().loss().offsets();
+      lost = more.isEmpty() ? lost : lost.union(more);
+    }
+    return lost;
   }
 
   /** The first segment that contains {@code offset} or a later offset, or null. */
@@ -192,6 +203,12 @@ public record ManifestState(
           lost.segment(),
           lost.baseOffset(),
           old -> old.isEvicted() || old.attempt() != lost.attempt() ? old : ArchivedCopy.NONE);
+    }
+    if (event instanceof ManifestEvent.MessagesLost lost) {
+      return withCopy(
+          lost.segment(),
+          lost.baseOffset(),
+          old -> old.attempt() == lost.attempt() ? old.withLoss(lost.loss()) : old);
     }
     if (event instanceof CarryOverStarted started) {
       return carryOverStarted(started.segment());

@@ -81,7 +81,13 @@ public record Segment(
     return archived.isEvicted();
   }
 
-  Segment with(ArchivedCopy copy) {
+  /** Whether the archive should have an object, of which at least a part can be read. */
+  public boolean hasObject() {
+    return isArchived() && !archived.loss().isTotal();
+  }
+
+  /** This segment with another copy in the archive. */
+  public Segment with(ArchivedCopy copy) {
     return new Segment(
         number, baseOffset, endOffset, bytes, sealedAtMillis, index, carriedCount, copy);
   }

@@ -16,9 +16,13 @@ import io.herald.config.HeapBudget;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ObjectStore.Content;
 import io.herald.persistence.archive.ObjectStore.Digest;
+import io.herald.persistence.archive.SegmentArchive.Access;
+import io.herald.persistence.archive.SegmentArchive.Damage;
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import io.herald.persistence.archive.SegmentArchive.Uploaded;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.journal.EventWriter;
+import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -54,6 +58,7 @@ import scala.concurrent.duration.FiniteDuration;
 abstract class ArchiveContract {
   static final String ID = "segment|contract";
   static final int EVENTS = 300;
+  static final long ALL = Long.MAX_VALUE;
   static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   final HeapBudget budget = new HeapBudget("test", 64 << 20);
@@ -159,7 +164,7 @@ abstract class ArchiveContract {
 
     assertThat(uploaded.bytes()).isLessThan(EVENTS * 20_000L);
     for (int from : new int[] {1, 131, 251, 252, EVENTS, EVENTS + 1}) {
-      var events = await(all(archive.read("whole/topic=a.b/1", uploaded.bytes(), ID, from)));
+      var events = await(all(archive.read("whole/topic=a.b/1", uploaded.bytes(), ID, from, ALL)));
       assertEvents(events, from, EVENTS - from + 1);
     }
     Await.until("the read-ahead is released", () -> budget.bytes() == 0);
@@ -170,17 +175,17 @@ abstract class ArchiveContract {
     long bytes = upload("one");
     downloaded.set(0);
 
-    assertEvents(await(all(archive.read("one", bytes, ID, 20).take(1))), 20, 1);
+    assertEvents(await(all(archive.read("one", bytes, ID, 20, ALL).take(1))), 20, 1);
 
     assertThat(downloaded.get()).isLessThan(1 << 20);
     long requestsBefore = tailRequests.get();
-    assertEvents(await(all(archive.read("one", bytes, ID, EVENTS + 1))), 0, 0);
+    assertEvents(await(all(archive.read("one", bytes, ID, EVENTS + 1, ALL))), 0, 0);
     assertThat(tailRequests.get() - requestsBefore).as("requests for a cached index").isZero();
   }
 
   @Test
   void readAheadIsChargedUntilTheStreamIsCanceled() throws Exception {
-    var queue = archive.read("ahead", upload("ahead"), ID, 1).runWith(Sink.queue(), system);
+    var queue = archive.read("ahead", upload("ahead"), ID, 1, ALL).runWith(Sink.queue(), system);
     for (int n = 0; n < 60; n++) {
       await(queue.pull());
     }
@@ -195,7 +200,7 @@ abstract class ArchiveContract {
   void aFullBudgetOnlyStopsTheReadAhead() throws Exception {
     var full = new ObjectArchive(system, "archive", store, TIMEOUT, new HeapBudget("full", 1));
 
-    assertEvents(await(all(full.read("full", upload("full"), ID, 1))), 1, EVENTS);
+    assertEvents(await(all(full.read("full", upload("full"), ID, 1, ALL))), 1, EVENTS);
   }
 
   @Test
@@ -215,7 +220,7 @@ abstract class ArchiveContract {
     await(archive.delete("deleted/1"));
     await(archive.delete("deleted/1"));
 
-    assertThat(failure(all(archive.read("deleted/1", bytes, ID, 1)), Kind.MISSING))
+    assertThat(failure(all(archive.read("deleted/1", bytes, ID, 1, ALL)), Kind.MISSING))
         .hasMessage("cannot read archive/deleted/1: the object does not exist");
     assertThat(await(all(archive.list("deleted/")))).isEmpty();
   }
@@ -230,19 +235,67 @@ abstract class ArchiveContract {
     put("foreign", new byte[10]);
 
     List<EventEnvelope> before = new ArrayList<>();
-    var flipped = archive.read("flipped", bytes, ID, 1).runForeach(before::add, system);
+    var flipped = archive.read("flipped", bytes, ID, 1, ALL).runForeach(before::add, system);
     assertThat(failure(flipped, Kind.CORRUPT)).hasMessageContaining("damaged");
     assertEvents(before, 1, before.size());
-    assertThat(failure(all(archive.read("truncated", bytes, ID, 1)), Kind.CORRUPT))
+    assertThat(failure(all(archive.read("truncated", bytes, ID, 1, ALL)), Kind.CORRUPT))
         .hasMessageContaining("archive/truncated");
-    assertThat(failure(all(archive.read("foreign", 10, ID, 1)), Kind.CORRUPT))
+    assertThat(failure(all(archive.read("foreign", 10, ID, 1, ALL)), Kind.CORRUPT))
         .hasMessageContaining("index");
-    assertThat(failure(all(archive.read("intact", bytes, "segment|other", 1)), Kind.CORRUPT))
+    assertThat(failure(all(archive.read("intact", bytes, "segment|other", 1, ALL)), Kind.CORRUPT))
         .hasMessageContaining("another segment");
 
     content[bytes / 2] ^= 1;
     put("flipped", content);
-    assertEvents(await(all(archive.read("flipped", bytes, ID, 1))), 1, EVENTS);
+    assertEvents(await(all(archive.read("flipped", bytes, ID, 1, ALL))), 1, EVENTS);
+  }
+
+  @Test
+  void verifyingFindsWhatAReaderWouldAndTheRestCanStillBeRead() throws Exception {
+    int bytes = (int) upload("salvage");
+    await(archive.verify("salvage", bytes, ID));
+    byte[] content = store.get("salvage", bytes, 0, bytes);
+    content[bytes / 3] ^= 1;
+    content[bytes - 20_000] ^= 1;
+    put("salvage", content);
+    failure(archive.verify("salvage", bytes, ID), Kind.CORRUPT);
+    failure(archive.verify("absent", bytes, ID), Kind.MISSING);
+
+    Segment segment = segment(EVENTS).with(new ArchivedCopy(1, 1, bytes, true, 1));
+    Damage damage = await(archive.findDamage("salvage", segment, ID));
+
+    assertThat(damage.loss().offsets().rangeCount()).isEqualTo(2);
+    assertThat(damage.loss().offsets().offsetCount())
+        .isLessThan(EVENTS / 5)
+        .isEqualTo(EVENTS - damage.intactMessages());
+    OffsetRanges kept = damage.loss().offsets().gapsWithin(0, EVENTS);
+    OffsetRanges runs = damage.loss().intactEvents(1);
+    for (int n = 0; n < kept.rangeCount(); n++) {
+      var events = await(all(archive.read("salvage", bytes, ID, runs.start(n), runs.end(n) - 1)));
+      assertEvents(events, (int) kept.start(n) + 1, (int) (kept.end(n) - kept.start(n)));
+    }
+    assertThat(await(archive.findDamage("absent", segment, ID)).loss().isTotal()).isTrue();
+  }
+
+  @Test
+  void aCopyCanBeRead() throws Exception {
+    long bytes = upload("copy/1");
+
+    await(archive.copy("copy/1", bytes, "copy/2"));
+
+    await(archive.verify("copy/2", bytes, ID));
+    failure(archive.copy("copy/3", bytes, "copy/4"), Kind.MISSING);
+  }
+
+  @Test
+  void aProbeFindsTheSameIdAgainAndProvesAccess() throws Exception {
+    Access access = await(archive.probe());
+
+    assertThat(access.problem()).isEmpty();
+    assertThat(access.canUpload()).isTrue();
+    assertThat(await(archive.probe())).isEqualTo(access);
+    await(archive.verifyProof(access.proof()));
+    failure(archive.verifyProof("probes/elsewhere 1"), Kind.MISSING);
   }
 
   @Test
@@ -278,7 +331,7 @@ abstract class ArchiveContract {
     try {
       for (CompletionStage<?> operation :
           List.of(
-              all(archive.read("outage/1", bytes, ID, 1)),
+              all(archive.read("outage/1", bytes, ID, 1, ALL)),
               all(archive.list("outage/")),
               archive.delete("outage/1"),
               archive.upload(ID, segment(EVENTS), "outage/2"))) {
@@ -288,7 +341,7 @@ abstract class ArchiveContract {
       endOutage();
     }
 
-    assertEvents(await(all(archive.read("outage/1", bytes, ID, 1))), 1, EVENTS);
+    assertEvents(await(all(archive.read("outage/1", bytes, ID, 1, ALL))), 1, EVENTS);
     assertThat(upload("outage/2")).isEqualTo(bytes);
   }
 

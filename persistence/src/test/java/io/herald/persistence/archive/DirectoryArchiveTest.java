@@ -58,6 +58,20 @@ class DirectoryArchiveTest extends ArchiveContract {
   }
 
   @Test
+  void aDirectoryThatWasEmptiedInPlaceIsStillMounted() throws Exception {
+    Path own = Files.createDirectory(directory.resolve("emptied"));
+    Content content = () -> new ByteArrayInputStream(new byte[1]);
+    new DirectoryStore(own, directory.resolve("emptied-seen"))
+        .put("a", content, Digest.of(content));
+    Files.delete(own.resolve(DirectoryStore.MARKER));
+
+    new DirectoryStore(own, directory.resolve("emptied-seen"))
+        .put("b", content, Digest.of(content));
+
+    assertThat(own.resolve(DirectoryStore.MARKER)).exists();
+  }
+
+  @Test
   void theRootIsNeverCreated() {
     var absent = new DirectoryStore(directory.resolve("absent"), directory.resolve("never"));
     Content content = () -> new ByteArrayInputStream(new byte[1]);
@@ -108,7 +122,8 @@ class DirectoryArchiveTest extends ArchiveContract {
     var after = await(archive.upload("compressed", segment(20), "compressed/2"));
 
     assertThat(after).isEqualTo(before);
-    assertEvents(await(all(archive.read("compressed/2", after.bytes(), "compressed", 1))), 1, 20);
+    assertEvents(
+        await(all(archive.read("compressed/2", after.bytes(), "compressed", 1, ALL))), 1, 20);
   }
 
   @Test

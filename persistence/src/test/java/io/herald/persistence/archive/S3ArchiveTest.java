@@ -45,7 +45,7 @@ class S3ArchiveTest extends ArchiveContract {
     ObjectStore absent = S3Store.of(new Bucket("absent", ""), server.endpoint(), TIMEOUT);
     var wrong = new ObjectArchive(system, "s3://absent", absent, TIMEOUT, budget);
 
-    assertThat(failure(all(wrong.read("1", 100, ID, 1)), Kind.UNAVAILABLE))
+    assertThat(failure(all(wrong.read("1", 100, ID, 1, ALL)), Kind.UNAVAILABLE))
         .hasMessageContaining("NoSuchBucket");
     assertThat(failure(wrong.delete("1"), Kind.UNAVAILABLE)).hasMessageContaining("NoSuchBucket");
     assertThat(failure(wrong.upload(ID, segment(EVENTS), "1"), Kind.UNAVAILABLE))

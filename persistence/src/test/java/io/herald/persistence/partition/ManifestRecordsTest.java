@@ -2,6 +2,7 @@ package io.herald.persistence.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ManifestEvent.ChannelClosed;
 import io.herald.persistence.partition.ManifestEvent.ChannelOpened;
 import io.herald.persistence.partition.ManifestEvent.MessagesDropped;
@@ -47,6 +48,15 @@ class ManifestRecordsTest extends GoldenFilesTest {
             new ManifestEvent.SegmentArchived(3, BASE, new ArchivedCopy(5, 9, 40_000, false, 0))),
         Map.entry("SegmentEvicted", new ManifestEvent.SegmentEvicted(3, BASE)),
         Map.entry("SegmentUnarchived", new ManifestEvent.SegmentUnarchived(3, BASE, 9)),
+        Map.entry(
+            "MessagesLost",
+            new ManifestEvent.MessagesLost(
+                3,
+                BASE,
+                9,
+                new ArchivedCopy.Loss(
+                    OffsetRanges.of(10, ArchivedCopy.Loss.END),
+                    OffsetRanges.of(BASE + 900, BASE + 2500)))),
         Map.entry("SegmentDeleted", new SegmentDeleted(3)),
         Map.entry(
             "SegmentsCarriedOver",

@@ -1,0 +1,91 @@
+package io.herald.apps.admin;
+
+import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.archive.ObjectKeys;
+import io.herald.config.ArchiveSettings;
+import io.herald.persistence.MissingSegments;
+import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.OfflineArchive;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.Segment;
+import java.io.PrintStream;
+import java.util.List;
+import picocli.CommandLine.Option;
+
+/** The options with which a command checks the archived segments of a data directory. */
+final class ArchiveOptions {
+  @Option(
+      names = "--archive",
+      paramLabel = "LOCATION",
+      description =
+          "The archive that the data directory uses. Its evicted segments are downloaded and checked.")
+  private String archive = "";
+
+  @Option(
+      names = "--archive-endpoint",
+      paramLabel = "URL",
+      description = "URL of an S3-compatible server.")
+  private String endpoint = "";
+
+  private record Evicted(PartitionId partition, Segment segment) {}
+
+  /**
+   * Reads the object of each segment that is only in the archive, and prints the findings.
+   *
+   * @return false if any are missing or corrupt
+   * @throws NodeException if the archive is unavailable
+   */
+  boolean check(MissingSegments store, PrintStream out) throws NodeException {
+    List<Evicted> all =
+        store.manifests().entrySet().stream()
+            .flatMap(
+                manifest ->
+                    manifest.getValue().segments().stream()
+                        .filter(
+                            each -> each.isEvicted() && each.archived().loss().events().isEmpty())
+                        .map(each -> new Evicted(manifest.getKey(), each)))
+            .toList();
+    String segments = TextTable.count(all.size(), "evicted segment");
+    if (all.isEmpty()) {
+      return true;
+    } else if (archive.isEmpty()) {
+      out.println(
+          "not checked: "
+              + segments
+              + ", which only the archive has. To check the archive, run herald verify with --data-path and --archive");
+      return true;
+    }
+    int bad = 0;
+    try (var objects = new OfflineArchive(new ArchiveSettings(archive, endpoint))) {
+      for (Evicted each : all) {
+        bad += isIntact(objects, each.partition(), each.segment(), out) ? 0 : 1;
+      }
+    }
+    out.println(
+        bad == 0
+            ? "the archive has intact objects for " + segments
+            : "%d of %s cannot be read from the archive. Put the objects back, or start the node and run herald topic skip-lost"
+                .formatted(bad, segments));
+    return bad == 0;
+  }
+
+  private static boolean isIntact(
+      OfflineArchive objects, PartitionId id, Segment segment, PrintStream out)
+      throws NodeException {
+    try {
+      objects.verify(
+          ObjectKeys.of(id, segment),
+          segment.archived().bytes(),
+          id.segmentPersistenceId(segment.number()));
+      return true;
+    } catch (ArchiveException failure) {
+      if (!NodeArchive.isLost(failure)) {
+        throw new NodeException("the archive was not checked: " + failure.getMessage(), failure);
+      }
+      out.println(
+          "damage in %s, offsets %d..%d: %s"
+              .formatted(id, segment.baseOffset(), segment.endOffset() - 1, failure.getMessage()));
+      return false;
+    }
+  }
+}

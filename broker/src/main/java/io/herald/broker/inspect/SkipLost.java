@@ -1,0 +1,258 @@
+package io.herald.broker.inspect;
+
+import akka.Done;
+import akka.pattern.StatusReply;
+import io.herald.broker.Broker;
+import io.herald.broker.archive.ArchiveAudit;
+import io.herald.broker.archive.ArchiveAudit.BadObject;
+import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.inspect.CheckConsistency.Discrepancy;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.ChannelAccess;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.PartitionAccess;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.persistence.archive.SegmentArchive.Damage;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.ArchivedCopy.Loss;
+import io.herald.persistence.partition.ManifestEvent.MessagesLost;
+import io.herald.persistence.partition.Segment;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Gives up on the messages whose only copy is a missing or corrupt object in the archive; returns
+ * {@link LostMessages}. The intact parts of a corrupt object are kept. One write to the manifest
+ * decides, and each channel applies it now or when it starts, so a crash leaves nothing half done.
+ *
+ * @param isArchiveLost whether objects count as lost although they were uploaded to another archive
+ */
+public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements PartitionRequest {
+  private static final Logger LOG = LoggerFactory.getLogger(SkipLost.class);
+  private static final Duration AUDIT_LIMIT = Duration.ofSeconds(7);
+
+  /** Limits the size of the write to the manifest. */
+  private static final int OBJECTS_MAX = 1000;
+
+  /** Each corrupt object is downloaded again, within the timeout of the request. */
+  private static final int CORRUPT_OBJECTS_MAX = 8;
+
+  /**
+   * The lost messages of one partition.
+   *
+   * @param objects the number of missing or corrupt objects that are handled
+   * @param messages the number of messages that cannot be read from them, finished or not
+   * @param discarded the unfinished ones, summed over the channels, or those that are held if there
+   *     is no channel
+   * @param offsets as {@code FIRST..LAST}; a compacted segment has gaps in its range
+   * @param remaining the number of further objects that appear to be lost, and need another request
+   */
+  public record LostMessages(
+      int objects,
+      long messages,
+      long discarded,
+      List<String> offsets,
+      List<ChannelLoss> channels,
+      int remaining)
+      implements PartitionResult {}
+
+  /** The lost messages that a channel has not finished. */
+  public record ChannelLoss(ChannelName channel, long discarded) {}
+
+  /** Skips the lost messages of all partitions, unless one of them rejects a dry run. */
+  public static CompletionStage<PartitionResults> run(
+      Broker broker, TopicName topic, DiscardPolicy policy, boolean isArchiveLost) {
+    return broker
+        .ask(topic, new SkipLost(DiscardPolicy.DRY_RUN, isArchiveLost))
+        .thenCompose(
+            preview -> {
+              Collection<LostMessages> found = preview.as(LostMessages.class).values();
+              policy.check(found.stream().mapToLong(LostMessages::discarded).sum());
+              return policy == DiscardPolicy.DRY_RUN
+                      || found.stream().allMatch(each -> each.objects() == 0)
+                  ? CompletableFuture.completedStage(preview)
+                  : broker.ask(topic, new SkipLost(policy, isArchiveLost));
+            });
+  }
+
+  @Override
+  public boolean isChange() {
+    return policy != DiscardPolicy.DRY_RUN;
+  }
+
+  /**
+   * Only a dry run searches the listed objects; the request that follows it reads its findings
+   * again.
+   */
+  @Override
+  public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+    partition.when(
+        partition.auditArchive(AUDIT_LIMIT, !isChange()),
+        replyTo,
+        audit -> {
+          List<BadObject> lost = audit.bad().stream().filter(each -> !each.isLocal()).toList();
+          if (!audit.error().isEmpty()) {
+            replyTo.refuse(
+                Reason.NOT_AVAILABLE,
+                "nothing counts as lost while the archive is failing: " + audit.error());
+          } else if (lost.isEmpty()) {
+            replyTo.answer(new LostMessages(0, 0, 0, List.of(), List.of(), audit.unchecked()));
+          } else {
+            NodeArchive archive = partition.archive();
+            partition.when(
+                archive.unlessHanging(archive.currentId()),
+                replyTo,
+                id -> identified(partition, replyTo, audit, lost, id));
+          }
+        });
+  }
+
+  private void identified(
+      PartitionAccess partition,
+      ReplyTarget replyTo,
+      ArchiveAudit audit,
+      List<BadObject> lost,
+      int archiveId) {
+    NodeArchive archive = partition.archive();
+    if (!isArchiveLost
+        && lost.stream().anyMatch(each -> !audit.isFrom(archiveId, each.segment()))) {
+      replyTo.refuse(
+          Reason.DIFFERENT_ARCHIVE,
+          ("%s is not the archive that partition %d uploaded its missing segments to. Set --archive"
+                  + " back, or copy the objects. If that archive is lost for good, add archive_lost=true (--archive-lost)")
+              .formatted(archive.location(), partition.id().index()));
+      return;
+    } else if (!archive.isSharedByReplicas(partition.id())) {
+      replyTo.refuse(
+          Reason.NOT_AVAILABLE,
+          "another replica may have the objects, because not all have proved that they use this archive; see herald status");
+      return;
+    }
+    List<CompletableFuture<Lost>> damage = new ArrayList<>();
+    int corrupt = 0;
+    for (BadObject each : lost.subList(0, Math.min(lost.size(), OBJECTS_MAX))) {
+      Segment segment = each.segment();
+      if (each.isMissing()) {
+        damage.add(
+            CompletableFuture.completedFuture(new Lost(segment, new Damage(Loss.of(segment), 0))));
+      } else if (corrupt++ < CORRUPT_OBJECTS_MAX) {
+        damage.add(
+            archive
+                .findDamage(partition.id(), segment)
+                .thenApply(found -> new Lost(segment, found))
+                .toCompletableFuture());
+      }
+    }
+    int remaining = audit.unchecked() + lost.size() - damage.size();
+    partition.when(
+        archive.unlessHanging(CompletableFuture.allOf(damage.toArray(CompletableFuture[]::new))),
+        replyTo,
+        all ->
+            count(
+                partition,
+                replyTo,
+                damage.stream().map(CompletableFuture::join).filter(Lost::isNew).toList(),
+                remaining));
+  }
+
+  private record Lost(Segment segment, Damage damage) {
+    Loss before() {
+      return segment.archived().loss();
+    }
+
+    boolean isNew() {
+      return !damage.loss().events().without(before().events()).isEmpty();
+    }
+
+    OffsetRanges offsets() {
+      return damage.loss().offsets().without(before().offsets());
+    }
+
+    long messages() {
+      return Math.min(offsets().offsetCount(), segment.messageCount() - damage.intactMessages());
+    }
+
+    MessagesLost event() {
+      return new MessagesLost(
+          segment.number(), segment.baseOffset(), segment.archived().attempt(), damage.loss());
+    }
+  }
+
+  private void count(
+      PartitionAccess partition, ReplyTarget replyTo, List<Lost> lost, int remaining) {
+    OffsetRanges offsets =
+        lost.stream().map(Lost::offsets).reduce(OffsetRanges.EMPTY, OffsetRanges::union);
+    partition.<ChannelLoss>visitAll(
+        replyTo,
+        (name, channel, seen) -> seen.complete(new ChannelLoss(name, unfinished(channel, offsets))),
+        channels -> {
+          long discarded =
+              channels.isEmpty()
+                  ? offsets.within(partition.releasedTo(), partition.tail()).offsetCount()
+                  : channels.stream().mapToLong(ChannelLoss::discarded).sum();
+          List<String> ranges =
+              IntStream.range(0, offsets.rangeCount())
+                  .mapToObj(n -> Discrepancy.range(offsets.start(n), offsets.end(n)))
+                  .toList();
+          long messages = lost.stream().mapToLong(Lost::messages).sum();
+          apply(
+              partition,
+              replyTo,
+              lost,
+              new LostMessages(lost.size(), messages, discarded, ranges, channels, remaining));
+        });
+  }
+
+  private static long unfinished(ChannelAccess channel, OffsetRanges offsets) {
+    ChannelLedger ledger = channel.ledger();
+    OffsetRanges unread =
+        ledger.unreadWithin(offsets, Long.MAX_VALUE).without(channel.unreadForeign());
+    return ledger.unfinishedWithin(offsets) + unread.offsetCount();
+  }
+
+  private void apply(
+      PartitionAccess partition, ReplyTarget replyTo, List<Lost> lost, LostMessages result) {
+    if (!isChange() || lost.isEmpty()) {
+      replyTo.answer(result);
+    } else if (policy == DiscardPolicy.REFUSE && result.discarded() > 0) {
+      // The caller has just counted none.
+      replyTo.refuse(Reason.NOT_AVAILABLE, "more messages were lost in the meantime; try again");
+    } else {
+      partition.declareLost(
+          lost.stream().map(Lost::event).toList(),
+          stored -> declared(partition, replyTo, stored, result));
+    }
+  }
+
+  private static void declared(
+      PartitionAccess partition,
+      ReplyTarget replyTo,
+      StatusReply<Done> stored,
+      LostMessages result) {
+    if (stored.isError()) {
+      replyTo.settle(stored);
+      return;
+    }
+    LOG.warn(
+        "partition {}: skipped {} messages that are lost in the archive, as an operator has requested; channels had not finished {}",
+        partition.id(),
+        result.messages(),
+        result.discarded());
+    // Visits wait until the channels have updated their statistics.
+    partition.<Boolean>visitAll(
+        replyTo, (name, channel, seen) -> seen.complete(true), all -> replyTo.answer(result));
+  }
+}

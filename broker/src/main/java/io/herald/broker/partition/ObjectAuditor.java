@@ -1,0 +1,205 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.archive.ArchiveAudit;
+import io.herald.broker.archive.ArchiveAudit.BadObject;
+import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.archive.ObjectKeys;
+import io.herald.config.NodeClock;
+import io.herald.persistence.partition.Segment;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Compares a partition's manifest with the archive, for sweeps, {@code herald verify} and {@code
+ * herald topic skip-lost}. Part of the actor {@link TopicPartition}.
+ *
+ * <p>An audit lists the objects, and then reads the suspects: those that are not listed, or that
+ * have failed a read. Only a read decides that an object is bad. An archive may hold terabytes, so
+ * the other objects are read only for as long as a caller waits, and the next audit continues from
+ * there. Concurrent callers share one audit.
+ */
+final class ObjectAuditor {
+  private static final int SUSPECT_READS_MAX = 4;
+
+  /** Fewer than there are threads for checks, so that evictions continue. */
+  private static final int OTHER_READS_MAX = 2;
+
+  private final PartitionLog log;
+  private final NodeArchive archive;
+  private final ObjectChecker checker;
+  private Run run; // null while idle
+  private long readTo; // the offset up to which earlier audits have read the other objects
+
+  ObjectAuditor(PartitionLog log, ObjectChecker checker) {
+    this.log = log;
+    this.archive = log.shared.archive();
+    this.checker = checker;
+  }
+
+  /** Lists the objects and reads all suspects, however long that takes. */
+  CompletionStage<ArchiveAudit> audit() {
+    if (run == null) {
+      run = new Run();
+      run.start();
+    }
+    return run.result;
+  }
+
+  /**
+   * Completes with the findings so far when the time is up.
+   *
+   * @param readsAll whether to read other objects than the suspects
+   */
+  CompletionStage<ArchiveAudit> audit(Duration limit, boolean readsAll) {
+    int objects = (int) log.manifest().segments().stream().filter(Segment::hasObject).count();
+    if (objects == 0 || !archive.isConfigured()) {
+      String error = objects == 0 ? "" : "this node has no --archive";
+      return CompletableFuture.completedStage(ArchiveAudit.failed(objects, error));
+    }
+    CompletableFuture<ArchiveAudit> result = new CompletableFuture<>();
+    var unused = audit().thenAccept(result::complete);
+    Run joined = run;
+    if (readsAll) { // the last reads need some time to complete
+      joined.readsUntil =
+          Math.max(joined.readsUntil, NodeClock.monotonicMillis() + limit.toMillis() * 3 / 4);
+    }
+    Runnable late = () -> result.complete(joined.findings());
+    var timer =
+        log.context.scheduleOnce(limit, log.context.getSelf(), new TopicPartition.Resumed(late));
+    return result.whenComplete((audit, failure) -> timer.cancel());
+  }
+
+  private final class Run {
+    private final CompletableFuture<ArchiveAudit> result = new CompletableFuture<>();
+
+    /** Taken before the listing, which must therefore have all of them. */
+    private final List<Segment> expected =
+        log.manifest().segments().stream().filter(Segment::hasObject).toList();
+
+    private final Deque<Segment> suspects = new ArrayDeque<>();
+    private final Deque<Segment> others = new ArrayDeque<>();
+    private final List<BadObject> bad = new ArrayList<>();
+    private final Set<Integer> archiveIds = new HashSet<>();
+    private Map<String, Long> listed; // null until the listing is complete
+    private long readsUntil = Long.MIN_VALUE; // monotonic
+    private int reading;
+    private int readingSuspects;
+    private int read;
+    private String error = "";
+
+    void start() {
+      Set<Long> owners = new HashSet<>(Set.of(archive.owner()));
+      expected.forEach(each -> owners.add(each.archived().owner()));
+      log.when(
+          archive.list(log.id, owners),
+          (objects, failure) -> {
+            if (failure == null) {
+              listed = objects;
+              expected.stream().dropWhile(each -> each.baseOffset() < readTo).forEach(this::sort);
+              expected.stream().takeWhile(each -> each.baseOffset() < readTo).forEach(this::sort);
+            } else {
+              error = NodeArchive.classify(failure).getMessage();
+            }
+            proceed();
+          });
+    }
+
+    private void sort(Segment segment) {
+      String key = ObjectKeys.of(log.id, segment);
+      Long bytes = listed.get(key);
+      if (bytes != null) {
+        archiveIds.add(segment.archived().archiveId());
+      }
+      if (archive.isSuspect(key)
+          || checker.isLost(segment)
+          || bytes == null
+          || bytes != segment.archived().bytes()) {
+        suspects.add(segment);
+      } else {
+        others.add(segment);
+      }
+    }
+
+    private void proceed() {
+      boolean mayRead = error.isEmpty() && log.tiering().isRunning();
+      while (mayRead && !suspects.isEmpty() && reading < SUSPECT_READS_MAX) {
+        check(suspects.remove(), 1);
+      }
+      while (mayRead
+          && !others.isEmpty()
+          && reading < OTHER_READS_MAX
+          && NodeClock.monotonicMillis() < readsUntil) {
+        readTo = others.element().endOffset();
+        check(others.remove(), 0);
+      }
+      if (reading == 0) {
+        run = null;
+        checker.report();
+        result.complete(findings());
+      }
+    }
+
+    private void check(Segment segment, int suspect) {
+      reading++;
+      readingSuspects += suspect;
+      Runnable done =
+          () -> {
+            reading--;
+            readingSuspects -= suspect;
+            proceed();
+          };
+      log.when(archive.verify(log.id, segment), (any, failure) -> checked(segment, failure, done));
+    }
+
+    private void checked(Segment segment, Throwable failure, Runnable done) {
+      if (failure != null && NodeArchive.isLost(failure)) {
+        checker.repair(
+            segment,
+            failure,
+            found -> {
+              found.ifPresent(bad::add);
+              done.run();
+            });
+        return;
+      } else if (failure != null) {
+        error = NodeArchive.classify(failure).getMessage();
+      } else {
+        read++;
+        checker.intact(segment);
+        if (!listed.containsKey(ObjectKeys.of(log.id, segment))) {
+          error = archive.reportUnlisted(log.id, segment);
+        }
+      }
+      done.run();
+    }
+
+    ArchiveAudit findings() {
+      String problem = error;
+      if (problem.isEmpty() && !result.isDone() && (listed == null || reading > 0)) {
+        String late = listed == null ? archive.location() + " was not listed in time" : "";
+        problem = archive.stall().map(Throwable::getMessage).orElse(late);
+      }
+      return listed == null
+          ? ArchiveAudit.failed(expected.size(), problem)
+          : new ArchiveAudit(
+              expected.size(),
+              read,
+              bad.stream()
+                  .sorted(Comparator.comparingLong(each -> each.segment().baseOffset()))
+                  .toList(),
+              suspects.size() + readingSuspects,
+              listed,
+              Set.copyOf(archiveIds),
+              problem);
+    }
+  }
+}

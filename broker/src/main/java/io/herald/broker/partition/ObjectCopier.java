@@ -1,0 +1,97 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.archive.ObjectKeys;
+import io.herald.persistence.partition.ArchivedCopy;
+import io.herald.persistence.partition.ManifestEvent.SegmentArchived;
+import io.herald.persistence.partition.Segment;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * Gives a restored partition its own copies of the objects that it has no local segments for,
+ * because their owner deletes them when its own retention ends. It starts with the oldest, which
+ * the owner deletes first. Part of the actor {@link TopicPartition}.
+ */
+final class ObjectCopier {
+  private final PartitionLog log;
+  private final NodeArchive archive;
+  private final ObjectChecker checker;
+  private final Runnable sweepSoon;
+  private String writing; // the key of the copy in progress, until it is recorded; null = none
+  private long pendingBytes; // this partition's share of the node's statistic
+
+  /** Creates a copier; {@code sweepSoon} runs when a copy may have become an orphan. */
+  ObjectCopier(PartitionLog log, ObjectChecker checker, Runnable sweepSoon) {
+    this.log = log;
+    this.archive = log.shared.archive();
+    this.checker = checker;
+    this.sweepSoon = sweepSoon;
+  }
+
+  boolean isWriting(String key) {
+    return key.equals(writing);
+  }
+
+  /** Starts the next copy, unless one is in progress. */
+  void proceed() {
+    List<Segment> pending = log.tiering().isRunning() ? pending() : List.of();
+    long bytes = pending.stream().mapToLong(Segment::bytes).sum();
+    archive.stats().addPendingBytes(bytes - pendingBytes);
+    pendingBytes = bytes;
+    if (writing == null && !pending.isEmpty()) {
+      copy(pending.get(0));
+    }
+  }
+
+  private List<Segment> pending() {
+    long owner = archive.owner();
+    return log.manifest().segments().stream()
+        .filter(each -> each.hasObject() && each.archived().owner() != owner)
+        .filter(
+            each -> (each.isEvicted() || log.tiering().isLeftOut(each)) && !checker.isLost(each))
+        .filter(each -> !log.cleaner().isBeingDeleted(each))
+        .toList();
+  }
+
+  private void copy(Segment segment) {
+    long attempt = ThreadLocalRandom.current().nextLong();
+    writing = ObjectKeys.of(log.id, segment.baseOffset(), archive.owner(), attempt);
+    log.when(
+        archive.copy(log.id, segment, attempt),
+        (copy, failure) -> {
+          if (failure == null) {
+            record(segment, copy);
+          } else if (NodeArchive.isLost(failure)) {
+            checker.repair(
+                segment, failure, bad -> ended(false, bad.filter(it -> it.isLocal()).isEmpty()));
+          } else {
+            var unused = archive.uploadFailed(log.id, failure);
+            ended(false, false);
+          }
+        });
+  }
+
+  private void record(Segment segment, ArchivedCopy copy) {
+    Segment current = checker.current(segment);
+    if (current == null || !log.tiering().isRunning()) {
+      ended(false, true);
+      return;
+    }
+    var event =
+        new SegmentArchived(
+            current.number(), current.baseOffset(), current.archived().movedTo(copy));
+    log.persist(List.of(event), () -> ended(true, true), () -> ended(false, false));
+  }
+
+  /** Without {@code continues}, the next housekeeping run retries. */
+  private void ended(boolean isRecorded, boolean continues) {
+    writing = null;
+    if (!isRecorded) {
+      sweepSoon.run();
+    }
+    if (continues) {
+      proceed();
+    }
+  }
+}

@@ -1,0 +1,48 @@
+package io.herald.persistence.archive;
+
+import com.typesafe.config.ConfigFactory;
+import io.herald.config.ArchiveSettings;
+import io.herald.config.HeapBudget;
+import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.journal.FileErrors;
+import java.io.IOException;
+import java.time.Duration;
+
+/** Reads an archive without a running node. It never writes to the archive. */
+public final class OfflineArchive implements AutoCloseable {
+  private final String location;
+  private final Workers reads;
+  private final RangeReader.Shared shared;
+
+  /** Opens the archive without contacting it; the settings must name one. */
+  public OfflineArchive(ArchiveSettings settings) {
+    Duration timeout = ConfigFactory.load().getDuration(ObjectArchive.TIMEOUT);
+    ObjectStore store =
+        settings.directory().isPresent()
+            ? DirectoryStore.existing(settings.directory().orElseThrow())
+            : ObjectArchive.s3(settings, timeout);
+    this.location = settings.location();
+    this.reads = new Workers("herald-archive-check", 1, timeout);
+    this.shared = RangeReader.Shared.of(store, timeout, HeapBudget.READS);
+  }
+
+  /** Like {@link SegmentArchive#verify}, but blocks. */
+  public void verify(String key, long bytes, String persistenceId) throws ArchiveException {
+    try {
+      var unused =
+          Workers.await(
+              reads.submit(() -> ObjectArchive.verify(shared, key, bytes, persistenceId)));
+    } catch (IOException e) {
+      Kind kind = e instanceof ArchiveException known ? known.kind() : Kind.UNAVAILABLE;
+      throw new ArchiveException(
+          kind, "cannot read %s/%s: %s".formatted(location, key, FileErrors.describe(e)), e);
+    }
+  }
+
+  @Override
+  public void close() {
+    reads.close();
+    shared.ahead().close();
+    shared.store().close();
+  }
+}
