@@ -119,6 +119,7 @@ record DeadLetterRoutes(Broker broker) {
           scanned.total(),
           messages,
           scanned.lost().stream().map(MessageId::toString).toList(),
+          List.of(),
           scanned.more() && messages.size() < limit,
           MessageId.toString(scanned.next()),
           scanned.more());

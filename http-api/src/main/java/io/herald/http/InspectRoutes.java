@@ -299,6 +299,10 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
             .flatMap(partition -> partition.lost().stream())
             .map(MessageId::toString)
             .toList(),
+        partitions.values().stream()
+            .flatMap(partition -> partition.unreadable().stream())
+            .map(MessageId::toString)
+            .toList(),
         partitions.values().stream().anyMatch(ChannelPeek::isTruncated),
         Arrays.stream(seen).mapToObj(String::valueOf).collect(joining(",")),
         Arrays.stream(seen).allMatch(each -> each < PeekChannel.SKIP_MAX)

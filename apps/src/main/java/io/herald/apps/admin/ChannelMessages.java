@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.PrintStream;
 import java.time.Instant;
@@ -20,7 +21,12 @@ final class ChannelMessages {
    *
    * @param total the number of messages in this state, regardless of any filters
    */
-  private record Listed(String topic, String channel, long total, List<JsonNode> messages) {}
+  private record Listed(
+      String topic,
+      String channel,
+      long total,
+      List<JsonNode> messages,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<JsonNode> unreadable) {}
 
   /** Prints the first messages; {@code target} is a request for {@code /channel/peek}. */
   static void print(
@@ -39,23 +45,28 @@ final class ChannelMessages {
             .with("body", node.isJson() ? "full" : null);
     NodeResponses responses = node.ask(first);
     List<JsonNode> messages = new ArrayList<>();
+    List<JsonNode> unreadable = new ArrayList<>();
     long total = 0;
     for (var each : responses.byNode().entrySet()) {
       JsonNode page = each.getValue();
       total += page.path("total").asLong();
       int enough = messages.size() + limit;
       page.path("messages").forEach(messages::add);
-      while (messages.size() < enough && page.path("more").asBoolean()) {
+      page.path("unreadable").forEach(unreadable::add);
+      while (messages.size() < enough
+          && unreadable.size() < LIMIT_MAX
+          && page.path("more").asBoolean()) {
         RequestTarget next = first.with("skip", page.path("next").asText());
         page = node.ask(next, each.getKey()).byNode().values().iterator().next();
         page.path("messages").forEach(messages::add);
+        page.path("unreadable").forEach(unreadable::add);
       }
     }
     if (responses.byNode().size() > 1) {
       messages.sort(Comparator.comparingLong(message -> message.path("timestamp").asLong()));
     }
     List<JsonNode> shown = messages.subList(0, Math.min(limit, messages.size()));
-    Listed listed = new Listed(channel.topic(), channel.channel(), total, shown);
+    Listed listed = new Listed(channel.topic(), channel.channel(), total, shown, unreadable);
     node.print(out, listed, lines(listed, state));
     responses.requireAll();
   }
@@ -103,6 +114,11 @@ final class ChannelMessages {
         listed.total() == 0 && listed.messages().isEmpty()
             ? "no " + kind + "s"
             : listed.messages().size() + " of " + TextTable.count(listed.total(), kind));
+    if (!listed.unreadable().isEmpty()) {
+      lines.add(
+          "omitted %s that cannot be read from the archive; see herald status"
+              .formatted(TextTable.count(listed.unreadable().size(), "message")));
+    }
     return lines;
   }
 

@@ -64,6 +64,9 @@ final class BatchSource {
   private long readingEnd;
 
   private boolean isLastReadEmpty;
+  private boolean isFromArchive;
+  private boolean isLate; // the last read has failed, or is taking too long
+  private long pulls;
 
   BatchSource(
       ChannelContext context,
@@ -189,6 +192,11 @@ final class BatchSource {
     return ledger.readOffset() < readableTo;
   }
 
+  /** Whether the next unread message cannot be read at the moment, so nothing may wait for it. */
+  boolean isStalled() {
+    return isLate && batches.isEmpty();
+  }
+
   /** Whether every message has been read and no batch is left in memory. */
   boolean isExhausted() {
     return !hasUnread() && batches.isEmpty();
@@ -218,6 +226,7 @@ final class BatchSource {
     heldBytes = 0;
     countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, 0);
     stopReading();
+    isLate = false;
     request++;
     isAsking = false;
     discardReadDeferrals();
@@ -315,7 +324,7 @@ final class BatchSource {
     countHeld();
     boolean isNeeded =
         batches.isEmpty()
-            ? ledger.wantsUnread() || isAgeWanted
+            ? ledger.wantsUnread() || isAgeWanted || isLate // consumers return only after a success
             : reading != null && batches.size() == 1;
     if (isAsking || !hasUnread() || !isNeeded) {
       return;
@@ -327,6 +336,12 @@ final class BatchSource {
     } else {
       HistoryReader.Reading from = reading;
       context.when(from.pull(), (pulled, failure) -> onPulled(from, pulled, failure));
+      long pull = ++pulls;
+      if (isFromArchive) {
+        context.after(
+            UnreadableRanges.TIMEOUT_MIN,
+            () -> isLate |= pull == pulls && isAsking && from.equals(reading));
+      }
     }
   }
 
@@ -335,12 +350,14 @@ final class BatchSource {
       return;
     }
     isAsking = false;
+    isLate &= reply instanceof ReadReply.Stored;
     if (reply instanceof ReadReply.Found found) {
       found.batches().forEach(this::hold);
     } else if (reply instanceof ReadReply.Missing missing) {
       lose(missing.nextOffset());
     } else if (reply instanceof ReadReply.Stored stored) {
       isLastReadEmpty = true;
+      isFromArchive = stored.isArchived();
       readingEnd = stored.endOffset();
       reading = context.history().read(stored, ledger.readOffset());
     }
@@ -352,6 +369,7 @@ final class BatchSource {
       return;
     }
     isAsking = false;
+    isLate = failure != null;
     if (failure != null) {
       context.logUnreadable("stored messages", failure);
       stopReading();

@@ -229,7 +229,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     this.ledger = new ChannelLedger(limits, opened, new SplittableRandom(), order);
     this.delivery =
         new Delivery(parts, ledger, opening.foreign, opening.deferred, opened.replayedTo(), stats);
-    this.deadLetters = new DeadLetterPublisher(parts, ledger);
+    this.deadLetters = new DeadLetterPublisher(parts, ledger, delivery.unreadable);
     this.timeline = new TimelineRecorder(parts, ledger, delivery);
     this.isPausedInCursor = opened.paused();
     if (isPausedInCursor && opening.config.channel().paused().isEmpty()) {

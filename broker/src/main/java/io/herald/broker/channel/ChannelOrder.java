@@ -9,11 +9,12 @@ import io.herald.config.NodeClock;
 import io.herald.config.OrderBy;
 import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
+import java.util.stream.LongStream;
 
 /**
  * Rereads messages for {@link KeyOrder}, which holds only their offsets: to learn their keys after
- * recovery or a change of the setting, and to expire those that are blocked or wait for their key.
- * It does not retain message bodies. Runs in its {@link Channel}.
+ * recovery or a change of the setting, and to expire those that are blocked, or wait for their key
+ * or the delay of a REQ. It does not retain message bodies. Runs in its {@link Channel}.
  */
 final class ChannelOrder {
   private static final int ROUND_MAX = 8192;
@@ -29,12 +30,12 @@ final class ChannelOrder {
   private OrderBy by = OrderBy.NONE;
   private OrderingKeys keys = OrderingKeys.of(by);
 
-  ChannelOrder(ChannelContext context, ChannelLedger ledger) {
+  ChannelOrder(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable) {
     this.context = context;
     this.ledger = ledger;
     this.order = ledger.order();
-    this.keyFetch = new MessageFetch(context, learning);
-    this.ageFetch = new MessageFetch(context, expiring);
+    this.keyFetch = new MessageFetch(context, unreadable, learning);
+    this.ageFetch = new MessageFetch(context, unreadable, expiring);
   }
 
   /** The order of a channel with these settings. A volatile channel has no flush to wait for. */
@@ -54,11 +55,6 @@ final class ChannelOrder {
       learning.isObsolete = true;
     }
     order.configure(next);
-  }
-
-  /** Discards the keys that are being learned, because a seek has reset the order. */
-  void restart() {
-    learning.isObsolete = true;
   }
 
   void ttl(Duration ttl) {
@@ -88,7 +84,7 @@ final class ChannelOrder {
   long nextWakeMillis() {
     return ageFetch.isBusy() || ledger.isPaused()
         ? Long.MAX_VALUE
-        : expiry.nextMillis(false, order.stalledCount() > 0);
+        : expiry.nextMillis(false, order.isAnyStalled());
   }
 
   void release() {
@@ -105,7 +101,7 @@ final class ChannelOrder {
     void begin() {
       long[] unknown = order.unknown(ROUND_MAX);
       if (unknown.length > 0) {
-        offsets = unknown;
+        offsets = new long[unknown.length];
         hashes = new long[unknown.length];
         count = 0;
         isObsolete = false;
@@ -116,22 +112,35 @@ final class ChannelOrder {
     @Override
     public void take(long offset, MessageBatch batch, int position) {
       boolean isForIt = batch.metadata().isFor(context.spec().name());
-      hashes[count++] = isForIt ? hash(batch, offset) : KeyOrder.NO_KEY;
+      add(offset, isForIt ? hash(batch, offset) : KeyOrder.NO_KEY);
     }
 
     @Override
     public void lost(long offset) {
-      hashes[count++] = KeyOrder.NO_KEY;
+      add(offset, KeyOrder.NO_KEY);
+    }
+
+    private void add(long offset, long hash) {
+      offsets[count] = offset;
+      hashes[count++] = hash;
     }
 
     @Override
     public void unreadable(long offset) {
-      // The rest of the round stays unknown and is read again.
+      learn();
+      order.postpone(offset);
+    }
+
+    private void learn() {
+      if (count > 0 && !isObsolete) {
+        order.learn(offsets, hashes, count);
+      }
+      count = 0;
     }
 
     @Override
     public void roundEnded() {
-      order.learn(offsets, hashes, isObsolete ? 0 : count);
+      learn();
       offsets = new long[0];
       hashes = offsets;
     }
@@ -145,6 +154,8 @@ final class ChannelOrder {
     private long from;
     private int size = 1;
     private boolean isDone;
+    private LongStream.Builder expired = LongStream.builder();
+    private long bornMillis = Long.MAX_VALUE; // of the oldest message that has not expired
 
     long[] next(long now) {
       long[] offsets = order.stalled(from, size);
@@ -161,10 +172,14 @@ final class ChannelOrder {
     @Override
     public void take(long offset, MessageBatch batch, int position) {
       long now = NodeClock.millis();
-      // A deferred message can be younger than the ones that follow it.
-      isDone |=
-          !order.expire(offset, batch.deliverableMillis(offset), now)
-              && !order.isExpired(batch.publishedMillis(), now);
+      long born = batch.deliverableMillis(offset);
+      if (order.isExpired(born, now)) {
+        expired.add(offset);
+      } else {
+        bornMillis = Math.min(bornMillis, born);
+        // A deferred message can be younger than the ones that follow it.
+        isDone |= !order.isExpired(batch.publishedMillis(), now);
+      }
     }
 
     @Override
@@ -174,11 +189,14 @@ final class ChannelOrder {
 
     @Override
     public void unreadable(long offset) {
-      isDone = true;
+      // Its age is unknown, but later messages may have expired.
+
     }
 
     @Override
     public void roundEnded() {
+      order.expire(expired.build().toArray());
+      expired = LongStream.builder();
       if (isDone) {
         restart(NodeClock.millis());
       }
@@ -188,6 +206,10 @@ final class ChannelOrder {
       from = 0;
       size = 1;
       expiry.checkedWaiting(now);
+      if (bornMillis != Long.MAX_VALUE) {
+        expiry.watch(bornMillis, now);
+      }
+      bornMillis = Long.MAX_VALUE;
     }
   }
 }

@@ -75,12 +75,12 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   /** A request that is answered once none of its messages is a pending dead letter. */
   private record Waiter(List<Long> offsets, int idCount, Runnable then) {}
 
-  DeadLetterPublisher(ChannelContext context, ChannelLedger ledger) {
+  DeadLetterPublisher(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable) {
     this.context = context;
     this.spec = context.spec();
     this.ledger = ledger;
     this.deadLetters = ledger.deadLetters();
-    this.fetch = new MessageFetch(context, this);
+    this.fetch = new MessageFetch(context, unreadable, this);
     configure(ChannelSettings.DEFAULTS);
   }
 
@@ -214,7 +214,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
 
   @Override
   public void unreadable(long offset) {
-    deadLetters.putBack(offset);
+    deadLetters.unreadable(offset);
   }
 
   @Override

@@ -80,6 +80,7 @@ final class Delivery {
   private final OldestMessage oldest;
   final BatchSource batches;
   final GiveUps giveUps;
+  final UnreadableRanges unreadable;
   private final OrderingMonitor monitor;
   private final MessageFetch redeliveries;
   private final ChannelOrder order;
@@ -144,13 +145,14 @@ final class Delivery {
     this.batches = new BatchSource(context, ledger, foreign, deferred);
     this.oldest = new OldestMessage(context, ledger, batches, times, this.stats);
     this.giveUps = new GiveUps(context, this.stats);
-    this.order = new ChannelOrder(context, ledger);
+    this.unreadable = new UnreadableRanges(context, ledger);
+    this.order = new ChannelOrder(context, ledger, unreadable);
     this.waiting = new WaitingBatches(ledger.order());
-    this.redeliveries = new MessageFetch(context, new Redelivered(), waiting);
+    this.redeliveries = new MessageFetch(context, unreadable, new Redelivered(), waiting);
     ledger.order().hashes(offset -> order.hash(filtered, offset));
     this.monitor = new OrderingMonitor(context, ledger, stats);
     this.delayLimit = new DelayLimit(context, ledger);
-    this.spans = new SpanReader(context, ledger.parked());
+    this.spans = new SpanReader(context, unreadable, ledger.parked());
     this.memory = new ChannelMemory(context, ledger, deferred, times);
   }
 
@@ -271,6 +273,7 @@ final class Delivery {
       outbox.release();
     }
     redeliveries.closeStream();
+    spans.release();
     order.release();
     waiting.clear();
     memory.release();
@@ -418,7 +421,7 @@ final class Delivery {
    */
   void restart(long readTo) {
     replayedTo = Math.max(replayedTo, readTo);
-    order.restart();
+
     batches.clear();
     offered = null;
     publishConsumerStats();
@@ -524,14 +527,19 @@ final class Delivery {
     return !filters.isAny() || isAnyUnchecked() || ledger.isAnyWaitingFor(outbox.id);
   }
 
-  /** Whether a ready consumer would get a message. Those that wait for their key do not count. */
+  /**
+   * Whether a ready consumer would get a message. Those that wait for their key or cannot be read
+   * do not count.
+   */
   private boolean isAnyDeliverable() {
-    return isAnyUnchecked() || ledger.readyCount() + parkedDue() > 0;
+    return isAnyUnchecked()
+        || ledger.readyCount() > 0
+        || ledger.parked().isAnyDeliverable(NodeClock.millis());
   }
 
   /** Whether messages are next that the filters have not seen yet. */
   private boolean isAnyUnchecked() {
-    return (!ledger.order().stopsReading() && batches.unread() > 0)
+    return (!ledger.order().stopsReading() && !batches.isStalled() && batches.unread() > 0)
         || ledger.order().isAboutToRelease();
   }
 
@@ -602,7 +610,8 @@ final class Delivery {
       redeliveries.begin(ledger.takeOldest(REDELIVERIES_MAX));
     } else {
       int max = ledger.order().isOn() && !filters.isAny() ? RELEASED_MAX : REDELIVERIES_MAX;
-      redeliveries.begin(ledger.takeRedeliveries(max, batches.hasUnread(), now));
+      redeliveries.begin(
+          ledger.takeRedeliveries(max, batches.hasUnread() && !batches.isStalled(), now));
     }
   }
 
@@ -639,7 +648,7 @@ final class Delivery {
 
     @Override
     public void unreadable(long offset) {
-      ledger.putBack(offset);
+      ledger.unreadable(offset);
     }
   }
 

@@ -49,6 +49,12 @@ final class ExpiryClock {
         nowMillis + Math.max(GAP_MIN_MILLIS, Math.min(GAP_MAX_MILLIS, ttlMillis / 4));
   }
 
+  /** Advances the next check to the expiry of a message that was born at this time. */
+  void watch(long bornMillis, long nowMillis) {
+    nextWaitingMillis =
+        Math.min(nextWaitingMillis, Math.max(bornMillis + ttlMillis, nowMillis + GAP_MIN_MILLIS));
+  }
+
   /** Records that a requeued message has expired, so others may have expired as well. */
   void foundExpired() {
     nextWaitingMillis = 0;

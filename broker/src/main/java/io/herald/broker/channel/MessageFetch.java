@@ -3,7 +3,6 @@ package io.herald.broker.channel;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.protocol.message.MessageBatch;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 
@@ -13,7 +12,6 @@ import java.util.List;
  */
 final class MessageFetch {
   private static final long[] NONE = {};
-  private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   /** Bytes to read ahead from the cache, which may include the next messages of the round. */
   private static final int AHEAD_BYTES = 64 << 10;
@@ -35,13 +33,14 @@ final class MessageFetch {
     /** The message is missing from the log. */
     void lost(long offset);
 
-    /** The message cannot be read at the moment. */
+    /** The message is in one of the {@link UnreadableRanges}; the round continues without it. */
     void unreadable(long offset);
 
     default void roundEnded() {} // the channel continues after each event anyway
   }
 
   private final ChannelContext context;
+  private final UnreadableRanges unreadable;
   private final Receiver receiver;
   private final WaitingBatches cache; // null = none
 
@@ -53,18 +52,23 @@ final class MessageFetch {
   private HistoryReader.Reading reading; // null = no stream is open
   private String missedIn; // the log from which the next message was missing; null = none
 
-  MessageFetch(ChannelContext context, Receiver receiver) {
-    this(context, receiver, null);
+  MessageFetch(ChannelContext context, UnreadableRanges unreadable, Receiver receiver) {
+    this(context, unreadable, receiver, null);
   }
 
   /** Creates an instance that prefers this cache, and fills it with the batches that it reads. */
-  MessageFetch(ChannelContext context, Receiver receiver, WaitingBatches cache) {
+  MessageFetch(
+      ChannelContext context,
+      UnreadableRanges unreadable,
+      Receiver receiver,
+      WaitingBatches cache) {
     this.context = context;
+    this.unreadable = unreadable;
     this.cache = cache;
     this.receiver = receiver;
   }
 
-  /** Whether a round is in progress, or the store failed recently. */
+  /** Whether a round is in progress. */
   boolean isBusy() {
     return isBusy;
   }
@@ -131,26 +135,37 @@ final class MessageFetch {
       ask();
     } else if (reply instanceof ReadReply.Stored stored
         && !stored.persistenceId().equals(missedIn)) {
-      long end = isPrefetching() ? Long.MAX_VALUE : offsets[offsets.length - 1] + 1;
-      reading = context.history().read(stored.below(end), offsets[next]);
-      prefetchBytes = 0;
-      pull(stored, next);
+      open(stored);
     } else {
       lose();
     }
   }
 
+  private void open(ReadReply.Stored stored) {
+    long readableFrom = unreadable.endOf(stored, offsets[next]);
+    if (readableFrom > offsets[next]) {
+      missedIn = null;
+      while (next < offsets.length && offsets[next] < readableFrom) {
+        receiver.unreadable(offsets[next++]);
+      }
+      ask();
+      return;
+    }
+    long end = isPrefetching() ? Long.MAX_VALUE : offsets[offsets.length - 1] + 1;
+    reading = context.history().read(stored.below(end), offsets[next]);
+    prefetchBytes = 0;
+    pull(stored, next);
+  }
+
   /** Continues the stream that was opened for {@code offsets[first]}. */
   private void pull(ReadReply.Stored stored, int first) {
-    context.when(
+    long wanted = next < offsets.length ? offsets[next] : stored.endOffset();
+    unreadable.await(
+        stored,
+        wanted,
         reading.pull(),
-        (batches, failure) -> {
-          if (failure == null) {
-            onPulled(stored, first, batches.orElse(List.of()));
-          } else {
-            onFailed(failure);
-          }
-        });
+        batches -> onPulled(stored, first, batches.orElse(List.of())),
+        this::ask);
   }
 
   private void onPulled(ReadReply.Stored stored, int first, List<MessageBatch> batches) {
@@ -180,14 +195,6 @@ final class MessageFetch {
     boolean isNearerThanIndex = between < stored.eventMessagesMax() / 2;
     return between >= 0
         && (isNearerThanIndex || between * last.sizeBytes() <= SKIPPED_BYTES_MAX * last.count());
-  }
-
-  private void onFailed(Throwable failure) {
-    context.logUnreadable("stored messages", failure);
-    while (next < offsets.length) {
-      receiver.unreadable(offsets[next++]);
-    }
-    context.after(RETRY_AFTER, this::ask);
   }
 
   private void lose() {

@@ -2,9 +2,9 @@ package io.herald.broker.channel;
 
 import io.herald.broker.delivery.ParkedMessages;
 import io.herald.broker.delivery.ParkedMessages.Scan;
+import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.protocol.message.MessageBatch;
-import java.time.Duration;
 
 /**
  * Rereads the due times of {@link ParkedMessages} from the partition's cache or from the store, one
@@ -12,12 +12,14 @@ import java.time.Duration;
  */
 final class SpanReader {
   private static final int AHEAD_BYTES = 256 * 1024;
-  private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   private final ChannelContext context;
+  private final UnreadableRanges unreadable;
   private final ParkedMessages parked;
+  private HistoryReader.Reading reading; // the latest stream, or null
 
-  SpanReader(ChannelContext context, ParkedMessages parked) {
+  SpanReader(ChannelContext context, UnreadableRanges unreadable, ParkedMessages parked) {
+    this.unreadable = unreadable;
     this.context = context;
     this.parked = parked;
   }
@@ -27,6 +29,13 @@ final class SpanReader {
     Scan scan = parked.beginScan(nowMillis);
     if (scan != null) {
       proceed(scan);
+    }
+  }
+
+  /** Closes the stream from the store, if one is open, because the channel has stopped. */
+  void release() {
+    if (reading != null) {
+      reading.cancel();
     }
   }
 
@@ -43,10 +52,7 @@ final class SpanReader {
 
   private void onAnswer(Scan scan, ReadReply reply) {
     if (reply instanceof ReadReply.Stored stored) {
-      long from = scan.position();
-      context.when(
-          context.history().readFirst(stored, batch -> add(scan, batch)),
-          (last, failure) -> onRead(scan, stored, from, failure));
+      open(scan, stored);
       return;
     }
     if (reply instanceof ReadReply.Found found) {
@@ -57,22 +63,42 @@ final class SpanReader {
     proceed(scan);
   }
 
-  /** Returns whether the scan is complete. May run on another thread. */
-  private boolean add(Scan scan, MessageBatch batch) {
+  private void open(Scan scan, ReadReply.Stored stored) {
+    long readableFrom = unreadable.endOf(stored, scan.position());
+    if (readableFrom > scan.position()) {
+      parked.unreadable(scan, readableFrom);
+    } else {
+      pull(scan, stored, scan.position(), context.history().read(stored, scan.position()));
+    }
+  }
+
+  private void pull(Scan scan, ReadReply.Stored stored, long from, HistoryReader.Reading stream) {
+    reading = stream;
+
+    unreadable.await(
+        stored,
+        scan.position(),
+        stream.pull(),
+        batches -> {
+          batches.ifPresent(all -> all.forEach(batch -> add(scan, batch)));
+          if (batches.isPresent() && !scan.isComplete()) {
+            pull(scan, stored, from, stream);
+          } else {
+            stream.cancel();
+            context.read(from, 0, reply -> onChecked(scan, stored, from, reply));
+          }
+        },
+        () -> {
+          stream.cancel();
+          proceed(scan);
+        });
+  }
+
+  private void add(Scan scan, MessageBatch batch) {
     if (batch.metadata().isFor(context.spec().name())) {
       scan.add(batch);
     }
     scan.skipTo(batch.endOffset());
-    return scan.isComplete();
-  }
-
-  private void onRead(Scan scan, ReadReply.Stored stored, long from, Throwable failure) {
-    if (failure == null) {
-      context.read(from, 0, reply -> onChecked(scan, stored, from, reply));
-    } else {
-      context.logUnreadable("deferred messages", failure);
-      context.after(RETRY_AFTER, () -> parked.abandon(scan));
-    }
   }
 
   /**

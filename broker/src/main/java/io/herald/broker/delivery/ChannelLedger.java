@@ -334,7 +334,7 @@ public final class ChannelLedger {
    * Takes messages for redelivery, so that the caller can fetch their bytes. Takes at most as many
    * as can be delivered and, while new messages are waiting, only the redeliveries' fair share (see
    * {@link Redeliveries}). Offer new messages next, and then call this again. Report each message
-   * with {@link #redeliver}, {@link #putBack} or {@link #skip}; until then it uses capacity.
+   * with {@link #redeliver}, {@link #unreadable} or {@link #skip}; until then it uses capacity.
    */
   public long[] takeRedeliveries(int max, boolean newMessagesWait, long nowMillis) {
     redeliveries.promoteDue(nowMillis);
@@ -397,7 +397,7 @@ public final class ChannelLedger {
     }
     MessageSlots slots = messages.slots(slot);
     int index = UnfinishedMessages.index(slot);
-    if (newMessages.isExpired(Math.max(publishedMillis, slots.time[index]), nowMillis)) {
+    if (newMessages.isExpired(publishedMillis, nowMillis)) {
       if (slots.attempts[index] == 0) {
         order.expiresUndelivered(offset);
       }
@@ -433,12 +433,23 @@ public final class ChannelLedger {
     return Redelivery.DELIVERED;
   }
 
-  /** Returns a message to the head of the queue, because it could not be fetched. */
-  public void putBack(long offset) {
-    int slot = messages.find(offset);
-    if (messages.state(slot) == FETCHING) {
-      redeliveries.putBack(offset, slot);
+  /**
+   * Sets a message aside that could not be fetched. It keeps its key and its attempt count, and
+   * uses no capacity.
+   */
+  public void unreadable(long offset) {
+    if (messages.state(messages.find(offset)) == FETCHING) {
+      redeliveries.unreadable.addLast(offset);
     }
+  }
+
+  /** Resumes all work that was set aside because offsets in {@code [from, to)} were unreadable. */
+  public void readable(long from, long to) {
+    redeliveries.unreadable.drain(
+        from, to, offset -> redeliveries.putBack(offset, messages.find(offset)));
+    deadLetters.readable(from, to);
+    parked.readable(from, to);
+    order.readable();
   }
 
   /** Finishes a message whose bytes turned out to be damaged or missing. */
@@ -787,14 +798,14 @@ public final class ChannelLedger {
     return window.isPaused();
   }
 
-  /** Messages that are ready, blocked, or waiting for their key. */
+  /** Messages that are ready, unreadable, blocked, or waiting for their key. */
   public int waitingCount() {
-    return readyCount() + order.stalledCount();
+    return readyCount() + redeliveries.unreadable.size() + order.stalledCount();
   }
 
   /** Messages that have been read and wait only for a consumer, including those being fetched. */
   public int readyCount() {
-    return messages.count(WAITING) + messages.count(FETCHING);
+    return messages.count(WAITING) + messages.count(FETCHING) - redeliveries.unreadable.size();
   }
 
   public int deferredCount() {

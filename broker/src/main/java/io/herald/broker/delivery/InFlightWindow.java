@@ -73,7 +73,8 @@ final class InFlightWindow {
 
   /** How many messages could be delivered now, in addition to those being fetched. */
   int capacity() {
-    long free = Math.min(dispatcher.spare(), allowance) - messages.count(FETCHING);
+    int fetching = messages.count(FETCHING) - redeliveries.unreadable.size();
+    long free = Math.min(dispatcher.spare(), allowance) - fetching;
     return paused ? 0 : (int) Math.max(0, Math.min(free, Integer.MAX_VALUE));
   }
 

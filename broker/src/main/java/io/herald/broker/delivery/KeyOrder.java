@@ -1,6 +1,7 @@
 package io.herald.broker.delivery;
 
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.BLOCKED;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_FOR_KEY;
 
@@ -35,7 +36,9 @@ import java.util.stream.LongStream;
  * <p>The cursor stores no keys. After recovery or a change of the setting, the keys of all
  * unfinished messages are <em>unknown</em>: the channel rereads them in offset order ({@link
  * #unknown}, {@link #learn}), and neither they nor unread messages are delivered before that. Such
- * messages may already have a slot, which they keep while they wait for their key.
+ * messages may already have a slot, which they keep while they wait for their key. If one of them
+ * is unreadable, it may have any key, so all later messages with a key remain unknown. Earlier
+ * messages and those without a key are delivered.
  */
 public final class KeyOrder {
   /** The hash of a message that has no key and is therefore unordered. */
@@ -78,6 +81,8 @@ public final class KeyOrder {
   private LongUnaryOperator hashes = offset -> 1;
   private boolean hasMemory = true;
   private long stoppedAt = -1; // the unread message that could not wait; -1 = none
+  private long postponedTo; // unknown messages below it are unreadable, or follow one that is
+  private long recoveredTo; // messages at or after it were not read before recovery
 
   /** While learning after recovery: the keys that were released meanwhile. Otherwise null. */
   private Set<Long> passed;
@@ -149,7 +154,7 @@ public final class KeyOrder {
   }
 
   boolean isTaken(long hash) {
-    return hash != NO_KEY && keys.withHash(hash) != null;
+    return hash != NO_KEY && (isLearning() || keys.withHash(hash) != null);
   }
 
   /** Makes the next unread message the active one of a key that is not taken. */
@@ -176,16 +181,20 @@ public final class KeyOrder {
   boolean accept(long hash) {
     KeyLine key = keys.withHash(hash);
     long offset = messages.end();
-    if (!hasRoom() && (key != null || rule.readsAhead())) {
+    if (!hasRoom() && (isTaken(hash) || rule.readsAhead())) {
       stoppedAt = offset;
       return false;
+    } else if (isLearning()) {
+      unknown.add(offset);
+      postponedTo = offset + 1;
     } else if (key == null) {
       take(hash);
+      return true;
     } else {
       enqueue(key, offset, false);
-      waiting.add(offset);
-      messages.append(1, FINISHED, 0, -1, 0, 0);
     }
+    waiting.add(offset);
+    messages.append(1, FINISHED, 0, -1, 0, 0);
     return true;
   }
 
@@ -215,11 +224,12 @@ public final class KeyOrder {
   }
 
   /**
-   * Whether all unread messages must wait: until the keys of earlier ones are known, or until a
-   * slow or failing store has released the memory of the finished keys.
+   * Whether all unread messages must wait: until the keys of earlier ones have been read, or until
+   * a slow or failing store has released the memory of the finished keys.
    */
   boolean holdsUnread() {
-    return isLearning() || (!hasMemory && unstored.size() + storing.size() > UNSTORED_MAX);
+    return (isLearning() && unknown.next(postponedTo) != Long.MAX_VALUE)
+        || (!hasMemory && unstored.size() + storing.size() > UNSTORED_MAX);
   }
 
   private boolean isStopped() {
@@ -400,6 +410,7 @@ public final class KeyOrder {
   void recovered() {
     markUnknown();
     passed = isLearning() ? new HashSet<>() : null;
+    recoveredTo = messages.end();
   }
 
   private void markUnknown() {
@@ -419,6 +430,7 @@ public final class KeyOrder {
   private void forgetKeys() {
     keys.clear();
     unknown.clear();
+    postponedTo = 0;
     unstored = new ArrayList<>();
     storing = new ArrayList<>();
     awaited = 0;
@@ -434,7 +446,7 @@ public final class KeyOrder {
   public long[] unknown(int max) {
     return isLearning()
             && redeliveries.waiting() < Math.min(READY_MAX, redeliveries.pressure.activeMax)
-        ? unknown.from(0, max)
+        ? unknown.from(postponedTo, max)
         : Redeliveries.NOTHING;
   }
 
@@ -451,10 +463,14 @@ public final class KeyOrder {
       long offset = offsets[n];
       long hash = keyHashes[n];
       byte state = messages.state(messages.find(offset));
-      if (!unknown.remove(offset)) {
+      if (hash != NO_KEY && unknown.first() != offset) {
+        postpone(offset);
+        continue;
+      } else if (!unknown.remove(offset)) {
         continue;
       } else if (state == FINISHED && !waiting.contains(offset)) {
-        if (hash != NO_KEY && !isTaken(hash)) { // finished meanwhile, and possibly not stored yet
+        if (hash != NO_KEY
+            && keys.withHash(hash) == null) { // finished meanwhile, and possibly not stored yet
           keys.add(hash, offset);
           finished(offset);
         }
@@ -462,7 +478,8 @@ public final class KeyOrder {
       }
       if (hash == NO_KEY || join(hash, offset, state != FINISHED).active == offset) {
         // Before a crash, only the first message of each key can have been delivered.
-        (passed != null && !passed.contains(hash) ? delivered : untried).add(offset);
+        boolean isFirst = passed != null && !passed.contains(hash) && offset < recoveredTo;
+        (isFirst ? delivered : untried).add(offset);
       }
       if (hash == NO_KEY && state == BLOCKED) {
         ledger.deadLetters.unblock(offset);
@@ -471,20 +488,38 @@ public final class KeyOrder {
     release(delivered.build().toArray(), PendingMessages.DEFAULT_ATTEMPTS);
     release(untried.build().toArray(), 0);
     passed = isLearning() ? passed : null;
+    stoppedAt = -1;
+  }
+
+  /**
+   * Leaves a message that {@link #unknown} returned for later, because it cannot be read. All
+   * earlier ones must have been learned or postponed.
+   */
+  public void postpone(long offset) {
+    if (unknown.next(postponedTo) == offset) {
+      postponedTo = offset + 1;
+    }
+  }
+
+  void readable() {
+    postponedTo = 0;
   }
 
   // ---- removing
 
   /**
    * Up to {@code max} offsets at or after {@code from}, in ascending order, of messages that are
-   * blocked or wait for their key. Only {@link #expire} checks their age.
+   * blocked, or wait for their key or for the delay of a REQ. Only {@link #expire} checks their
+   * age.
    */
   public long[] stalled(long from, int max) {
     LongStream.Builder slotted = LongStream.builder();
-    if (messages.count(BLOCKED) + messages.count(WAITING_FOR_KEY) > 0) {
+    if (messages.count(BLOCKED) + messages.count(WAITING_FOR_KEY) + redeliveries.requeuedDeferred()
+        > 0) {
       messages.forEach(
           (offset, slots, index) -> {
-            if (offset >= from && isStalled(slots.state[index])) {
+            boolean isDelayed = slots.state[index] == DEFERRED && slots.attempts[index] > 0;
+            if (offset >= from && (isDelayed || isStalled(slots.state[index]))) {
               slotted.add(offset);
             }
           });
@@ -500,17 +535,24 @@ public final class KeyOrder {
     return state == BLOCKED || state == WAITING_FOR_KEY;
   }
 
+  /** Whether {@link #stalled} has any messages. */
+  public boolean isAnyStalled() {
+    return stalledCount() + redeliveries.requeuedDeferred() > 0;
+  }
+
   /**
-   * Expires a message that {@link #stalled} returned, if it is too old and still stalled.
-   *
-   * @param bornMillis when it was published or, if it was deferred, when it was due
+   * Expires messages that {@link #stalled} returned and that are too old, if they are still
+   * stalled.
    */
-  public boolean expire(long offset, long bornMillis, long nowMillis) {
-    boolean isExpired = isExpired(bornMillis, nowMillis) && lose(offset);
-    if (isExpired) {
-      changes.expired(offset, offset + 1);
+  public void expire(long[] offsets) {
+    for (long offset : offsets) {
+      if (lose(offset)) {
+        changes.expired(offset, offset + 1);
+      }
     }
-    return isExpired;
+    if (offsets.length > 0 && redeliveries.requeuedDeferred() > 0) {
+      redeliveries.expireRequeued(offsets, changes);
+    }
   }
 
   /** Whether a message of this age is past the TTL. */
@@ -560,6 +602,7 @@ public final class KeyOrder {
     }
     passed = isLearning() ? passed : null;
     stoppedAt = -1;
+    postponedTo = 0;
     LongPredicate isActive = offset -> keys.of(offset) != null && keys.of(offset).active == offset;
     return LongStream.concat(
             LongStream.of(slotted).filter(isActive.negate()),
@@ -572,6 +615,7 @@ public final class KeyOrder {
     int before = waiting.size();
     waiting.removeBelow(floor);
     unknown.removeBelow(floor);
+    postponedTo = 0;
     passed = isLearning() ? passed : null;
     keys.wentStale((long) before - waiting.size());
     if (isOn) {

@@ -60,7 +60,7 @@ public final class ParkedMessages {
   private final CursorChanges changes;
   private final KeyOrder order;
   private final TreeMap<Long, DeferredSpan> spans = new TreeMap<>(); // keyed by first offset
-  private final TreeSet<DeferredSpan> byDue =
+  private final TreeSet<DeferredSpan> byDue = // excludes unreadable spans
       new TreeSet<>(
           Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from));
   private final TreeSet<DeferredSpan> byLastDue = // excludes fully due spans
@@ -226,7 +226,7 @@ public final class ParkedMessages {
 
   /** When the next scan should start; Long.MAX_VALUE = not until the state changes. */
   private long nextScanMillis() {
-    if (isEmpty() || scan != null) {
+    if (byDue.isEmpty() || scan != null) {
       return Long.MAX_VALUE;
     }
     long due = redeliveries.capped(next().dueMillis(), checkedMillis);
@@ -247,7 +247,7 @@ public final class ParkedMessages {
 
   /**
    * Starts loading messages from the span that is due first; returns null if it is too early.
-   * Report the outcome with {@link #load} or {@link #abandon}.
+   * Report the outcome with {@link #load}, {@link #abandon} or {@link #unreadable}.
    */
   public Scan beginScan(long nowMillis) {
     timeIs(nowMillis);
@@ -274,6 +274,36 @@ public final class ParkedMessages {
     if (failed.equals(scan)) {
       scan = null;
     }
+  }
+
+  /**
+   * Abandons a scan that cannot read the offsets from its position up to {@code to}. That part of
+   * its span waits for {@link ChannelLedger#readable}, and the rest is loaded as usual.
+   */
+  public void unreadable(Scan failed, long to) {
+    if (!failed.equals(scan)) {
+      return;
+    }
+    scan = null;
+    close();
+    DeferredSpan span = spans.get(failed.from());
+    List<DeferredSpan> whole = List.of(span);
+    DeferredSpan part = span.within(failed.position(), to);
+    if (!part.equals(span)) {
+      replace(span, part);
+      DeferredSpan.within(whole, 0, part.from()).forEach(this::put);
+      DeferredSpan.within(whole, part.to(), Long.MAX_VALUE).forEach(this::put);
+    }
+    byDue.remove(part);
+  }
+
+  void readable(long from, long to) {
+    byDue.addAll(spans.subMap(from, to).values());
+  }
+
+  /** Whether messages are known to be due, and can be loaded. */
+  public boolean isAnyDeliverable(long nowMillis) {
+    return dueCount(nowMillis) > 0 && !byDue.isEmpty() && byDue.first().dueMillis() <= nowMillis;
   }
 
   /**
@@ -460,10 +490,7 @@ public final class ParkedMessages {
     return new DeferredSpan.Changes(covered, List.copyOf(changed), all);
   }
 
-  /**
-   * Finds the earliest messages of one span, and holds only those in memory. Other threads may feed
-   * it, one at a time.
-   */
+  /** Finds the earliest messages of one span, and holds only those in memory. */
   public static final class Scan {
     private static final Comparator<DeferredSpan> BY_DUE =
         Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from);

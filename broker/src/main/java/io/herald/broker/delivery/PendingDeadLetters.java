@@ -36,6 +36,7 @@ public final class PendingDeadLetters {
   private final CursorChanges changes;
   private final LongPredicate blocks;
   private final RequeuedQueue queue = new RequeuedQueue();
+  private final RequeuedQueue unreadable = new RequeuedQueue(); // taken, and not put back yet
   private final FailureReasons reasons = new FailureReasons(); // of the messages in the queue
   private final FailureReasons reports = new FailureReasons(); // of in-flight messages
   private final Map<Long, Long> unanswered = new LinkedHashMap<>(); // consumers, by offset
@@ -99,6 +100,7 @@ public final class PendingDeadLetters {
 
   long heapBytes() {
     return queue.heapBytes()
+        + unreadable.heapBytes()
         + reasons.heapBytes()
         + reports.heapBytes()
         + (long) ENTRY_BYTES * unanswered.size();
@@ -106,6 +108,7 @@ public final class PendingDeadLetters {
 
   void shrink() {
     queue.shrink();
+    unreadable.shrink();
     reports.removeIf(offset -> messages.state(messages.find(offset)) != IN_FLIGHT);
   }
 
@@ -177,7 +180,8 @@ public final class PendingDeadLetters {
 
   /**
    * Takes up to {@code max} messages for publishing. Report the outcome of each with {@link
-   * #published}, {@link #putBack}, {@link #lose} or {@link ChannelLedger#deferAsNew}.
+   * #published}, {@link #putBack}, {@link #unreadable}, {@link #lose} or {@link
+   * ChannelLedger#deferAsNew}.
    */
   public long[] take(int max) {
     long[] taken = new long[Math.min(Math.max(0, max), queue.size())];
@@ -240,6 +244,17 @@ public final class PendingDeadLetters {
     }
   }
 
+  /** Sets a taken message aside until {@link ChannelLedger#readable}, so that others can pass. */
+  public void unreadable(long offset) {
+    if (isInProgress(offset)) {
+      unreadable.addLast(offset);
+    }
+  }
+
+  void readable(long from, long to) {
+    unreadable.drain(from, to, this::putBack);
+  }
+
   /** Up to {@code max} waiting offsets, in order. */
   long[] first(int max) {
     return queue.first(max);
@@ -266,6 +281,7 @@ public final class PendingDeadLetters {
 
   void removeIf(LongPredicate isRemoved) {
     queue.removeIf(isRemoved);
+    unreadable.removeIf(isRemoved);
     reasons.removeIf(isRemoved::test);
     reports.removeIf(isRemoved::test);
   }

@@ -70,6 +70,10 @@ final class Redeliveries {
   private final Line untried = new Line(); // never delivered: deferred, set aside or ordered
   private final Line failed = new Line();
   final DeferredQueue deferred = new DeferredQueue();
+
+  /** Messages that count as being fetched, but use no capacity until they can be read. */
+  final RequeuedQueue unreadable = new RequeuedQueue();
+
   MemoryPressure pressure = MemoryPressure.NONE;
   boolean isOrdered;
   private long nowMillis; // the latest known time
@@ -123,7 +127,8 @@ final class Redeliveries {
   }
 
   boolean isFull() {
-    return waiting() + messages.count(SPENT) + messages.count(BLOCKED) >= WAITING_MAX
+    return waiting() + unreadable.size() + messages.count(SPENT) + messages.count(BLOCKED)
+            >= WAITING_MAX
         || roomForNew() <= 0;
   }
 
@@ -136,7 +141,25 @@ final class Redeliveries {
 
   /** Whether one more message may be deferred by REQ. */
   boolean hasRoomToDefer(int max) {
-    return deferred.size() - untriedDeferred < Math.min(max, pressure.deferredMax);
+    return requeuedDeferred() < Math.min(max, pressure.deferredMax);
+  }
+
+  /** Messages that wait for the delay of a REQ. */
+  int requeuedDeferred() {
+    return deferred.size() - untriedDeferred;
+  }
+
+  /** Expires those of these messages that still wait for the delay of a REQ. */
+  void expireRequeued(long[] offsets, CursorChanges changes) {
+    for (long offset : offsets) {
+      int slot = messages.find(offset);
+      if (messages.state(slot) == DEFERRED && messages.attempts(slot) > 0) {
+        messages.finish(slot);
+        changes.finished(offset);
+        changes.expired(offset, offset + 1);
+      }
+    }
+    deferred.removeIf(offset -> messages.state(messages.find(offset)) != DEFERRED);
   }
 
   int untriedDeferred() {
@@ -163,11 +186,12 @@ final class Redeliveries {
   }
 
   long heapBytes() {
-    return deferred.heapBytes() + untried.heapBytes() + failed.heapBytes();
+    return deferred.heapBytes() + unreadable.heapBytes() + untried.heapBytes() + failed.heapBytes();
   }
 
   void shrink() {
     deferred.shrink();
+    unreadable.shrink();
     for (Line line : List.of(untried, failed)) {
       line.queue.shrink();
       line.aside.shrink();
@@ -262,6 +286,13 @@ final class Redeliveries {
         untriedDeferred -= untried(offset);
       }
       case WAITING -> removeWaiting(offset);
+      case FETCHING -> {
+        int before = unreadable.size();
+        unreadable.remove(offset);
+        if (unreadable.size() == before) {
+          return false;
+        }
+      }
       case BLOCKED -> deadLetters.forgetReason(offset);
       case WAITING_FOR_KEY -> {} // its key's queue skips it
       default -> {
@@ -489,6 +520,7 @@ final class Redeliveries {
       line.aside.removeIf(isRemoved);
     }
     deferred.removeIf(isRemoved);
+    unreadable.removeIf(isRemoved);
     untriedDeferred = LongStream.of(deferred.all()).mapToInt(this::untried).sum();
   }
 

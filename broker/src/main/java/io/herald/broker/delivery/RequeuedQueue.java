@@ -1,5 +1,6 @@
 package io.herald.broker.delivery;
 
+import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 
 /** A first-in, first-out queue of offsets, in a ring buffer that doubles when it is full. */
@@ -53,6 +54,17 @@ final class RequeuedQueue {
       copy[i] = ring[(head + i) & (ring.length - 1)];
     }
     return copy;
+  }
+
+  /** Removes the offsets in {@code [from, to)} and visits them, the last one first. */
+  void drain(long from, long to, LongConsumer visitor) {
+    long[] all = first(size);
+    removeIf(offset -> offset >= from && offset < to);
+    for (int i = all.length - 1; i >= 0; i--) {
+      if (all[i] >= from && all[i] < to) {
+        visitor.accept(all[i]);
+      }
+    }
   }
 
   void removeIf(LongPredicate isRemoved) {

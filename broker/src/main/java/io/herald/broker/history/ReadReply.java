@@ -45,12 +45,12 @@ public sealed interface ReadReply {
       return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, current);
     }
 
-    boolean isArchived() {
+    public boolean isArchived() {
       Segment segment = current.get();
       return segment != null && segment.isArchived();
     }
 
-    boolean isEvicted() {
+    public boolean isEvicted() {
       Segment segment = current.get();
       return segment != null && segment.isEvicted();
     }

@@ -8,8 +8,8 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
+import io.herald.protocol.message.MessageId;
 import java.time.Instant;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -39,14 +39,19 @@ public record DescribeHistory() implements PartitionRequest, Retryable {
     long tail = partition.tail();
     long[] ends = first < tail ? new long[] {first, tail - 1} : new long[0];
     new MessageReader(partition, ends, 0, Long.MAX_VALUE)
+        .toleratingOutage()
         .read(
             replyTo,
-            read -> replyTo.answer(new HistoryRange(first, tail, time(read, 0), time(read, 1))));
+            read ->
+                replyTo.answer(
+                    new HistoryRange(first, tail, time(read, first), time(read, tail - 1))));
   }
 
   /** The publish time of a message; empty if it cannot be read. */
-  private static Optional<Instant> time(MessageReader.MessagesRead read, int index) {
-    List<StoredMessage> messages = read.messages();
-    return messages.size() < 2 ? Optional.empty() : Optional.of(messages.get(index).publishedAt());
+  private static Optional<Instant> time(MessageReader.MessagesRead read, long offset) {
+    return read.messages().stream()
+        .filter(message -> MessageId.offset(message.id()) == offset)
+        .map(StoredMessage::publishedAt)
+        .findFirst();
   }
 }

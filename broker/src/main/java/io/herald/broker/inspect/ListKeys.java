@@ -50,7 +50,7 @@ public record ListKeys(int partition, ChannelName channel, int limit)
   /**
    * A key and the message that its other messages wait for.
    *
-   * @param key empty if the channel is ordered by partition, or the message is no longer stored
+   * @param key empty if the channel is ordered by partition, or the message cannot be read
    * @param waiting number of later messages that the channel has read
    * @param isAtLimit whether this is the longest queue of a partition that has reached the limit
    * @param reason why the message last failed; empty if it has not, or if that is not known
@@ -115,6 +115,7 @@ public record ListKeys(int partition, ChannelName channel, int limit)
     OrderingKeys keys = OrderingKeys.of(access.orderBy(channel));
     Map<Long, String> texts = new HashMap<>();
     new MessageReader(access, offsets, 0, Long.MAX_VALUE)
+        .toleratingOutage()
         .visiting((batch, offset) -> texts.put(offset, keys.text(batch, offset)))
         .read(
             replyTo,

@@ -25,6 +25,7 @@ public final class MessageReader {
   private final long totalBytesMax;
   private final List<StoredMessage> messages = new ArrayList<>();
   private final List<Long> lost = new ArrayList<>();
+  private final List<Long> unreadable = new ArrayList<>();
   private ObjLongConsumer<MessageBatch> visitor = (found, offset) -> {};
   private MessageBatch batch;
   private boolean isArchiveOptional;
@@ -55,7 +56,7 @@ public final class MessageReader {
     return this;
   }
 
-  /** Treats messages as missing if the archive fails or is slow to return them. */
+  /** Reports messages as unreadable, instead of failing, if the archive fails or is slow. */
   MessageReader toleratingOutage() {
     isArchiveOptional = true;
     archiveDueNanos = System.nanoTime() + NodeArchive.OPTIONAL_WAIT.toNanos();
@@ -63,19 +64,34 @@ public final class MessageReader {
     return this;
   }
 
-  private CompletionStage<Optional<MessageBatch>> batchAt(long offset) {
-    if (!isArchiveOptional) {
-      return partition.readFrom(offset);
-    }
-    Optional<MessageBatch> none = Optional.empty();
-    if (evicted.stream().noneMatch(at -> at.baseOffset() <= offset && offset < at.endOffset())) {
-      return NodeArchive.orElse(partition.readFrom(offset), none);
-    }
+  /** The result of a read; the batch is null if the message is lost or unreadable. */
+  private record Read(MessageBatch batch, boolean isUnreadable) {
+    static final Read UNREADABLE = new Read(null, true);
+  }
+
+  private CompletionStage<Read> read(long offset) {
+    Optional<Segment> archived =
+        evicted.stream()
+            .filter(at -> at.baseOffset() <= offset && offset < at.endOffset())
+            .findAny();
     long leftNanos = archiveDueNanos - System.nanoTime();
-    return leftNanos <= 0
-        ? CompletableFuture.completedStage(none)
-        : NodeArchive.orElse(partition.readFrom(offset), none)
-            .completeOnTimeout(none, leftNanos, TimeUnit.NANOSECONDS);
+    if (archived.isPresent() && (leftNanos <= 0 || isAnyUnreadableIn(archived.get()))) {
+      return CompletableFuture.completedStage(Read.UNREADABLE);
+    }
+    CompletionStage<Read> read =
+        partition.readFrom(offset).thenApply(found -> new Read(found.orElse(null), false));
+    if (!isArchiveOptional) {
+      return read;
+    }
+    CompletableFuture<Read> optional = NodeArchive.orElse(read, Read.UNREADABLE);
+    return archived.isEmpty()
+        ? optional
+        : optional.completeOnTimeout(Read.UNREADABLE, leftNanos, TimeUnit.NANOSECONDS);
+  }
+
+  private boolean isAnyUnreadableIn(Segment segment) {
+    return unreadable.stream()
+        .anyMatch(at -> segment.baseOffset() <= at && at < segment.endOffset());
   }
 
   /**
@@ -89,21 +105,25 @@ public final class MessageReader {
       boolean isMissing = offsets[next] >= missingFrom && offsets[next] < missingTo;
       if (!isMissing && (batch == null || !batch.contains(offsets[next]))) {
         partition.when(
-            batchAt(offsets[next]),
+            read(offsets[next]),
             replyTo,
             found -> {
-              batch = found.orElse(null);
-              missingFrom = offsets[next];
-              missingTo =
-                  batch == null ? partition.extent().segmentEnd(missingFrom) : batch.baseOffset();
-              take();
+              batch = found.batch();
+              if (found.isUnreadable()) {
+                unreadable.add(offsets[next++]);
+              } else {
+                missingFrom = offsets[next];
+                missingTo =
+                    batch == null ? partition.extent().segmentEnd(missingFrom) : batch.baseOffset();
+                take();
+              }
               read(replyTo, then);
             });
         return;
       }
       take();
     }
-    then.accept(new MessagesRead(messages, lost, next < offsets.length, missingTo));
+    then.accept(new MessagesRead(messages, lost, unreadable, next < offsets.length, missingTo));
   }
 
   /** Extracts the next message from the batch, or records that it is lost. */
@@ -124,14 +144,20 @@ public final class MessageReader {
    *
    * @param messages in the requested order, excluding those no longer stored
    * @param lost the offsets of messages that are no longer stored
+   * @param unreadable the offsets of messages that the archive did not return, if that is tolerated
    * @param isTruncated whether further messages were omitted because of their size
    * @param missingTo if above the last offset that was read, no message is stored between the two
    */
   public record MessagesRead(
-      List<StoredMessage> messages, List<Long> lost, boolean isTruncated, long missingTo) {
+      List<StoredMessage> messages,
+      List<Long> lost,
+      List<Long> unreadable,
+      boolean isTruncated,
+      long missingTo) {
     public MessagesRead {
       messages = List.copyOf(messages);
       lost = List.copyOf(lost);
+      unreadable = List.copyOf(unreadable);
     }
   }
 }

@@ -41,6 +41,7 @@ public record PeekChannel(
    *
    * @param entries up to the requested limit
    * @param lost the IDs of matching messages that are missing from the log
+   * @param unreadable the IDs of matching messages that cannot be read from the archive now
    * @param isTruncated whether entries may be missing although the limit was not reached. Messages
    *     are omitted if they are too large, are parked in the log, or turn out to be deferred or for
    *     another channel
@@ -51,6 +52,7 @@ public record PeekChannel(
   public record ChannelPeek(
       List<Entry> entries,
       List<Long> lost,
+      List<Long> unreadable,
       boolean isTruncated,
       int seen,
       boolean hasMore,
@@ -129,6 +131,7 @@ public record PeekChannel(
     List<Peeked> peeked = found.subList(0, Math.min(limit, found.size()));
     new MessageReader(
             access, peeked.stream().mapToLong(Peeked::offset).toArray(), bodyBytesMax, BYTES_MAX)
+        .toleratingOutage()
         .read(replyTo, read -> replyTo.answer(answer(access.id().index(), passed, listed, read)));
   }
 
@@ -151,10 +154,11 @@ public record PeekChannel(
     return new ChannelPeek(
         entries,
         lost,
+        read.unreadable().stream().map(offset -> MessageId.of(index, offset)).toList(),
         read.isTruncated()
             || listed.isPartial()
             || (hasMore && (limit == 0 || entries.size() < read.messages().size())),
-        passed + read.messages().size() + read.lost().size(),
+        passed + read.messages().size() + read.lost().size() + read.unreadable().size(),
         hasMore,
         listed.total());
   }

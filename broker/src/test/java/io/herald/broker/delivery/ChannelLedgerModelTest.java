@@ -309,7 +309,8 @@ class ChannelLedgerModelTest {
       int dice = random.nextInt(100);
       step.append(" redeliver ").append(offset);
       if (dice < 3) {
-        ledger.putBack(offset);
+        ledger.unreadable(offset);
+        ledger.readable(offset, offset + 1);
         if (model.isFetching(offset)) {
           model.putBack(offset);
         }

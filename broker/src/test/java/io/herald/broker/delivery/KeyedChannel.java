@@ -65,6 +65,7 @@ final class KeyedChannel {
   private long now = 1_000_000;
   private CursorAdvanced flushing;
   private long[] learning; // the round in progress; null = none
+  private OffsetRanges unreadable = OffsetRanges.EMPTY;
 
   KeyedChannel(long seed) {
     random = new Random(new SplittableRandom(seed).nextLong());
@@ -162,7 +163,8 @@ final class KeyedChannel {
   }
 
   private void upheaval() {
-    switch (random.nextInt(10)) {
+    switch (random.nextInt(13)) {
+      case 10, 11, 12 -> changeUnreadable(random.nextInt(30));
       case 0, 1 -> changeOrder(anyOrder());
       case 2 -> {
         attemptsMax = random.nextInt(4);
@@ -174,6 +176,15 @@ final class KeyedChannel {
       case 4 -> seek();
       default -> crash();
     }
+  }
+
+  /** Ends the current outage, and starts one for this many offsets. */
+  private void changeUnreadable(int count) {
+    if (!unreadable.isEmpty()) {
+      ledger.readable(unreadable.start(0), unreadable.end(0));
+    }
+    long from = ledger.ackFloor() + random.nextInt(30);
+    unreadable = OffsetRanges.of(from, from + count);
   }
 
   // ---- the log
@@ -250,7 +261,9 @@ final class KeyedChannel {
     List<Long> read = fetched.subList(0, Math.min(fetched.size(), max));
     for (long offset : read) {
       mayExpire(offset);
-      if (random.nextInt(200) == 0) {
+      if (unreadable.contains(offset)) {
+        ledger.unreadable(offset);
+      } else if (random.nextInt(200) == 0) {
         at(offset).mayBeFinished |= ledger.skip(offset); // it is damaged
       } else if (ledger.admit(offset, !at(offset).isForeign, at(offset).due, now)) {
         var unused = ledger.redeliver(offset, born(offset), now, this::delivered);
@@ -333,14 +346,32 @@ final class KeyedChannel {
     } else {
       long[] hashes = LongStream.of(learning).map(this::key).toArray();
       int count = random.nextInt(10) == 0 ? learning.length / 2 : learning.length;
-      ledger.order().learn(learning, hashes, count);
+      if (unreadable.isEmpty()) {
+        ledger.order().learn(learning, hashes, count);
+      }
+      for (int n = 0; n < count && !unreadable.isEmpty(); n++) {
+        if (unreadable.contains(learning[n])) {
+          ledger.order().postpone(learning[n]);
+        } else {
+          ledger.order().learn(new long[] {learning[n]}, new long[] {hashes[n]}, 1);
+        }
+      }
       learning = null;
     }
   }
 
   private void scan() {
     Scan scan = ledger.parked().beginScan(now);
-    if (scan != null) {
+    OffsetRanges needed =
+        scan == null ? OffsetRanges.EMPTY : unreadable.within(scan.from(), Long.MAX_VALUE);
+    if (!needed.isEmpty()) {
+      scan.skipTo(needed.start(0));
+      if (scan.isComplete()) {
+        ledger.parked().abandon(scan);
+      } else {
+        ledger.parked().unreadable(scan, needed.end(0));
+      }
+    } else if (scan != null) {
       int count = (int) (log.size() - scan.from());
       Deferrals deferrals = deferrals(scan.from(), log.size());
       scan.add(new MessageBatch(scan.from(), count, new byte[0], 0, 0, deferrals));
@@ -350,7 +381,9 @@ final class KeyedChannel {
 
   private void deadLetter() {
     for (long offset : ledger.deadLetters().take(random.nextInt(20))) {
-      if (random.nextInt(5) == 0) {
+      if (unreadable.contains(offset)) {
+        ledger.deadLetters().unreadable(offset);
+      } else if (random.nextInt(5) == 0) {
         ledger.deadLetters().putBack(offset);
       } else {
         at(offset).mayBeFinished |= ledger.deadLetters().published(offset);
@@ -371,7 +404,9 @@ final class KeyedChannel {
   private void expireStalled() {
     for (long offset : ledger.order().stalled(random.nextInt(log.size() + 1), 50)) {
       mayExpire(offset);
-      var unused = ledger.order().expire(offset, born(offset), now);
+      if (ledger.order().isExpired(born(offset), now)) {
+        ledger.order().expire(new long[] {offset});
+      }
     }
   }
 
@@ -412,7 +447,6 @@ final class KeyedChannel {
     Seek seek = new Seek(offset, offset <= ledger.readOffset() && random.nextBoolean());
     cursor.persist(new CursorSeeked(offset, 0, seek.isRewind()));
     ledger.seek(seek);
-    learning = null;
     epoch++;
     log.subList((int) seek.keptTo(), (int) offset).forEach(message -> message.mayBeFinished = true);
   }
@@ -513,6 +547,7 @@ final class KeyedChannel {
     if (isSelective || !order.by().isSet() || random.nextInt(3) > 0) {
       return;
     }
+    changeUnreadable(0);
     ledger.limitMemory(MemoryPressure.NONE);
     ledger.ready(1, 100_000);
     for (int idle = 0; idle < 6; idle++) {
@@ -546,6 +581,7 @@ final class KeyedChannel {
 
   /** Every message must be finished eventually, even under the current memory pressure. */
   private void drain() {
+    changeUnreadable(0);
     LongStream.rangeClosed(1, CONSUMERS).forEach(consumer -> ledger.ready(consumer, 100));
     for (int round = 0; ledger.ackFloor() < log.size(); round++) {
       assertThat(round).as("rounds of draining").isLessThan(50_000);

@@ -189,20 +189,6 @@ class LedgerDeadLetterTest extends LedgerFixture {
   }
 
   @Test
-  void aMessageAgesFromItsLastDueTime() {
-    ledger.ttl(MINUTE);
-    consumer(1, 1);
-    offer(1);
-    ledger.requeue(1, 0, MINUTE, NOW);
-    long due = NOW + MINUTE;
-    ledger.takeRedeliveries(1, false, due);
-    assertThat(ledger.redeliver(0, NOW, due + MINUTE - 1, again)).isEqualTo(Redelivery.DELIVERED);
-    ledger.requeue(1, 0, 0, due + MINUTE - 1);
-    ledger.takeRedeliveries(1, false, due + MINUTE);
-    assertThat(ledger.redeliver(0, NOW, due + MINUTE, again)).isEqualTo(Redelivery.EXPIRED);
-  }
-
-  @Test
   void cancellingAnUnreadDeferredMessageSurvivesACrash() {
     consumer(1, 1);
     assertThat(ledger.cancel(1, NOW + MINUTE, NOW)).isTrue();
@@ -214,5 +200,17 @@ class LedgerDeadLetterTest extends LedgerFixture {
     assertThat(delivered).containsExactly("1:0+1", "1:2+1");
     assertThat(ledger.deferredCount()).isZero();
     assertThat(ledger.cancel(2, 0, NOW)).as("in flight").isFalse();
+  }
+
+  @Test
+  void anUnreadableDeadLetterLetsOthersPass() {
+    ledger.limitAttempts(1);
+    consumer(1, 2);
+    offer(2);
+    ledger.removeConsumer(1);
+    ledger.deadLetters().unreadable(ledger.deadLetters().take(1)[0]);
+    assertThat(ledger.deadLetters().take(9)).containsExactly(1);
+    ledger.readable(0, 1);
+    assertThat(ledger.deadLetters().take(9)).containsExactly(0);
   }
 }

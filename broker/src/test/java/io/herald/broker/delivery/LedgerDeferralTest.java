@@ -6,6 +6,7 @@ import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Random;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -44,6 +45,16 @@ class LedgerDeferralTest extends LedgerFixture {
     ledger.requeue(1, 0, 90_000, now + 500);
     assertThat(ledger.nextWakeMillis()).isEqualTo(now + 90_500);
     assertThat(ledger.requeue(1, 7, 0, Integer.MAX_VALUE, "not in flight", now)).isFalse();
+  }
+
+  @Test
+  void aRequeueDelayDoesNotRestartTheTtl() {
+    ledger.ttl(2_000);
+    consumer(1, 1);
+    offer(1);
+    ledger.requeue(1, 0, 1_900, NOW);
+    redeliverAll(NOW + 2_000);
+    assertThat(ledger.expiredCount()).isEqualTo(1);
   }
 
   @Test
@@ -130,5 +141,29 @@ class LedgerDeferralTest extends LedgerFixture {
     assertThat(ledger.offer(0, 6, deferrals, NOW, NOW, sink)).isEqualTo(6);
     assertThat(delivered).containsExactly("1:4+2");
     assertThat(ledger.requeue(1, 4, 1000, NOW)).as("nor do they take the room of REQ").isTrue();
+  }
+
+  @Test
+  void theReadablePartOfASpanIsLoadedWhileTheRestWaits() {
+    Limits limits = new Limits(3, 900_000, 3_600_000, new Limits.Parking(2, 20, 100));
+    ledger = new ChannelLedger(limits, CursorState.startingAt(0), new Random(1));
+    consumer(1, 10);
+    long due = NOW + 60_000;
+    long[] offsets = LongStream.range(0, 8).toArray();
+    Deferrals deferrals = new Deferrals(offsets, LongStream.of(offsets).map(any -> due).toArray());
+    MessageBatch batch = new MessageBatch(0, 8, new byte[0], 0, 0, deferrals);
+    ledger.offer(0, 8, deferrals, NOW, NOW, sink);
+    ParkedMessages parked = ledger.parked();
+    parked.unreadable(parked.beginScan(due), 5);
+
+    ParkedMessages.Scan rest = parked.beginScan(due);
+    rest.add(batch);
+    assertThat(parked.load(rest)).isZero();
+    assertThat(ledger.view().deferred(9)).containsExactly(0, 1, 5, 6, 7);
+    assertThat(parked.beginScan(due)).isNull();
+    assertThat(parked.isAnyDeliverable(due)).isFalse();
+
+    ledger.readable(0, 5);
+    assertThat(parked.beginScan(due).from()).isEqualTo(2);
   }
 }

@@ -67,7 +67,8 @@ class LedgerRedeliveryTest extends LedgerFixture {
     ledger.requeue(1, 0, 0, NOW);
     ledger.takeRedeliveries(1, false, NOW);
     assertThat(ledger.capacity()).isEqualTo(1);
-    ledger.putBack(0);
+    ledger.unreadable(0);
+    ledger.readable(0, 1);
     assertThat(ledger.capacity()).isEqualTo(2);
   }
 

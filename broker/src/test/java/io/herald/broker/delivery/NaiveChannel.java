@@ -246,9 +246,7 @@ final class NaiveChannel {
   }
 
   boolean isTooOld(long offset) {
-    Message message = unfinished.get(offset);
-    long deferredTo = Math.max(log.get((int) offset), message == null ? 0 : message.due);
-    long born = Math.max(published.get((int) offset), deferredTo);
+    long born = Math.max(published.get((int) offset), log.get((int) offset));
     return ttl > 0 && born + ttl <= now;
   }
 

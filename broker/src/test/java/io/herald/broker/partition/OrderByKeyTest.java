@@ -121,4 +121,17 @@ class OrderByKeyTest {
     await(EXPIRED, 99);
     await(DEPTH, 0);
   }
+
+  @Test
+  void aMessageExpiresDuringItsRequeueDelayAndReleasesItsKey() {
+    configure(TopicSettings.DEFAULTS, BY_FIELD);
+    world.publish(body(1, 0));
+    consumer.ready(5).requeue(consumer.next(), 3_600_000);
+    await(Count.DEFERRED, 1);
+    configure(TopicSettings.of(Map.of("ttl", "1s")), BY_FIELD);
+    await(EXPIRED, 1);
+    configure(TopicSettings.DEFAULTS, BY_FIELD);
+    world.publish(body(1, 1));
+    assertThat(consumer.consume(1)).containsExactly(body(1, 1));
+  }
 }

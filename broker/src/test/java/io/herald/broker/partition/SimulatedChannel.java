@@ -69,8 +69,7 @@ final class SimulatedChannel {
   private long droppedTo;
   private final Map<Long, Held> inFlight = new HashMap<>();
   private final Map<Long, Long> notBefore = new HashMap<>(); // REQ with a delay
-  private final Map<Long, Long> requeuedTo =
-      new HashMap<>(); // like notBefore, whether stored or not
+
   private final List<Long> fetched = new ArrayList<>();
   private final List<Long> toDeadLetter = new ArrayList<>();
   private long now;
@@ -274,8 +273,8 @@ final class SimulatedChannel {
         .as("time of %d", offset)
         .isGreaterThanOrEqualTo(batch.deferrals().dueMillisOf(offset))
         .isGreaterThanOrEqualTo(notBefore.getOrDefault(offset, 0L));
-    boolean isRequeued = requeuedTo.getOrDefault(offset, 0L) + settings.ttlMillis() > now;
-    assertThat(isTooOld(batch, offset) && !isRequeued).as("%d is too old", offset).isFalse();
+
+    assertThat(isTooOld(batch, offset)).as("%d is too old", offset).isFalse();
     assertThat(before == null || before.deadline() <= now).as("%d comes twice", offset).isTrue();
     if (!known.get((int) offset)) {
       assertThat(attempts).as("attempts of %d, which is new", offset).isEqualTo(1);
@@ -315,7 +314,6 @@ final class SimulatedChannel {
         hasEffect(offset, held, isTaken);
         if (delay > 0) {
           notBefore.put(offset, now + delay);
-          requeuedTo.put(offset, now + delay);
         }
       }
     } else if (ledger.touch(held.consumer(), offset, now)) {
@@ -364,7 +362,8 @@ final class SimulatedChannel {
       return;
     }
     if (random.nextInt(20) == 0) {
-      ledger.putBack(offset);
+      ledger.unreadable(offset);
+      ledger.readable(offset, offset + 1);
       return;
     }
     boolean isForIt = batch.metadata().isFor(name);
@@ -476,7 +475,7 @@ final class SimulatedChannel {
       ledger.seek(seek);
       inFlight.keySet().removeIf(each -> each >= seek.keptTo());
       notBefore.keySet().removeIf(each -> each >= seek.keptTo());
-      requeuedTo.keySet().removeIf(each -> each >= seek.keptTo());
+
       storedFloor = seek.isRewind() ? Math.min(storedFloor, offset) : offset;
     }
     dropBelow(droppedTo);

@@ -239,7 +239,8 @@ class BrokerSerializerTest {
                   List.of()),
               n));
     }
-    assertThat(serializer.toBinary(new ChannelPeek(entries, List.of(), true, 0, true, 0)))
+    assertThat(
+            serializer.toBinary(new ChannelPeek(entries, List.of(), List.of(), true, 0, true, 0)))
         .hasSizeLessThan(256 << 10);
   }
 

@@ -148,12 +148,14 @@ public final class ResponseBodies {
       long total,
       List<InChannel> messages,
       List<String> lost,
+      @JsonInclude(NON_EMPTY) List<String> unreadable,
       boolean isTruncated,
       String next,
       boolean more) {
     /** Treats a missing list as empty, because earlier releases omit it. */
     public Peek {
       lost = lost == null ? List.of() : lost;
+      unreadable = unreadable == null ? List.of() : unreadable;
     }
   }
 

@@ -948,6 +948,7 @@ schemas:
       total: int64 The number of messages in this state, regardless of the filters.
       messages: PeekedMessage[]
       lost: MessageId[] Messages in this state that cannot be found in the log.
+      unreadable?: MessageId[] Messages in this state that cannot be read from the archive at the moment.
       truncated: boolean Whether a size limit shortened the page.
       next: string The `skip` value for the next page.
       more: boolean Whether more messages may follow, even if this page is empty.
