@@ -816,6 +816,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       }
       for (long offset : offsets) {
         if (offset < readableTo()) {
+          delivery.batches.skipLost();
           delivery.batches.skipGap();
           ledger.drop(offset);
         }

@@ -23,13 +23,12 @@ public record LogExtent(List<Segment> segments) {
     return segments.stream().mapToLong(each -> each.archived().bytes()).sum();
   }
 
-  /** The end of the segment that covers this offset; the offset itself if there is none. */
-  public long segmentEnd(long offset) {
+  /** The number of offsets at or after {@code offset} that an operator has declared lost. */
+  public long lostFrom(long offset) {
     return segments.stream()
-        .filter(each -> each.baseOffset() <= offset && offset < each.endOffset())
-        .mapToLong(Segment::endOffset)
-        .findAny()
-        .orElse(offset);
+        .mapToLong(
+            each -> each.archived().loss().offsets().within(offset, Long.MAX_VALUE).offsetCount())
+        .sum();
   }
 
   /**
@@ -37,7 +36,7 @@ public record LogExtent(List<Segment> segments) {
    */
   public long messagesFrom(long offset) {
     return segments.stream()
-        .mapToLong(each -> Math.min(each.messageCount(), Math.max(0, each.endOffset() - offset)))
+        .mapToLong(each -> Math.min(each.readableCount(), Math.max(0, each.endOffset() - offset)))
         .sum();
   }
 
@@ -46,10 +45,10 @@ public record LogExtent(List<Segment> segments) {
     long left = count;
     for (int n = segments.size() - 1; n >= 0; n--) {
       Segment segment = segments.get(n);
-      if (left < segment.messageCount()) {
+      if (left < segment.readableCount()) {
         return segment.endOffset() - left;
       }
-      left -= segment.messageCount();
+      left -= segment.readableCount();
     }
     return 0;
   }

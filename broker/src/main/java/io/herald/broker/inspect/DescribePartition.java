@@ -195,7 +195,8 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
     long tail = partition.tail();
     Restores restores = partition.restores();
     // Counted before further messages are published.
-    long held = restores.count(Math.max(first, partition.releasedTo()), tail);
+    long heldFrom = Math.max(first, partition.releasedTo());
+    long held = restores.count(heldFrom, tail) - partition.extent().lostFrom(heldFrom);
     long messages =
         partition.id().topic().isEphemeral()
             ? tail - first
@@ -239,7 +240,8 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
   private static ChannelLag lag(
       Seen seen, PartitionAccess partition, long tail, Map<Long, Instant> times, LogExtent extent) {
     Restores restores = partition.restores();
-    long unread = Math.max(0, restores.count(seen.readOffset(), tail));
+    long unread =
+        Math.max(0, restores.count(seen.readOffset(), tail) - extent.lostFrom(seen.readOffset()));
     long unreadBytes = extent.bytesFrom(seen.readOffset());
     long readBytes = extent.bytesFrom(seen.ackFloor()) - unreadBytes;
     long read = Math.max(1, restores.count(seen.ackFloor(), seen.readOffset()));

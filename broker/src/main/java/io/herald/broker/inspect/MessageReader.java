@@ -65,8 +65,8 @@ public final class MessageReader {
   }
 
   /** The result of a read; the batch is null if the message is lost or unreadable. */
-  private record Read(MessageBatch batch, boolean isUnreadable) {
-    static final Read UNREADABLE = new Read(null, true);
+  private record Read(MessageBatch batch, long missingTo, boolean isUnreadable) {
+    static final Read UNREADABLE = new Read(null, 0, true);
   }
 
   private CompletionStage<Read> read(long offset) {
@@ -79,7 +79,9 @@ public final class MessageReader {
       return CompletableFuture.completedStage(Read.UNREADABLE);
     }
     CompletionStage<Read> read =
-        partition.readFrom(offset).thenApply(found -> new Read(found.orElse(null), false));
+        partition
+            .readFrom(offset)
+            .thenApply(found -> new Read(found.batch().orElse(null), found.missingTo(), false));
     if (!isArchiveOptional) {
       return read;
     }
@@ -113,8 +115,7 @@ public final class MessageReader {
                 unreadable.add(offsets[next++]);
               } else {
                 missingFrom = offsets[next];
-                missingTo =
-                    batch == null ? partition.extent().segmentEnd(missingFrom) : batch.baseOffset();
+                missingTo = found.missingTo();
                 take();
               }
               read(replyTo, then);

@@ -245,7 +245,7 @@ final class PartitionLog {
     sealedCount =
         state.segments().stream()
             .filter(each -> !each.isOpen())
-            .mapToLong(Segment::messageCount)
+            .mapToLong(Segment::readableCount)
             .sum();
     sealAtBytes = rules.sealAtBytes(sealedBytes);
     oldestOffset = state.segments().isEmpty() ? 0 : state.segments().get(0).baseOffset();

@@ -59,7 +59,6 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -968,14 +967,18 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
     }
 
     @Override
-    public CompletionStage<Optional<MessageBatch>> readFrom(long offset) {
+    public CompletionStage<NextBatch> readFrom(long offset) {
       ReadReply reply = log.read(offset, 0);
-      if (reply instanceof ReadReply.Found found) {
-        return CompletableFuture.completedFuture(Optional.of(found.first()));
-      } else if (reply instanceof ReadReply.Stored stored) {
-        return history.forClient(stored, history.readOne(stored, offset));
+      if (reply instanceof ReadReply.Stored stored) {
+        return history
+            .forClient(stored, history.readOne(stored, offset))
+            .thenApply(
+                batch -> batch.map(NextBatch::of).orElse(NextBatch.missingTo(stored.endOffset())));
       }
-      return CompletableFuture.completedFuture(Optional.empty());
+      return CompletableFuture.completedFuture(
+          reply instanceof ReadReply.Missing missing
+              ? NextBatch.missingTo(missing.nextOffset())
+              : NextBatch.of(((ReadReply.Found) reply).first()));
     }
 
     @Override

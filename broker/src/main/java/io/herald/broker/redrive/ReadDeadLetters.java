@@ -12,6 +12,7 @@ import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
 import io.herald.persistence.cursor.CursorState.Seeks;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.Arrays;
@@ -46,7 +47,15 @@ public record ReadDeadLetters(
   private Waiting waiting(ChannelAccess access) {
     LedgerView view = access.ledger().view();
     long end = access.readableTo();
-    LongUnaryOperator next = offset -> access.restores().advance(view.nextUnfinished(offset), 0);
+    OffsetRanges gaps = access.restores().gaps().union(access.ledger().lost());
+    LongUnaryOperator next =
+        offset -> {
+          long found = view.nextUnfinished(offset);
+          while (gaps.contains(found)) {
+            found = view.nextUnfinished(gaps.end(gaps.rangeAt(found)));
+          }
+          return found;
+        };
     long at = next.applyAsLong(from);
     long[] offsets = new long[max];
     int count = 0;

@@ -92,11 +92,27 @@ public interface PartitionAccess {
    * stored. Completes on any thread, so continue with {@link #when}.
    */
   default CompletionStage<Optional<MessageBatch>> read(long offset) {
-    return readFrom(offset).thenApply(batch -> batch.filter(found -> found.contains(offset)));
+    return readFrom(offset).thenApply(next -> next.batch().filter(found -> found.contains(offset)));
   }
 
-  /** Like {@link #read}, but returns the segment's next batch if this offset is not stored. */
-  CompletionStage<Optional<MessageBatch>> readFrom(long offset);
+  /**
+   * What follows an offset.
+   *
+   * @param missingTo no message is stored from the requested offset up to this one
+   * @param batch holds the requested offset or, if it is missing, may start at {@code missingTo}
+   */
+  record NextBatch(long missingTo, Optional<MessageBatch> batch) {
+    public static NextBatch of(MessageBatch batch) {
+      return new NextBatch(batch.baseOffset(), Optional.of(batch));
+    }
+
+    public static NextBatch missingTo(long offset) {
+      return new NextBatch(offset, Optional.empty());
+    }
+  }
+
+  /** Like {@link #read}, but also reports how many of the following offsets are missing. */
+  CompletionStage<NextBatch> readFrom(long offset);
 
   NodeArchive archive();
 

@@ -21,6 +21,7 @@ import io.herald.broker.inspect.SkipLost.ChannelLoss;
 import io.herald.broker.inspect.SkipLost.LostMessages;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.redrive.ReadDeadLetters;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.DiscardPolicy;
@@ -38,6 +39,7 @@ import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
+import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -398,6 +400,10 @@ class TieringTest {
 
     assertThat(skipLost(DiscardPolicy.CONFIRMED).messages()).isZero();
     assertThat(world.stats("idle").total(Count.DEPTH)).isEqualTo(MESSAGES - 40);
+    var scan = world.ask(new ReadDeadLetters(0, new ChannelName("idle"), 0, 250, true));
+    var scanned = (ReadDeadLetters.DeadLettersRead) ((PartitionReply.Answered) scan).answer();
+    assertThat(scanned.lost()).as("a scan passes over them").isEmpty();
+    assertThat(scanned.messages()).as("beyond the first lost segment").hasSizeGreaterThan(20);
     assertThat(world.stats("c").total(Count.IN_FLIGHT)).isEqualTo(20);
     assertThat(world.stats("c").total(Count.DEFERRED)).isZero();
     assertThat(verify().archive().differences()).isEmpty();

@@ -97,6 +97,11 @@ public record Segment(
     return isCompacted() ? carriedCount : endOffset - baseOffset;
   }
 
+  /** Like {@link #messageCount}, without the offsets that an operator has declared lost. */
+  public long readableCount() {
+    return Math.max(0, messageCount() - archived.loss().offsets().offsetCount());
+  }
+
   /** Whether the segment still accepts appends. */
   public boolean isOpen() {
     return endOffset == Long.MAX_VALUE;
