@@ -304,7 +304,7 @@ public final class TopicCommand extends CommandGroup {
   @Command(
       name = "skip-lost",
       description =
-          "Make all channels skip the messages whose objects in the archive are lost for good.")
+          "Make all channels skip the messages whose objects in the archive are permanently lost.")
   void skipLost(
       @Mixin NodeOptions node,
       @Mixin Subject.OfTopic topic,
@@ -313,7 +313,7 @@ public final class TopicCommand extends CommandGroup {
       @Option(
               names = "--archive-lost",
               description =
-                  "Proceed even if the objects were uploaded to a different archive, because that one is lost for good.")
+                  "Proceed even if the objects were uploaded to a different archive, because that one is permanently lost.")
           boolean isArchiveLost,
       @Mixin Confirmation.Consent consent)
       throws NodeException {

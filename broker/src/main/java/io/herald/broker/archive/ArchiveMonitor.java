@@ -11,6 +11,7 @@ import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.archive.SegmentArchive.Access;
 import io.herald.persistence.replicated.status.PeerArchives;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -101,10 +102,11 @@ final class ArchiveMonitor {
   /** Whether every replica of a log that is not down has proved that it can read this archive. */
   synchronized boolean isReadableByReplicas(String persistenceId) {
     exchangeProofs();
-    return peers.replicasOf(persistenceId).stream()
-        .map(others::get)
-        .filter(Objects::nonNull)
-        .allMatch(peer -> peer.isVerified);
+    Collection<Endpoint> replicas = peers.replicasOf(persistenceId);
+    List<Peer> up = replicas.stream().map(others::get).filter(Objects::nonNull).toList();
+    // After a pause of this node, all others seem to be down.
+    boolean isQuorum = 2 * (up.size() + 1) > replicas.size();
+    return isQuorum && up.stream().allMatch(peer -> peer.isVerified);
   }
 
   synchronized void tick() {

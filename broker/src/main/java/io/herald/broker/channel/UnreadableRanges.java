@@ -127,7 +127,7 @@ final class UnreadableRanges {
     }
   }
 
-  /** Takes turns, because one range may be lost for good. */
+  /** Takes turns, because one range may be permanently lost. */
   private void probeNext() {
     if (ranges.isEmpty()) {
       isProbing = false;

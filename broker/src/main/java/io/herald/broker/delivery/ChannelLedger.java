@@ -664,7 +664,7 @@ public final class ChannelLedger {
 
   /**
    * Finishes the messages at these offsets that have been read, in any state, because their bytes
-   * are lost for good. Later FINs for them fail. The caller skips the unread ones in due course.
+   * are permanently lost. Later FINs for them fail. The caller skips the unread ones in due course.
    *
    * @param offsets all lost offsets of the partition
    */

@@ -132,15 +132,20 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       replyTo.refuse(
           Reason.DIFFERENT_ARCHIVE,
           ("%s is not the archive that partition %d uploaded its missing segments to. Set --archive"
-                  + " back, or copy the objects. If that archive is lost for good, add archive_lost=true (--archive-lost)")
+                  + " back, or copy the objects. If that archive is permanently lost, add archive_lost=true (--archive-lost)")
               .formatted(archive.location(), partition.id().index()));
-      return;
     } else if (!archive.isSharedByReplicas(partition.id())) {
       replyTo.refuse(
           Reason.NOT_AVAILABLE,
           "another replica may have the objects, because not all have proved that they use this archive; see herald status");
-      return;
+    } else {
+      findDamage(partition, replyTo, lost, audit.unchecked());
     }
+  }
+
+  private void findDamage(
+      PartitionAccess partition, ReplyTarget replyTo, List<BadObject> lost, int unchecked) {
+    NodeArchive archive = partition.archive();
     List<CompletableFuture<Lost>> damage = new ArrayList<>();
     int corrupt = 0;
     for (BadObject each : lost.subList(0, Math.min(lost.size(), OBJECTS_MAX))) {
@@ -156,7 +161,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
                 .toCompletableFuture());
       }
     }
-    int remaining = audit.unchecked() + lost.size() - damage.size();
+    int remaining = unchecked + lost.size() - damage.size();
     partition.when(
         archive.unlessHanging(CompletableFuture.allOf(damage.toArray(CompletableFuture[]::new))),
         replyTo,

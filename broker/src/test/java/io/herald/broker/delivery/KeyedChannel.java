@@ -163,7 +163,8 @@ final class KeyedChannel {
   }
 
   private void upheaval() {
-    switch (random.nextInt(13)) {
+    switch (random.nextInt(15)) {
+      case 13, 14 -> lose();
       case 10, 11, 12 -> changeUnreadable(random.nextInt(30));
       case 0, 1 -> changeOrder(anyOrder());
       case 2 -> {
@@ -424,6 +425,16 @@ final class KeyedChannel {
     long upTo = Math.min(log.size(), ledger.ackFloor() + random.nextInt(100));
     var unused = ledger.dropBelow(upTo, OffsetRanges.EMPTY);
     log.subList(0, (int) upTo).forEach(message -> message.isDiscarded = true);
+  }
+
+  private void lose() {
+    long from = Math.min(ledger.readOffset(), ledger.ackFloor() + random.nextInt(100));
+    long to = Math.min(ledger.readOffset(), from + random.nextInt(50));
+    ledger.lose(OffsetRanges.of(from, to));
+    for (long offset = from; offset < to; offset++) {
+      at(offset).isDiscarded = true;
+      assertThat(isFinished(offset)).as("offset %d is finished", offset).isTrue();
+    }
   }
 
   private void changeOrder(Order next) {

@@ -499,7 +499,7 @@ class TieringTest {
   }
 
   @Test
-  void localSegmentsAreUploadedToANewArchiveAndFoundAgainInTheOldOne(@TempDir Path other)
+  void localSegmentsAreUploadedToAnotherArchiveAndFoundAgainInTheOldOne(@TempDir Path other)
       throws Exception {
     publish();
     awaitRecorded();

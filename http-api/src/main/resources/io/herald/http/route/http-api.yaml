@@ -336,7 +336,7 @@ nsqd:
       <<: *topic
       dry_run?: boolean=false Only report what would happen.
       confirm?: boolean=false Proceed even if this discards unfinished messages.
-      archive_lost?: boolean=false Proceed even if the objects were uploaded to a different archive, because that one is lost for good.
+      archive_lost?: boolean=false Proceed even if the objects were uploaded to a different archive, because that one is permanently lost.
     returns: LostMessages
     errors: {404: TOPIC_NOT_FOUND, 409: CONFIRMATION_REQUIRED DIFFERENT_ARCHIVE}
   POST /topic/delete:
