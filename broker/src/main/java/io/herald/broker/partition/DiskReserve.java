@@ -8,6 +8,7 @@ import io.herald.persistence.replicated.status.PeerDisks;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
 /**
@@ -101,12 +102,11 @@ public final class DiskReserve {
 
   /** Whether messages that a consumer's progress depends on fit, if need be in the reserve. */
   boolean hasRoomForProgress(long bytes) {
-    return disk.absence().isEmpty() && progressBytes() >= bytes;
+    return disk.absence().isEmpty() && lowest(Level::progressBytes) >= bytes;
   }
 
-  private long progressBytes() {
-    return least(own(), others.needed(), Comparator.comparingLong(Level::progressBytes))
-        .progressBytes();
+  private long lowest(ToLongFunction<Level> bytes) {
+    return bytes.applyAsLong(least(own(), others.needed(), Comparator.comparingLong(bytes)));
   }
 
   /**
@@ -114,8 +114,7 @@ public final class DiskReserve {
    * channels need the other half.
    */
   long copyBytesMax() {
-    return least(own(), others.needed(), Comparator.comparingLong(Level::freeBytes)).freeBytes()
-        / 4;
+    return lowest(Level::freeBytes) / 4;
   }
 
   /** Sets whether {@link #roomFor} returns {@link Room#SOON}. */

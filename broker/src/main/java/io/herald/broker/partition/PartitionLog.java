@@ -4,7 +4,6 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
-import io.herald.broker.archive.LocalRetention;
 import io.herald.broker.archive.Tombstones;
 import io.herald.broker.channel.DeferredAhead;
 import io.herald.broker.delivery.DedupWindow;
@@ -199,9 +198,14 @@ final class PartitionLog {
         id.isOverflow()
             ? Retention.ofOverflow(shared.store(), topic)
             : Retention.of(shared.store(), topic);
-    long segmentBytes = Math.min(shared.store().segmentBytes(), reserve.segmentBytesMax());
+    StoreSettings node = shared.store();
     rules =
-        new SegmentPlanner.Rules(retention, LocalRetention.of(shared.store(), topic), segmentBytes);
+        new SegmentPlanner.Rules(
+            retention,
+            Math.min(node.segmentBytes(), reserve.segmentBytesMax()),
+            topic.archive(),
+            topic.localRetentionAge().orElse(node.localRetentionAge()).toMillis(),
+            topic.localRetentionBytes().orElse(node.localRetentionBytes()));
     sealAtBytes = rules.sealAtBytes(sealedBytes);
     isUncompressed = topic.compression() == TopicSettings.Codec.NONE;
     tiering.proceed();

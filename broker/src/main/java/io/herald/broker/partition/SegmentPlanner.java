@@ -1,6 +1,5 @@
 package io.herald.broker.partition;
 
-import io.herald.broker.archive.LocalRetention;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.SegmentAges;
 import io.herald.broker.partition.DiskPressure.Reclaimable;
@@ -74,8 +73,19 @@ final class SegmentPlanner {
   /** The needed messages of a segment: their count, total size and largest size. */
   record Usage(long count, long bytes, long largestBytes) {}
 
-  /** The settings of a partition; {@code segmentBytes} is the node's segment size. */
-  record Rules(Retention retention, LocalRetention local, long segmentBytes) {
+  /**
+   * The settings of a partition.
+   *
+   * @param segmentBytes the node's segment size
+   * @param localAgeMillis the age at which archived segments are evicted, whether finished or not
+   * @param localBytesMax uncompressed size of the local segments above which they are; 0 = no limit
+   */
+  record Rules(
+      Retention retention,
+      long segmentBytes,
+      boolean isArchiving,
+      long localAgeMillis,
+      long localBytesMax) {
     /**
      * The size at which the open segment is sealed. A partition with a small limit has smaller
      * segments, so that old ones can be deleted. They grow with a backlog, because a tiny {@code
@@ -159,7 +169,7 @@ final class SegmentPlanner {
     this.rules = rules;
     this.archive = archive;
     this.retention = rules.retention();
-    this.isArchiving = archive.isConfigured() && rules.local().isArchiving();
+    this.isArchiving = archive.isConfigured() && rules.isArchiving();
     for (Segment each : log.manifest().segments()) {
       if (!each.isOpen() && !log.isBeingDeleted().test(each)) {
         classify(each);
@@ -169,7 +179,7 @@ final class SegmentPlanner {
   }
 
   private void classify(Segment segment) {
-    (segment.endOffset() <= cursors.finishedTo() ? finished : unfinished).add(segment);
+    (isFinished(segment) ? finished : unfinished).add(segment);
     if (!isArchiving || !isLocal(segment) || segment.endOffset() <= log.manifest().droppedTo()) {
       return;
     }
@@ -244,14 +254,14 @@ final class SegmentPlanner {
   }
 
   private List<Segment> beyondLocalRetention() {
-    LocalRetention local = rules.local();
     SegmentAges ages = log.ages();
     List<Segment> due = new ArrayList<>();
     long bytes = bytes(unarchived) + bytes(evictable) + log.openBytes();
     for (Segment each : evictable) {
-      boolean isTooLarge = local.bytesMax() > 0 && bytes > local.bytesMax();
+      boolean isTooLarge = rules.localBytesMax() > 0 && bytes > rules.localBytesMax();
       boolean isOld =
-          local.ageMillis() == 0 || ages.hasPassed(ages.writtenMillis(each), local.ageMillis());
+          rules.localAgeMillis() == 0
+              || ages.hasPassed(ages.writtenMillis(each), rules.localAgeMillis());
       if (!isTooLarge && !isOld) {
         break;
       }
@@ -278,7 +288,9 @@ final class SegmentPlanner {
         seals(step),
         unarchived,
         evictable.stream().filter(each -> isReached.test(at(Step.EVICT, each))).toList(),
-        step == Step.COMPACT ? inOrder(candidates, WORTHWHILE) : anyOf(candidates),
+        step == Step.COMPACT
+            ? inOrder(candidates, WORTHWHILE)
+            : anyOf(candidates, WORTHWHILE_WHEN_FULL),
         finished.stream().takeWhile(each -> each.endOffset() <= deleteTo).toList(),
         0,
         step == Step.LOW ? reclaimable(deletions) : List.of());
@@ -357,7 +369,7 @@ final class SegmentPlanner {
   /** During an outage, an evicted segment must not keep the local ones after it from shrinking. */
   private Optional<Compact> compactWhenFull() {
     boolean isCutOff = !archive.canEvict() && unfinished.stream().anyMatch(Segment::isEvicted);
-    return anyOf(isCutOff ? unfinishedOnDisk() : List.of())
+    return anyOf(isCutOff ? unfinishedOnDisk() : List.of(), WORTHWHILE_WHEN_FULL)
         .or(() -> inOrder(unfinished, WORTHWHILE_WHEN_FULL));
   }
 
@@ -369,10 +381,6 @@ final class SegmentPlanner {
     List<Segment> complete = segments.stream().filter(each -> !each.isCompacted()).toList();
     return anyOf(segments.stream().filter(Segment::isCompacted).toList(), freedOneIn)
         .or(() -> firstOf(complete, freedOneIn));
-  }
-
-  private Optional<Compact> anyOf(List<Segment> segments) {
-    return anyOf(segments, WORTHWHILE_WHEN_FULL);
   }
 
   private Optional<Compact> anyOf(List<Segment> segments, int freedOneIn) {

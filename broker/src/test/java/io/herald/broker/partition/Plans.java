@@ -1,6 +1,5 @@
 package io.herald.broker.partition;
 
-import io.herald.broker.archive.LocalRetention;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.SegmentAges;
 import io.herald.broker.partition.SegmentPlanner.Archive;
@@ -31,7 +30,7 @@ final class Plans {
   }
 
   static Rules rules(Retention retention, long segmentBytes) {
-    return new Rules(retention, new LocalRetention(true, 1_000_000, 0), segmentBytes);
+    return new Rules(retention, segmentBytes, true, 1_000_000, 0);
   }
 
   /** The plan without an archive or disk pressure, for a log whose tail is not finished. */

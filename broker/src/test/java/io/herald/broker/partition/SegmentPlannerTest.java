@@ -62,13 +62,13 @@ class SegmentPlannerTest {
     DOWN
   }
 
+  @SuppressWarnings("ImmutableEnumChecker") // Retention is a record of numbers
   private enum Setting {
     KEEP(new Retention(1_000_000, 0, new Limit("", 0, false))),
     EXPIRED(new Retention(1, 0, new Limit("", 0, false))),
     REJECT(new Retention(1_000_000, 0, new Limit("", 1_500, false))),
     DROP(new Retention(1_000_000, 0, new Limit("", 1_500, true)));
 
-    @SuppressWarnings("ImmutableEnumChecker") // a record of numbers
     private final Retention retention;
 
     Setting(Retention retention) {
