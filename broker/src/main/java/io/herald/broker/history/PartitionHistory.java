@@ -121,12 +121,30 @@ public final class PartitionHistory {
 
   /** The first message published at this time or later; the end if there is none. */
   public CompletionStage<Long> firstFrom(long nanos) {
-    return lastBefore(nanos, n -> first(segments.get(n), 1, batch -> true), 0, segments.size())
+    IntFunction<CompletionStage<Optional<MessageBatch>>> starts =
+        n -> first(segments.get(n), 1, batch -> true);
+    int local = localFrom();
+    // The segments on the disk come first, so that a recent time does not depend on the archive.
+    return lastBefore(nanos, starts, local, segments.size())
+        .thenCompose(
+            last ->
+                last < local
+                    ? lastBefore(nanos, starts, 0, local)
+                    : CompletableFuture.completedFuture(last))
         .thenCompose(
             last ->
                 last < 0
                     ? CompletableFuture.completedFuture(firstOffset)
                     : firstFrom(segments.get(last), nanos));
+  }
+
+  /** The index of the segment after the last evicted one. */
+  private int localFrom() {
+    int from = segments.size();
+    while (from > 0 && !segments.get(from - 1).isEvicted()) {
+      from--;
+    }
+    return from;
   }
 
   /**

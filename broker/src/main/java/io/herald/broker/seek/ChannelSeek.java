@@ -97,16 +97,18 @@ public final class ChannelSeek {
                       } else if (!(BrokerException.unwrap(failure)
                           instanceof BrokerException refusal)) {
                         throw new CompletionException(failure);
-                      } else if (refusal.reason() != Reason.PARTITION_NOT_FOUND) {
+                      } else if (refusal.reason() != Reason.PARTITION_NOT_FOUND
+                          && refusal.reason() != Reason.CHANNEL_NOT_FOUND) {
                         throw inOverflow.isChange() ? refusal.afterStoring() : refusal;
                       }
                       return new PartitionResults(all);
                     }));
   }
 
-  /** Fails as {@link #seek} would if the target is not among the retained messages. */
-  public CompletionStage<?> check(TopicName topic, SeekTarget target, int partition) {
-    return find(topic, target, partition);
+  /** The {@link Position} in each partition that {@link #seek} would move; fails as it would. */
+  public CompletionStage<PartitionResults> check(
+      TopicName topic, SeekTarget target, int partition) {
+    return find(topic, target, partition).thenApply(Found::answers);
   }
 
   /**

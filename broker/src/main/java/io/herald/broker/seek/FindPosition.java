@@ -45,7 +45,7 @@ public record FindPosition(SeekTarget target, int partition)
     return offset(target, history, index, first, end)
         .thenCompose(
             offset ->
-                firstTime(history, first, end)
+                firstTime(history, first, offset, end)
                     .thenCombine(
                         time(history, Math.max(first, offset), end),
                         (firstTime, time) ->
@@ -58,10 +58,10 @@ public record FindPosition(SeekTarget target, int partition)
                                 heldBelow.applyAsLong(offset))));
   }
 
-  /** Only a timestamp is checked against it, so other targets do not depend on the archive. */
+  /** It is needed only to tell whether a timestamp is before the retained range. */
   private CompletionStage<Optional<Instant>> firstTime(
-      PartitionHistory history, long first, long end) {
-    return first < end && target.kind() != SeekTarget.Kind.TIME
+      PartitionHistory history, long first, long offset, long end) {
+    return first < end && (target.kind() != SeekTarget.Kind.TIME || offset > first)
         ? history.firstNanosIfAvailable().thenApply(FindPosition::time)
         : time(history, first, end);
   }

@@ -56,11 +56,12 @@ final class SeekRule {
   }
 
   private static boolean isBeforeHistory(long nanos, SortedMap<Integer, Position> positions) {
-    return positions.values().stream()
-        .flatMap(position -> position.firstTime().stream())
-        .min(Comparator.naturalOrder())
-        .filter(start -> Instant.ofEpochSecond(0, nanos).isBefore(start))
-        .isPresent();
+    return positions.values().stream().allMatch(position -> position.offset() <= position.first())
+        && positions.values().stream()
+            .flatMap(position -> position.firstTime().stream())
+            .min(Comparator.naturalOrder())
+            .filter(start -> Instant.ofEpochSecond(0, nanos).isBefore(start))
+            .isPresent();
   }
 
   private static void check(

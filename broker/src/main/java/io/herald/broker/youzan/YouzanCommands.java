@@ -26,6 +26,7 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.CreateTopic;
 import io.herald.protocol.command.ClientCommand.Sub;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.Map;
@@ -100,15 +101,23 @@ public final class YouzanCommands {
 
   /**
    * An ephemeral channel stays wherever it never gets a consumer. It is therefore created only in
-   * the consumer's partition, and only if the start position is valid.
+   * the consumer's partitions, and only if the start position is valid.
    */
   private CompletionStage<Done> openEphemeral(Sub sub, SeekTarget target) {
     return openTopic(sub)
         .thenCompose(exists -> new ChannelSeek(broker).check(sub.topic(), target, partition(sub)))
         .thenCompose(
-            valid ->
-                broker.change(
-                    sub.topic(), new CreateChannel(sub.channel(), List.of(), partition(sub))));
+            positions -> {
+              boolean hasOwnOverflow = partition(sub) == 0 && positions.byPartition().size() > 1;
+              CompletionStage<Done> created = create(sub, partition(sub));
+              return hasOwnOverflow
+                  ? created.thenCompose(done -> create(sub, MessageId.OVERFLOW_PARTITION))
+                  : created;
+            });
+  }
+
+  private CompletionStage<Done> create(Sub sub, int partition) {
+    return broker.change(sub.topic(), new CreateChannel(sub.channel(), List.of(), partition));
   }
 
   private CompletionStage<?> openTopic(Sub sub) {

@@ -14,6 +14,8 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.seek.FindPosition;
+import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ObjectArchive;
@@ -198,5 +200,15 @@ class PartialOutageTest {
     assertThat(peek.unreadable()).isNotEmpty().hasSize(FILLERS + 1 - peek.entries().size());
     assertThat(peek.entries()).isNotEmpty();
     assertThat(peek.lost()).isEmpty();
+  }
+
+  @Test
+  void aRecentTimeIsFoundWithoutTheArchive() throws Exception {
+    configure(Map.of());
+    evict();
+    world.publish("local");
+    begin(Fault.DOWN);
+    var future = new FindPosition(SeekTarget.time(SeekTarget.LAST), 0);
+    assertThat(world.ask(future)).isInstanceOf(PartitionReply.Answered.class);
   }
 }
