@@ -728,6 +728,9 @@ public final class ChannelLedger {
     order.removeFrom(seek.keptTo());
     newMessages.restarted();
     changes.restarted(seek);
+    if (seek.earlier() == Seek.Earlier.RETRIED) {
+      window.retryAll();
+    }
   }
 
   public boolean hasChanges() {

@@ -231,6 +231,29 @@ final class InFlightWindow {
     redeliveries.restarted();
   }
 
+  /** Queues every message that has been delivered, in any state, as if it never had been. */
+  void retryAll() {
+    LongPredicate wasDelivered =
+        offset -> {
+          int slot = messages.find(offset);
+          return messages.state(slot) != MessageSlots.FINISHED && messages.attempts(slot) > 0;
+        };
+    redeliveries.removeIf(wasDelivered);
+    deadLetters.removeIf(wasDelivered);
+    messages.forEach(
+        (offset, slots, i) -> {
+          if (slots.attempts[i] == 0) {
+            return;
+          }
+          if (slots.state[i] == IN_FLIGHT) {
+            dispatcher.released(dispatcher.at(slots.consumer[i]));
+          }
+          messages.replace(messages.find(offset), MessageSlots.WAITING, 0, -1, 0, 0);
+          redeliveries.resume(offset);
+          changes.changed(offset);
+        });
+  }
+
   /** Frees the slots of messages in any state. The caller records why they are gone. */
   void remove(LongPredicate isRemoved) {
     messages.forEach(

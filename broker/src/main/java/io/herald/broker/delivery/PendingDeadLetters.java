@@ -282,7 +282,7 @@ public final class PendingDeadLetters {
   void removeIf(LongPredicate isRemoved) {
     queue.removeIf(isRemoved);
     unreadable.removeIf(isRemoved);
-    reasons.removeIf(isRemoved::test);
-    reports.removeIf(isRemoved::test);
+    reasons.removeIf(isRemoved);
+    reports.removeIf(isRemoved);
   }
 }

@@ -15,6 +15,7 @@ public record SeekEffect(long replayed, long skipped, int dropped) {
 
   static SeekEffect of(ChannelLedger ledger, Seek seek) {
     long target = seek.offset();
+    long unchangedTo = seek.earlier() == Seek.Earlier.UNCHANGED ? target : 0;
     UnfinishedMessages messages = ledger.messages;
     ParkedMessages parked = ledger.parked;
     SortedSet<Long> cancelled = ledger.cancelledUnread();
@@ -24,7 +25,7 @@ public record SeekEffect(long replayed, long skipped, int dropped) {
     messages.forEach(
         (offset, slots, index) -> {
           counts[offset < target ? 0 : 1]++;
-          counts[2] += slots.state[index] == IN_FLIGHT && offset >= seek.keptTo() ? 1 : 0;
+          counts[2] += slots.state[index] == IN_FLIGHT && offset >= unchangedTo ? 1 : 0;
         });
     long parkedBelow = parked.countBelow(target);
     int cancelledBelow = cancelled.headSet(target).size();

@@ -9,7 +9,10 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
     implements ChannelTask {
   /** Whether a seek may finish the messages before its offset. */
   public enum Direction {
-    /** Never: the target is the oldest message that can be replayed. */
+    /**
+     * Never: the target is the start of the retained range. Earlier messages that compaction has
+     * kept are part of the replay.
+     */
     BACKWARD,
     /** Always: the target is the end. */
     FORWARD,
@@ -36,12 +39,14 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
 
   private Seek seekIn(ChannelAccess access) {
     long read = access.ledger().readOffset();
-    boolean isRewind =
-        switch (to.direction()) {
-          case BACKWARD -> true;
-          case FORWARD -> false;
-          case EITHER -> to.offset() <= read || access.restores().count(read, to.offset()) == 0;
-        };
-    return isRewind ? Seek.rewindTo(Math.min(to.offset(), read)) : Seek.skipTo(to.offset());
+    long rewound = Math.min(to.offset(), read);
+    return switch (to.direction()) {
+      case BACKWARD -> new Seek(rewound, Seek.Earlier.RETRIED);
+      case FORWARD -> Seek.skipTo(to.offset());
+      case EITHER ->
+          access.restores().count(rewound, to.offset()) == 0
+              ? new Seek(rewound, Seek.Earlier.UNCHANGED)
+              : Seek.skipTo(to.offset());
+    };
   }
 }

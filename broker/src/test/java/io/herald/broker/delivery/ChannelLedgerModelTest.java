@@ -574,7 +574,10 @@ class ChannelLedgerModelTest {
     long range = random.nextBoolean() ? 3000 : model.tail() + 1; // nearby or anywhere
     long wanted = model.read + random.nextLong(range) - range / 2;
     long offset = Math.max(foldedTo(), Math.min(model.tail(), wanted));
-    Seek seek = new Seek(offset, offset <= model.read && random.nextBoolean());
+    Seek seek =
+        offset <= model.read && random.nextBoolean()
+            ? new Seek(offset, Seek.Earlier.UNCHANGED)
+            : Seek.skipTo(offset);
     step.append(": ").append(seek);
     if (isExactAt(offset)) {
       assertThat(ledger.seekEffect(seek)).isEqualTo(model.seekEffect(seek));

@@ -455,7 +455,9 @@ final class KeyedChannel {
       flush(random.nextInt(10));
     }
     long offset = Math.max(0, Math.min(log.size(), ledger.readOffset() + 50 - random.nextInt(200)));
-    Seek seek = new Seek(offset, offset <= ledger.readOffset() && random.nextBoolean());
+    Seek seek =
+        new Seek(
+            offset, Seek.Earlier.values()[random.nextInt(offset <= ledger.readOffset() ? 3 : 1)]);
     cursor.persist(new CursorSeeked(offset, 0, seek.isRewind()));
     ledger.seek(seek);
     epoch++;

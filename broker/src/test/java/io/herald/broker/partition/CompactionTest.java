@@ -124,6 +124,7 @@ class CompactionTest {
       SeekResult result = (SeekResult) ((PartitionReply.Answered) reply).answer();
       assertThat(result.offset()).isGreaterThan(held.offset());
       assertThat(result.skipped()).isZero();
+      assertThat(result.dropped()).as("the held one is replayed too").isPositive();
       world.stop();
       world.start(false, "c");
       TestConsumer after = world.subscribe("c", NO_TIMEOUT).ready(1);

@@ -463,7 +463,10 @@ final class SimulatedChannel {
     while (flushing != null) {
       flush();
     }
-    Seek seek = new Seek(offset, offset <= ledger.readOffset() && random.nextBoolean());
+    Seek seek =
+        offset <= ledger.readOffset() && random.nextBoolean()
+            ? new Seek(offset, Seek.Earlier.UNCHANGED)
+            : Seek.skipTo(offset);
     cursor.persist(new CursorSeeked(offset, 0, seek.isRewind()));
     for (BitSet each : List.of(done, doneStored)) {
       each.clear((int) offset, (int) Math.max(offset, log.tail()));
