@@ -289,7 +289,8 @@ class SegmentPlannerTest {
     }
 
     private void compact(DiskPressure pressure) {
-      var needs = new Needs(readTo, each -> within(unfinished, each).cardinality(), measured);
+      BitSet listed = unfinished.get(0, readTo); // channels list only what they have read
+      var needs = new Needs(readTo, each -> within(listed, each).cardinality(), measured);
       Compact step = plan(pressure, Optional.of(needs)).compact().orElse(null);
       if (step == null || (step.segment().isEvicted() && health != Health.HEALTHY)) {
         return;
