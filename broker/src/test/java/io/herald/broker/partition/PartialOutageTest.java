@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** While some segments of a partition cannot be read, a channel continues with the others. */
 class PartialOutageTest {
   private static final long LONG = 600_000;
-  private static final int FILLERS = 3;
+  private static final int FILLERS = 4;
   private static final ChannelName C = new ChannelName("c");
   private static final Limits SMALL = new Limits(4_000, 1, Duration.ofDays(1), 0);
 
@@ -79,10 +79,10 @@ class PartialOutageTest {
   /** Publishes messages without a key until all earlier ones are only in the archive. */
   private void evict() throws Exception {
     for (int n = 0; n < FILLERS; n++) {
-      world.publish("x".repeat(4_000));
+      world.publish("x".repeat(n < FILLERS - 1 ? 4_000 : 1)); // the last one opens a segment
     }
     Await.until(
-        "at most the last segment is local",
+        "only the open segment is local",
         TIMEOUT,
         () -> world.storedLogs().stream().filter(id -> id.startsWith("segment|")).count(),
         count -> count <= 1);
