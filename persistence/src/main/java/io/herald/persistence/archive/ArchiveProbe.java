@@ -85,7 +85,9 @@ final class ArchiveProbe {
         .submit(request)
         .exceptionally(
             failure -> {
-              failures.putIfAbsent(permission, failure);
+              boolean isGet =
+                  failure instanceof ObjectStore.DeniedException denied && denied.isReadBack;
+              failures.putIfAbsent(isGet ? Permission.GET : permission, failure);
               return 0;
             });
   }

@@ -61,8 +61,16 @@ interface ObjectStore {
   final class DeniedException extends IOException {
     private static final long serialVersionUID = 1L;
 
+    /** Whether an upload was stored, and only the request that checks it was denied. */
+    final boolean isReadBack;
+
     DeniedException(String message, Throwable cause) {
+      this(message, cause, false);
+    }
+
+    DeniedException(String message, Throwable cause, boolean isReadBack) {
       super(message, cause);
+      this.isReadBack = isReadBack;
     }
   }
 

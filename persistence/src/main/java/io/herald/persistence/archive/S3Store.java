@@ -101,10 +101,14 @@ final class S3Store implements ObjectStore {
             () -> open(content), digest.bytes(), "application/octet-stream");
     call(() -> client().putObject(request, body));
     Workers.progress();
-    long stored =
-        call(() -> client().headObject(head -> head.bucket(bucket.name()).key(name)))
-            .contentLength();
-    ObjectStore.checkSize(stored, digest.bytes());
+    try {
+      long stored =
+          call(() -> client().headObject(head -> head.bucket(bucket.name()).key(name)))
+              .contentLength();
+      ObjectStore.checkSize(stored, digest.bytes());
+    } catch (DeniedException e) { // HEAD needs the permission for GET
+      throw new DeniedException(e.getMessage(), e, true);
+    }
   }
 
   private static InputStream open(Content content) {
