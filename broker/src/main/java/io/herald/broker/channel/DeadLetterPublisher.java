@@ -264,6 +264,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
 
   private void published(TopicName to, Throwable failure) {
     release();
+    deadLetters.attempted(failure != null);
     if (failure == null) {
       if (!backoff.isZero()) {
         context.log().info("{}: resumed publishing dead letters to topic {}", spec, to);

@@ -883,7 +883,7 @@ final class Delivery {
 
   void publishStats() {
     long depth = depth();
-    stats.set(DEPTH, depth);
+    stats.set(DEPTH, depth + ledger.deadLetters().stuckCount()); // or the channel seems empty
     stats.set(IN_FLIGHT, ledger.inFlightCount());
     stats.set(DEFERRED, deferred());
     stats.set(FINISHED, ledger.finishCount());

@@ -40,6 +40,7 @@ public final class PendingDeadLetters {
   private final FailureReasons reasons = new FailureReasons(); // of the messages in the queue
   private final FailureReasons reports = new FailureReasons(); // of in-flight messages
   private final Map<Long, Long> unanswered = new LinkedHashMap<>(); // consumers, by offset
+  private boolean isFailing;
   private int attemptsMax; // 0 = no limit
 
   PendingDeadLetters(UnfinishedMessages messages, CursorChanges changes, LongPredicate blocks) {
@@ -176,6 +177,16 @@ public final class PendingDeadLetters {
   /** The number of messages being published to the dead-letter topic. */
   public int inProgress() {
     return messages.count(DEAD_LETTERING);
+  }
+
+  /** Records whether the latest attempt to publish has failed. */
+  public void attempted(boolean hasFailed) {
+    isFailing = hasFailed;
+  }
+
+  /** The number of messages that stay in the channel because they cannot be published or read. */
+  public int stuckCount() {
+    return isFailing ? messages.count(SPENT) + inProgress() : unreadable.size();
   }
 
   /**

@@ -2,6 +2,7 @@ package io.herald.broker.partition;
 
 import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static io.herald.broker.stats.Count.DEAD_LETTERED;
+import static io.herald.broker.stats.Count.DEPTH;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
@@ -61,6 +62,7 @@ class DeadLetterPublisherTest {
       Topics.Publish second = expectLetter(topics);
       assertThat(letter(second).id()).isEqualTo(letter(first).id());
       assertThat(world.stats("c").value(DEAD_LETTERED)).as("not stored yet").isZero();
+      assertThat(world.stats("c").value(DEPTH)).isEqualTo(1);
       second.replyTo().tell(StatusReply.success(new Published(1, false)));
       world.publish("next"); // the channel keeps delivering throughout
       assertThat(c.consume(1)).containsExactly("next");
