@@ -119,7 +119,7 @@ record DeadLetterRoutes(Broker broker) {
           scanned.total(),
           messages,
           scanned.lost().stream().map(MessageId::toString).toList(),
-          List.of(),
+          scanned.unreadable().stream().map(MessageId::toString).toList(),
           scanned.more() && messages.size() < limit,
           MessageId.toString(scanned.next()),
           scanned.more());
@@ -159,7 +159,7 @@ record DeadLetterRoutes(Broker broker) {
           total,
           List.copyOf(byReason.values()),
           other,
-          !scanned.more());
+          !scanned.more() && scanned.unreadable().isEmpty());
     }
   }
 }

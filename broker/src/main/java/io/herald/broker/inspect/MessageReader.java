@@ -57,7 +57,7 @@ public final class MessageReader {
   }
 
   /** Reports messages as unreadable, instead of failing, if the archive fails or is slow. */
-  MessageReader toleratingOutage() {
+  public MessageReader toleratingOutage() {
     isArchiveOptional = true;
     archiveDueNanos = System.nanoTime() + NodeArchive.OPTIONAL_WAIT.toNanos();
     evicted = partition.extent().segments().stream().filter(Segment::isEvicted).toList();

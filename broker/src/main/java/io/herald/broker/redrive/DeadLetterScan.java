@@ -38,7 +38,7 @@ public final class DeadLetterScan {
 
   private static final long QUERY_BYTES_MAX = 64 << 20;
 
-  /** Maximum number of lost messages that are reported. */
+  /** Maximum number of lost messages that are reported, and of unreadable ones. */
   private static final int LOST_MAX = 1000;
 
   /** Receives the dead letters that match, one call at a time. */
@@ -69,11 +69,18 @@ public final class DeadLetterScan {
    * @param total number of unfinished messages in the dead-letter topic, from whichever channel
    * @param left number of messages read but not selected
    * @param lost IDs of dead letters that are missing from the log
+   * @param unreadable IDs of some of the dead letters that cannot be read from the archive now
    * @param next the position at which another scan can continue, in the form of a message ID
    * @param more whether the scan stopped before the end
    */
   public record Scanned(
-      TopicName deadLetterTopic, long total, long left, List<Long> lost, long next, boolean more) {}
+      TopicName deadLetterTopic,
+      long total,
+      long left,
+      List<Long> lost,
+      List<Long> unreadable,
+      long next,
+      boolean more) {}
 
   private final Broker broker;
   private final Executor executor;
@@ -83,6 +90,7 @@ public final class DeadLetterScan {
 
   private final SortedMap<Integer, Long> ends = new TreeMap<>(); // of the remaining partitions
   private final List<Long> lost = new ArrayList<>();
+  private final List<Long> unreadable = new ArrayList<>();
   private Visitor visitor;
   private boolean isQuery;
   private TopicName deadLetterTopic;
@@ -175,7 +183,7 @@ public final class DeadLetterScan {
     boolean isAtLimit = isQuery && (rounds >= QUERY_ROUNDS_MAX || bytes >= QUERY_BYTES_MAX);
     if (ends.isEmpty() || !isWanted || isAtLimit) {
       return CompletableFuture.completedFuture(
-          new Scanned(deadLetterTopic, total, left, lost, next, !ends.isEmpty()));
+          new Scanned(deadLetterTopic, total, left, lost, unreadable, next, !ends.isEmpty()));
     }
     int partition = ends.firstKey();
     long from = partition == MessageId.partition(next) ? MessageId.offset(next) : 0;
@@ -184,9 +192,13 @@ public final class DeadLetterScan {
         .thenCompose(answers -> onRead(partition, answers.get(partition)));
   }
 
-  /** Whether any message was read but not selected. */
+  /** Whether any message was not selected, or could not be read. */
   boolean hasLeftAny() {
-    return left > 0;
+    return left > 0 || hasUnreadable();
+  }
+
+  boolean hasUnreadable() {
+    return !unreadable.isEmpty();
   }
 
   private CompletionStage<Scanned> onRead(int partition, DeadLettersRead read) {
@@ -200,11 +212,8 @@ public final class DeadLetterScan {
       }
       isWanted = offer(message);
     }
-    for (long offset : read.lost()) {
-      if (offset < readTo && lost.size() < LOST_MAX) {
-        lost.add(MessageId.of(partition, offset));
-      }
-    }
+    report(lost, partition, read.lost(), readTo);
+    report(unreadable, partition, read.unreadable(), Math.min(readTo, end));
     next = MessageId.of(partition, readTo);
     if (readTo >= end) {
       ends.remove(partition);
@@ -213,6 +222,14 @@ public final class DeadLetterScan {
     return visitor
         .endRound(deadLetterTopic, partition, read)
         .thenCompose(done -> proceed(isStillWanted || visitor.wantsMore()));
+  }
+
+  private static void report(List<Long> ids, int partition, List<Long> offsets, long below) {
+    for (long offset : offsets) {
+      if (offset < below && ids.size() < LOST_MAX) {
+        ids.add(MessageId.of(partition, offset));
+      }
+    }
   }
 
   private boolean offer(StoredMessage message) {

@@ -13,6 +13,7 @@ import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
 import io.herald.persistence.cursor.CursorState.Seeks;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.Arrays;
@@ -85,6 +86,7 @@ public record ReadDeadLetters(
 
   private static void read(PartitionAccess access, Waiting waiting, ReplyTarget replyTo) {
     new MessageReader(access, waiting.offsets(), Integer.MAX_VALUE, BYTES_MAX)
+        .toleratingOutage()
         .read(
             replyTo,
             read ->
@@ -92,18 +94,34 @@ public record ReadDeadLetters(
                     new DeadLettersRead(
                         read.messages(),
                         read.lost(),
-                        next(waiting, read),
+                        read.unreadable(),
+                        next(access, waiting, read),
                         waiting.end(),
                         waiting.total(),
                         waiting.room(),
                         waiting.seeks())));
   }
 
-  private static long next(Waiting waiting, MessagesRead read) {
+  private static long next(PartitionAccess access, Waiting waiting, MessagesRead read) {
     List<StoredMessage> messages = read.messages();
-    return read.isTruncated()
-        ? MessageId.offset(messages.get(messages.size() - 1).id()) + 1
-        : Math.max(waiting.next(), Math.min(read.missingTo(), waiting.end()));
+    if (read.isTruncated()) {
+      return MessageId.offset(messages.get(messages.size() - 1).id()) + 1;
+    }
+    long skippedTo = Math.max(read.missingTo(), unreadableTo(access, read.unreadable()));
+    return Math.max(waiting.next(), Math.min(skippedTo, waiting.end()));
+  }
+
+  /** An evicted segment that cannot be read is tried once, not in every round. */
+  private static long unreadableTo(PartitionAccess access, List<Long> unreadable) {
+    if (unreadable.isEmpty()) {
+      return 0;
+    }
+    long last = unreadable.get(unreadable.size() - 1);
+    return access.extent().segments().stream()
+        .filter(each -> each.isEvicted() && each.baseOffset() <= last && last < each.endOffset())
+        .mapToLong(Segment::endOffset)
+        .findAny()
+        .orElse(0);
   }
 
   /**
@@ -111,6 +129,7 @@ public record ReadDeadLetters(
    *
    * @param messages the messages, with their full bodies
    * @param lost offsets of the messages that are missing from the log
+   * @param unreadable offsets of the first messages in each segment that the archive did not return
    * @param next offset at which to continue
    * @param end the first offset that cannot be read yet
    * @param total number of unfinished messages in the partition
@@ -120,6 +139,7 @@ public record ReadDeadLetters(
   public record DeadLettersRead(
       List<StoredMessage> messages,
       List<Long> lost,
+      List<Long> unreadable,
       long next,
       long end,
       long total,

@@ -9,6 +9,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.config.ChannelSettings;
 import io.herald.persistence.cursor.CursorState.Seeks;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
@@ -76,14 +77,28 @@ public final class Redrive implements DeadLetterScan.Visitor {
     this.isDryRun = isDryRun;
   }
 
-  /** Redrives the dead letters that a scan of the same channel selects. */
+  /**
+   * Redrives the dead letters that a scan of the same channel selects. If it has passed some that
+   * the archive does not return, it fails after the others, or before them if they must stay in
+   * order.
+   */
   public CompletionStage<RedriveOutcome> run(DeadLetterScan letters) {
     scan = letters;
     return scan.run(this)
         .thenApply(
-            scanned ->
-                new RedriveOutcome(
-                    scanned.deadLetterTopic(), isDryRun, redriven, scanned.left(), scanned.more()));
+            scanned -> {
+              if (scan.hasUnreadable() && wantsMore()) {
+                throw unreadable(scanned.deadLetterTopic(), isDryRun ? 0 : redriven);
+              }
+              return new RedriveOutcome(
+                  scanned.deadLetterTopic(), isDryRun, redriven, scanned.left(), scanned.more());
+            });
+  }
+
+  private static BrokerException unreadable(TopicName deadLetterTopic, long others) {
+    String message =
+        "some dead letters in topic %s cannot be read from the archive (see herald status); this request has redriven %d of the others";
+    return new BrokerException(Reason.NOT_AVAILABLE, message.formatted(deadLetterTopic, others));
   }
 
   @Override
@@ -120,9 +135,12 @@ public final class Redrive implements DeadLetterScan.Visitor {
         .ask(topic, new ShowConfig())
         .thenCompose(
             answers -> {
+              ConfigShown source = answers.as(ConfigShown.class).get(0);
+              if (scan.hasUnreadable() && isOrdered(source)) {
+                throw unreadable(deadLetterTopic, redriven - letters.size());
+              }
               CompletionStage<?> sofar = CompletableFuture.completedFuture(null);
-              for (var batch :
-                  byPartition(letters, answers.as(ConfigShown.class).get(0)).entrySet()) {
+              for (var batch : byPartition(letters, source).entrySet()) {
                 Batch next =
                     new Batch(deadLetterTopic, round.seeks(), batch.getKey(), batch.getValue());
                 sofar =
@@ -132,6 +150,11 @@ public final class Redrive implements DeadLetterScan.Visitor {
               }
               return sofar;
             });
+  }
+
+  private boolean isOrdered(ConfigShown source) {
+    ChannelSettings settings = ChannelSettings.of(source.config().of(channel).byName());
+    return settings.effectiveOrderBy(source.hasOrderedTopic()).isSet();
   }
 
   private SortedMap<Integer, List<Selected>> byPartition(

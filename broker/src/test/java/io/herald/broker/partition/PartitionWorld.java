@@ -203,7 +203,7 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   /** Gives the node an archive, effective from the next start. */
-  void archiveIn(NodeArchive archive) {
+  public void archiveIn(NodeArchive archive) {
     replace(archive, shared.restoredMillis());
   }
 
@@ -294,7 +294,7 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   /** The persistence IDs in the embedded store. */
-  List<String> storedLogs() throws Exception {
+  public List<String> storedLogs() throws Exception {
     return PersistenceQuery.get(kit.system())
         .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER)
         .currentPersistenceIds()

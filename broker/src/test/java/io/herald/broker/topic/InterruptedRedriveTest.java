@@ -8,7 +8,9 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
+import akka.stream.Materializer;
 import io.herald.broker.Broker;
+import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
 import io.herald.broker.inspect.PeekChannel.PeekState;
@@ -23,21 +25,29 @@ import io.herald.broker.request.Change;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.ArchiveStats;
+import io.herald.config.ArchiveSettings;
+import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
 import java.lang.reflect.Proxy;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -50,12 +60,22 @@ class InterruptedRedriveTest {
   private static final ChannelName CHANNEL = new ChannelName("c");
   private static final ChannelName REDRIVE = new ChannelName("redrive");
 
+  @TempDir private Path bucket;
   private PartitionWorld world;
   private ActorRef<Topics.Command> topics;
 
   @BeforeEach
   void start(@TempDir Path directory) {
-    world = PartitionWorld.embedded(directory, "unused", Limits.WIDE);
+    world =
+        PartitionWorld.embedded(directory, "unused", new Limits(4_000, 1, Duration.ofDays(1), 0));
+    var system = world.kit.system();
+    var archive = ObjectArchive.open(system, new ArchiveSettings(bucket.toString(), ""));
+    world.archiveIn(
+        new NodeArchive(
+            archive.orElseThrow(),
+            () -> 1,
+            Materializer.matFromSystem(system),
+            new ArchiveStats()));
     topics = TopicFixtures.embedded(world);
     create(TOPIC, CHANNEL);
     create(DEAD, REDRIVE);
@@ -86,6 +106,46 @@ class InterruptedRedriveTest {
     var delete = new Change.DeleteChannel(CHANNEL);
     assertThat(redrive("m", 1000, () -> ask(TOPIC, delete))).failsWithin(TIMEOUT);
     assertThat(depth(DEAD, REDRIVE)).as("all but the first round").isEqualTo(50);
+  }
+
+  @Test
+  void unreadableDeadLettersDelayTheOthersOnlyInAnOrderedChannel() throws Exception {
+    ask(DEAD, new Change.ConfigChange(Optional.empty(), Map.of("local-retention-age", "0"))).join();
+    addDeadLetters(300);
+    addDeadLetters(2);
+    addDeadLetters(1); // takes the place of the first ones in the cache
+    Await.until(
+        "the first segment is evicted",
+        TIMEOUT,
+        () -> world.storedLogs().stream().filter(id -> id.startsWith("segment|" + DEAD)).count(),
+        count -> count == 1);
+    try (Stream<Path> files = Files.walk(bucket)) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        if (file.toString().contains("topic=" + DEAD)) {
+          Files.delete(file);
+        }
+      }
+    }
+
+    orderBy("key");
+    assertThat(redrive("m", 1000, this::proceed))
+        .failsWithin(TIMEOUT)
+        .withThrowableThat()
+        .withMessageContaining("redriven 0 of");
+    assertThat(depth(TOPIC, CHANNEL)).isZero();
+
+    orderBy("");
+    assertThat(redrive("m", 1, this::proceed).join().redriven()).isEqualTo(1);
+    assertThat(redrive("m", 1000, this::proceed))
+        .failsWithin(TIMEOUT)
+        .withThrowableThat()
+        .withMessageContaining("redriven 2 of");
+    assertThat(depth(TOPIC, CHANNEL)).isEqualTo(3);
+    assertThat(depth(DEAD, REDRIVE)).isEqualTo(300);
+  }
+
+  private void orderBy(String value) {
+    ask(TOPIC, new Change.ConfigChange(Optional.of(CHANNEL), Map.of("order-by", value))).join();
   }
 
   private CompletableFuture<?> proceed() {
