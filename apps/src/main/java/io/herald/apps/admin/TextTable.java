@@ -187,7 +187,7 @@ public final class TextTable {
 
   /**
    * Aligns rows that have the same number of cells. Columns that do not fit continue in a second
-   * table, which repeats the first column.
+   * table, which repeats the first column, and the node and partition if they follow it.
    */
   public static List<String> lines(List<List<String>> rows) {
     int[] widths = widths(rows);
@@ -195,11 +195,16 @@ public final class TextTable {
     while (fitting > 2 && total(widths, fitting) > WIDTH) {
       fitting--;
     }
+    int repeated = 1;
+    while (repeated < fitting - 1
+        && List.of(NODE, "PARTITION").contains(rows.get(0).get(repeated))) {
+      repeated++;
+    }
     List<String> lines = new ArrayList<>();
     List<List<String>> rest = new ArrayList<>();
     for (List<String> row : rows) {
       lines.addAll(lines(row.subList(0, fitting), widths));
-      rest.add(Stream.concat(Stream.of(row.get(0)), row.stream().skip(fitting)).toList());
+      rest.add(Stream.concat(row.stream().limit(repeated), row.stream().skip(fitting)).toList());
     }
     if (fitting < widths.length) {
       lines.add("");
