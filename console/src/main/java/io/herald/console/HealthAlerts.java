@@ -225,7 +225,7 @@ final class HealthAlerts {
       found.add(urgent(path, "Node %s is unhealthy: %s.", name, reason));
     }
     if (!node.archiveError().isEmpty()) {
-      found.add(urgent(path, "Node %s cannot use its archive: %s.", name, node.archiveError()));
+      found.add(urgent(path, "Node %s has an archive error: %s.", name, node.archiveError()));
     }
     long free = node.disk().freeBytes();
     long min = node.disk().minFreeBytes();

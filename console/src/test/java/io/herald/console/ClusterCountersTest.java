@@ -295,7 +295,7 @@ class ClusterCountersTest {
   void aFailingArchiveIsUrgent() {
     Alert alert = concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied"));
     assertThat(alert.isUrgent()).isTrue();
-    assertThat(alert.text()).isEqualTo("Node one:4151 cannot use its archive: access denied.");
+    assertThat(alert.text()).isEqualTo("Node one:4151 has an archive error: access denied.");
   }
 
   private static Alert concerns(NodeCounters node) {

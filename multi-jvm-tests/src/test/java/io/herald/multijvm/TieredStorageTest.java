@@ -209,7 +209,7 @@ class TieredStorageTest {
       HttpProbe.Response refused = http.get(READ);
       assertThat(refused.status()).as(refused.text()).isEqualTo(503);
       assertThat(assertSucceeds("status", "--server=127.0.0.1:" + node.http().getPort()))
-          .contains("cannot use its archive");
+          .contains("has an archive error");
       s3.start();
       consume(consumer, seen, published);
     }

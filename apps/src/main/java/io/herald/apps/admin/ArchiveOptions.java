@@ -64,7 +64,7 @@ final class ArchiveOptions {
     out.println(
         bad == 0
             ? "the archive has intact objects for " + segments
-            : "%d of %s cannot be read from the archive. Put the objects back, or start the node and run herald topic skip-lost"
+            : "%d of %s cannot be read from the archive. Check --archive, or put the objects back. If they are permanently lost, start the node and run herald topic skip-lost"
                 .formatted(bad, segments));
     return bad == 0;
   }

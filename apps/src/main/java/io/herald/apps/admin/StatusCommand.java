@@ -125,7 +125,7 @@ public final class StatusCommand implements Callable<Integer> {
 
   private static Optional<String> archiveWarning(String node, JsonNode stats) {
     return Optional.ofNullable(stats.path("archive_error").textValue())
-        .map(error -> "Node %s cannot use its archive: %s.".formatted(node, error));
+        .map(error -> "Node %s has an archive error: %s.".formatted(node, error));
   }
 
   private static boolean holdsDeadLetters(Channel channel) {

@@ -36,6 +36,18 @@ final class ArchiveHealth {
 
   synchronized void succeeded() {
     stats.succeeded(operation);
+    endOutage();
+  }
+
+  /** Ends an outage, unless another failure has been recorded since this one. */
+  synchronized void recoveredFrom(ArchiveException failure) {
+    if (failure != null && failure.equals(outage)) {
+      stats.recovered(operation);
+      endOutage();
+    }
+  }
+
+  private void endOutage() {
     outage = null;
     if (isOutageLogged) {
       isOutageLogged = false;
@@ -70,7 +82,7 @@ final class ArchiveHealth {
     return switch (operation) {
       case UPLOAD -> "upload to";
       case READ -> "read from";
-      case DELETE -> "delete from";
+      case DELETE -> "list or delete objects in";
       case CHECK -> "verify a segment in";
     };
   }

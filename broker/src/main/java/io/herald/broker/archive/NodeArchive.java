@@ -75,6 +75,7 @@ public final class NodeArchive {
   private final LogLimit repairLines = new LogLimit(Duration.ofSeconds(10));
   private final LogLimit lossLines = new LogLimit(10, Duration.ofMinutes(1));
   private volatile long evictsFromNanos = System.nanoTime();
+  private volatile ArchiveException listFailure; // of the latest listing that has failed
   private final AtomicReference<Probe> probe = new AtomicReference<>();
   private final Set<String> suspects = new LinkedHashSet<>(); // keys, oldest first
   private CompletableFuture<?> lastCopy = CompletableFuture.completedFuture(null);
@@ -294,11 +295,12 @@ public final class NodeArchive {
     if (!bad.isEmpty()) {
       BadObject first = bad.iterator().next();
       problem =
-          "partition %s: the objects of %d evicted segment%s are missing or corrupt (%s). %s"
+          "partition %s: %s missing or corrupt (%s). %s"
               .formatted(
                   id,
-                  bad.size(),
-                  bad.size() == 1 ? "" : "s",
+                  bad.size() == 1
+                      ? "the object of 1 evicted segment is"
+                      : "the objects of " + bad.size() + " evicted segments are",
                   first.reason(),
                   advice(id, first.segment()));
     }
@@ -504,7 +506,17 @@ public final class NodeArchive {
                 .thenApply(
                     all ->
                         all.stream()
-                            .collect(Collectors.toMap(Listed::key, Listed::bytes, Math::max))));
+                            .collect(Collectors.toMap(Listed::key, Listed::bytes, Math::max)))
+                .whenComplete((all, failure) -> listed(failure)));
+  }
+
+  /** A listing ends only the outage that a listing has found; deletions may still be denied. */
+  private void listed(Throwable failure) {
+    if (failure == null) {
+      deletes.recoveredFrom(listFailure);
+    } else {
+      listFailure = classify(failure);
+    }
   }
 
   /** Deletes objects that no manifest refers to. The objects of other owners are left alone. */

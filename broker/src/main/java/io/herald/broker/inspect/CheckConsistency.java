@@ -52,15 +52,12 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
   public record ArchiveCheck(int objects, int read, List<Discrepancy> differences, String error) {
     static final int BAD_OBJECTS_MAX = 100;
 
-    static ArchiveCheck of(ArchiveAudit audit) {
+    /** Describes an audit of the archive with this ID, which is 0 if it is unknown. */
+    static ArchiveCheck of(ArchiveAudit audit, int archiveId) {
       List<Discrepancy> found = new ArrayList<>();
       for (BadObject bad : audit.bad().subList(0, Math.min(BAD_OBJECTS_MAX, audit.bad().size()))) {
         Segment segment = bad.segment();
-        String what =
-            bad.reason()
-                + (bad.isLocal()
-                    ? "; it is uploaded again from the disk"
-                    : "; there is no other copy");
+        String what = bad.reason() + "; " + otherCopy(audit, archiveId, bad);
         found.add(
             new Discrepancy(
                 what,
@@ -78,6 +75,16 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
           audit.read(),
           found,
           isLate ? more + " suspect objects were not read in time" : audit.error());
+    }
+
+    private static String otherCopy(ArchiveAudit audit, int archiveId, BadObject bad) {
+      if (bad.isLocal()) {
+        return "it is uploaded again from the disk";
+      }
+      boolean isKnown = archiveId != 0 && bad.segment().archived().archiveId() != 0;
+      return isKnown && !audit.isFrom(archiveId, bad.segment())
+          ? "it was uploaded to a different archive"
+          : "there is no other copy";
     }
   }
 
@@ -154,7 +161,7 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
     partition.when(
         partition.auditArchive(Duration.ofMillis(archiveMillis), true),
         replyTo,
-        audit -> count(partition, replyTo, ArchiveCheck.of(audit)));
+        audit -> count(partition, replyTo, ArchiveCheck.of(audit, partition.archive().id())));
   }
 
   private static void count(PartitionAccess partition, ReplyTarget replyTo, ArchiveCheck archive) {

@@ -44,6 +44,11 @@ public final class ArchiveStats {
 
   public void succeeded(Operation operation) {
     successes.incrementAndGet(operation.ordinal());
+    recovered(operation);
+  }
+
+  /** Forgets the last failure without counting a success. */
+  public void recovered(Operation operation) {
     lastFailures.set(operation.ordinal(), null);
   }
 

@@ -493,9 +493,23 @@ class TieringTest {
     switchTo(other);
     Await.until("the report", () -> stats.error().orElse("").contains("a different archive"));
     assertThat(skipLostRefusal()).isEqualTo(BrokerException.Reason.DIFFERENT_ARCHIVE);
+    assertThat(verify().archive().differences().toString())
+        .contains("it was uploaded to a different archive")
+        .doesNotContain("no other copy");
     assertThat(world.ask(new SkipLost(DiscardPolicy.CONFIRMED, true)))
         .isInstanceOf(PartitionReply.Answered.class);
     assertThat(world.subscribe("c", LONG).ready(7).consume(10)).isEqualTo(bodies(80, MESSAGES));
+  }
+
+  @Test
+  void theErrorOfAFailedListingEndsWithTheNextOneThatSucceeds() throws Exception {
+    publishAndEvict();
+    archive.isDown = true;
+    assertThat(verify().archive().error()).contains("access denied");
+    Await.until("the report", () -> stats.error().isPresent());
+
+    archive.isDown = false;
+    Await.until("no error", () -> verify().archive().error().isEmpty() && stats.error().isEmpty());
   }
 
   @Test
