@@ -34,6 +34,7 @@ import io.herald.config.ArchiveSettings;
 import io.herald.config.ChannelSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.TopicSettings;
+import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.status.PeerArchives;
@@ -502,14 +503,17 @@ class TieringTest {
   }
 
   @Test
-  void theErrorOfAFailedListingEndsWithTheNextOneThatSucceeds() throws Exception {
-    publishAndEvict();
-    archive.isDown = true;
-    assertThat(verify().archive().error()).contains("access denied");
-    Await.until("the report", () -> stats.error().isPresent());
+  void theErrorOfAFailedListingEndsWithTheNextOneThatSucceeds() {
+    NodeArchive shared = world.shared.archive();
+    archive.listsStart =
+        CompletableFuture.failedFuture(
+            new ArchiveException(ArchiveException.Kind.UNAVAILABLE, "no listing"));
+    assertThat(shared.list(world.id, Set.of(1L))).failsWithin(TIMEOUT);
+    Await.until("the report", () -> stats.error().orElse("").contains("no listing"));
 
-    archive.isDown = false;
-    Await.until("no error", () -> verify().archive().error().isEmpty() && stats.error().isEmpty());
+    archive.listsStart = CompletableFuture.completedFuture(Done.getInstance());
+    assertThat(shared.list(world.id, Set.of(1L))).succeedsWithin(TIMEOUT);
+    assertThat(stats.error()).isEmpty();
   }
 
   @Test
