@@ -66,6 +66,7 @@ final class BatchSource {
   private boolean isLastReadEmpty;
   private boolean isFromArchive;
   private boolean isLate; // the last read has failed, or is taking too long
+  private boolean awaitsAge; // until a batch arrives, which can take several requests
   private long pulls;
 
   BatchSource(
@@ -227,12 +228,14 @@ final class BatchSource {
     countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, 0);
     stopReading();
     isLate = false;
+    awaitsAge = false;
     request++;
     isAsking = false;
     discardReadDeferrals();
   }
 
   private void hold(MessageBatch batch) {
+    awaitsAge = false;
     batches.add(batch);
     heldBytes += batch.heapBytes();
   }
@@ -322,9 +325,10 @@ final class BatchSource {
    */
   void readAhead(boolean isAgeWanted) {
     countHeld();
+    awaitsAge = (awaitsAge || isAgeWanted) && batches.isEmpty();
     boolean isNeeded =
         batches.isEmpty()
-            ? ledger.wantsUnread() || isAgeWanted || isLate // consumers return only after a success
+            ? ledger.wantsUnread() || awaitsAge || isLate // consumers return only after a success
             : reading != null && batches.size() == 1;
     if (isAsking || !hasUnread() || !isNeeded) {
       return;

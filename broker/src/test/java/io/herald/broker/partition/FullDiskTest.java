@@ -9,6 +9,7 @@ import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
+import io.herald.broker.stats.Count;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.PublishMetadata;
@@ -77,6 +78,21 @@ class FullDiskTest {
 
     disk.free(2);
     assertThat(isStored(DEAD_LETTER)).isFalse();
+  }
+
+  /** At two seconds per segment, expired messages would fill the disk. */
+  @Test
+  void expiryWithoutAConsumerDoesNotPauseBetweenSegments() {
+    int segments = 40;
+    for (int n = 0; n < segments; n++) {
+      world.publish("x".repeat(4_000));
+    }
+    configure(Map.of("ttl", "1s"));
+    Await.until(
+        "all have expired",
+        Duration.ofSeconds(30),
+        () -> world.stats("c").value(Count.EXPIRED),
+        count -> count == segments);
   }
 
   /** The first segment cannot shrink, so the later ones are removed out of order. */
