@@ -311,7 +311,10 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
               spec.isVolatile() ? "" : spec.cursorPersistenceId(),
               shared.plugins(),
               shared.store().cursorFlushInterval(),
-              new CursorOpened(spec.startOffset(), spec.replayedTo()),
+              new CursorOpened(
+                  spec.startOffset(),
+                  spec.replayedTo(),
+                  spec.replayedTo() > 0 ? NodeClock.millis() : 0),
               progress,
               parts.ownership());
     }

@@ -222,8 +222,8 @@ public final class Redrive implements DeadLetterScan.Visitor {
     }
 
     /**
-     * A dead letter that a seek has brought back can be redriven again. No client can use the same
-     * key, because it contains control characters.
+     * A dead letter that a seek or a new channel has brought back can be redriven again. No client
+     * can use the same key, because it contains control characters.
      */
     private DedupKey key(long letterId) {
       long generation = seeks.generation(MessageId.offset(letterId));

@@ -22,9 +22,12 @@ import io.herald.broker.redrive.FinishDeadLetters;
 import io.herald.broker.redrive.Redrive;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
 import io.herald.broker.request.Change;
+import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.seek.FindPosition;
+import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ObjectArchive;
@@ -142,6 +145,19 @@ class InterruptedRedriveTest {
         .withMessageContaining("redriven 2 of");
     assertThat(depth(TOPIC, CHANNEL)).isEqualTo(3);
     assertThat(depth(DEAD, REDRIVE)).isEqualTo(300);
+  }
+
+  @Test
+  void aRecreatedChannelRedrivesItsDeadLettersAgain() {
+    addDeadLetters(3);
+    assertThat(redrive("m", 100, this::proceed).join().redriven()).isEqualTo(3);
+    var found = ask(DEAD, new FindPosition(SeekTarget.BEGINNING, 0)).join();
+    var first = new PartitionOffset(0, found.as(FindPosition.Position.class).get(0).offset());
+    for (int n = 0; n < 2; n++) {
+      ask(DEAD, new Change.DeleteChannel(REDRIVE)).join();
+      ask(DEAD, new Change.CreateChannel(REDRIVE, List.of(first))).join();
+      assertThat(redrive("m", 100, this::proceed).join().redriven()).isEqualTo(3);
+    }
   }
 
   private void orderBy(String value) {

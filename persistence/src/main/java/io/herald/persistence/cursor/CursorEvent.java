@@ -19,8 +19,15 @@ public sealed interface CursorEvent {
    * recorded.
    *
    * @param replayedTo see {@link CursorState}
+   * @param seekCount the initial {@link CursorState.Seeks#count}
    */
-  record CursorOpened(long startOffset, long replayedTo) implements CursorEvent, LazilyStored {}
+  record CursorOpened(long startOffset, long replayedTo, long seekCount)
+      implements CursorEvent, LazilyStored {
+    /** A channel whose seeks are counted from 0. */
+    public CursorOpened(long startOffset, long replayedTo) {
+      this(startOffset, replayedTo, 0);
+    }
+  }
 
   /**
    * One flush: all changes to the channel's messages since the previous flush. It is safe to apply

@@ -51,6 +51,8 @@ public record CursorState(
   /**
    * The seeks of a channel, each of which may bring back finished messages.
    *
+   * @param count starts at the creation time if the channel replays retained messages, so that it
+   *     differs from that of a deleted channel with the same name
    * @param lastOffset the target of the latest one
    */
   public record Seeks(long count, long lastOffset) {
@@ -161,9 +163,16 @@ public record CursorState(
         counted,
         next.parked,
         Math.max(flushNumber, number),
-        event instanceof CursorSeeked seeked
-            ? new Seeks(seeks.count() + 1, seeked.offset())
-            : seeks);
+        seeksAfter(event));
+  }
+
+  private Seeks seeksAfter(CursorEvent event) {
+    if (event instanceof CursorOpened opened) {
+      return new Seeks(opened.seekCount(), 0);
+    }
+    return event instanceof CursorSeeked seeked
+        ? new Seeks(seeks.count() + 1, seeked.offset())
+        : seeks;
   }
 
   private boolean followsLoss(CursorAdvanced flush) {
