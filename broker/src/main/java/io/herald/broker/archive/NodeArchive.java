@@ -317,7 +317,7 @@ public final class NodeArchive {
     return isElsewhere(segment)
         ? "They were uploaded to a different archive, whose ID is %s. Channels that need them wait until you copy them here or set --archive back"
             .formatted(ArchiveMonitor.name(segment.archived().archiveId()))
-        : "Channels that need offsets %d to %d wait. Put the object back, or give up on the lost messages with: herald topic skip-lost %s"
+        : "Channels that need offsets %d to %d wait. Check --archive, or put the object back. If it is permanently lost, give up on its messages with: herald topic skip-lost %s"
             .formatted(segment.baseOffset(), segment.endOffset() - 1, id.topic());
   }
 

@@ -392,7 +392,8 @@ class TieringTest {
     Files.delete(objects().get(1));
     corrupt(objects().get(2)); // the last one
     assertThat(verify().archive().differences()).hasSize(2);
-    assertThat(stats.error().orElseThrow()).contains("herald topic skip-lost orders");
+    assertThat(stats.error().orElseThrow())
+        .contains("Check --archive", "herald topic skip-lost orders");
 
     LostMessages preview = skipLost(DiscardPolicy.DRY_RUN);
     assertThat(preview.messages()).isEqualTo(40);

@@ -229,7 +229,7 @@ final class S3Store implements ObjectStore {
     String reason =
         details
             .map(AwsErrorDetails::errorMessage)
-            .map(message -> code + ": " + message)
+            .map(message -> code.isEmpty() ? message : code + ": " + message)
             .orElse("check the bucket, the region, the credentials and their permissions");
     String message = "HTTP %d, %s".formatted(error.statusCode(), reason);
     return error.statusCode() == FORBIDDEN
