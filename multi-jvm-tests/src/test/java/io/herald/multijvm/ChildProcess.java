@@ -96,13 +96,13 @@ public final class ChildProcess {
    * Sends SIGSTOP and waits for it to take effect. The other threads keep running until the
    * signaled thread is scheduled.
    */
-  void pause() throws Exception {
+  public void pause() throws Exception {
     run("kill", "-STOP", Long.toString(process.pid()));
     Await.until("process " + process.pid() + " is paused", () -> !hasActiveThread());
   }
 
   /** SIGCONT. */
-  void resume() throws Exception {
+  public void resume() throws Exception {
     run("kill", "-CONT", Long.toString(process.pid()));
   }
 
@@ -151,7 +151,7 @@ public final class ChildProcess {
     }
   }
 
-  String output() {
+  public String output() {
     try {
       return new String(Files.readAllBytes(log), UTF_8);
     } catch (IOException e) {
@@ -172,7 +172,7 @@ public final class ChildProcess {
   }
 
   /** The first line of each stack trace in the output. */
-  List<String> traced() {
+  public List<String> traced() {
     List<String> heads = new ArrayList<>();
     try (Stream<String> lines = Files.lines(log, ISO_8859_1)) {
       String[] head = {""};

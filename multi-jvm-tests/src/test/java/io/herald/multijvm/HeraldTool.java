@@ -2,6 +2,7 @@ package io.herald.multijvm;
 
 import io.herald.testkit.JavaCommand;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 
 /** Runs a {@code herald} command to completion. */
@@ -20,7 +21,14 @@ public final class HeraldTool {
 
   /** Runs a command with additional JVM options. */
   static Result result(List<String> options, String... arguments) throws Exception {
-    List<String> command = JavaCommand.forHerald();
+    return result(List.of(), options, arguments);
+  }
+
+  /** Runs a command with additional JVM options, behind a prefix such as {@code nsenter}. */
+  public static Result result(List<String> wrapper, List<String> options, String... arguments)
+      throws Exception {
+    List<String> command = new ArrayList<>(wrapper);
+    command.addAll(JavaCommand.forHerald());
     command.addAll(options);
     command.add("-XX:+UseSerialGC");
     command.addAll(ClassArchive.options());

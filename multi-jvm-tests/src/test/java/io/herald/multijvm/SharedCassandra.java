@@ -45,7 +45,7 @@ public final class SharedCassandra implements BeforeAllCallback, AfterTestExecut
   }
 
   /** Options of a node with this store, in a new keyspace with Herald's schema. */
-  LaunchOptions node() throws Exception {
+  public LaunchOptions node() throws Exception {
     return node(process());
   }
 

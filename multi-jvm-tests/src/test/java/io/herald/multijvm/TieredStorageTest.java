@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -134,25 +135,11 @@ class TieredStorageTest {
   }
 
   /** Mounts a disk that outlives a node, and returns the wrapper that runs a node on it. */
-  private List<String> smallDisk(Path mount) throws IOException {
-    String script = "mount -t tmpfs -o size=%dm none \"$0\" && echo mounted && exec cat";
-    Process holder =
-        new ProcessBuilder(
-                "unshare", "-rm", "sh", "-c", script.formatted(DISK_MEBIBYTES), mount.toString())
-            .start();
-    running.add(holder::destroyForcibly);
-    try (BufferedReader output = holder.inputReader()) {
-      assumeTrue(output.readLine() != null, "this machine forbids user namespaces");
-    }
-    String directory = Path.of("").toAbsolutePath().toString();
-    return List.of(
-        "nsenter",
-        "-U",
-        "-m",
-        "--preserve-credentials",
-        "--wd=" + directory,
-        "-t",
-        "" + holder.pid());
+  private List<String> smallDisk(Path mount) {
+    Optional<SmallDisk> disk = SmallDisk.mount(mount, DISK_MEBIBYTES);
+    assumeTrue(disk.isPresent(), "this machine forbids user namespaces");
+    running.add(disk.get());
+    return disk.get().wrapper();
   }
 
   @Test

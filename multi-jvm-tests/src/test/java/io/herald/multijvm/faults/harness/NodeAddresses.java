@@ -5,14 +5,14 @@ import io.herald.testkit.FreePort;
 import java.net.InetSocketAddress;
 
 /** A node's listen addresses, which are stable across restarts. */
-record NodeAddresses(
+public record NodeAddresses(
     InetSocketAddress tcp,
     InetSocketAddress http,
     InetSocketAddress lookupTcp,
     InetSocketAddress lookupHttp,
     InetSocketAddress cluster) {
   /** Free ports of 127.0.0.1. */
-  static NodeAddresses onLoopback() {
+  public static NodeAddresses onLoopback() {
     return new NodeAddresses(
         FreePort.onLoopback(),
         FreePort.onLoopback(),
@@ -21,7 +21,7 @@ record NodeAddresses(
         FreePort.pairOnLoopback());
   }
 
-  LaunchOptions in(LaunchOptions options) {
+  public LaunchOptions in(LaunchOptions options) {
     return options
         .with("--tcp-address", text(tcp))
         .with("--http-address", text(http))
@@ -33,7 +33,7 @@ record NodeAddresses(
         .withHerald("--cluster-address", text(cluster));
   }
 
-  static String text(InetSocketAddress address) {
+  public static String text(InetSocketAddress address) {
     return address.getAddress().getHostAddress() + ":" + address.getPort();
   }
 }

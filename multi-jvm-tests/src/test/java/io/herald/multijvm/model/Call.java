@@ -1,0 +1,51 @@
+package io.herald.multijvm.model;
+
+
+/**
+ * A request or a fault, which takes effect at an unknown instant between its begin and its end.
+ * Times are milliseconds of a {@link History}. Thread-safe.
+ */
+final class Call {
+  /** The three outcomes of docs/guarantees.md. A pending call is {@code UNKNOWN}. */
+  enum Outcome {
+    OK,
+    REJECTED,
+    UNKNOWN
+  }
+
+  /** How long after its response a request with an unknown outcome may still take effect. */
+  private static final long LATE_MILLIS = 20_000;
+
+  final long begin;
+  private final History history;
+  private volatile long end = Long.MAX_VALUE;
+  private volatile Outcome outcome = Outcome.UNKNOWN;
+
+  Call(History history, long begin) {
+    this.history = history;
+    this.begin = begin;
+  }
+
+  Call end(Outcome result) {
+    end = history.now() + (result == Outcome.UNKNOWN ? LATE_MILLIS : 0);
+    outcome = result;
+    return this;
+  }
+
+  long end() {
+    return end;
+  }
+
+  boolean isOk() {
+    return outcome == Outcome.OK;
+  }
+
+  boolean isRejected() {
+    return outcome == Outcome.REJECTED;
+  }
+
+  /** Whether it may have taken effect between these times. */
+  boolean overlaps(long from, long to) {
+    return !isRejected() && begin <= to && end >= from;
+  }
+}

@@ -1,0 +1,267 @@
+package io.herald.multijvm.model;
+
+import java.util.List;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Locale;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+import java.time.Duration;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.nio.file.Files;
+import io.herald.testkit.Await;
+import io.herald.multijvm.HttpProbe;
+import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.BrokerProcess;
+import io.herald.multijvm.ChildProcess;
+import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.SmallDisk;
+import io.herald.multijvm.HeraldTool;
+import io.herald.multijvm.faults.harness.NodeAddresses;
+import io.herald.multijvm.model.Finding.Rule;
+
+/** The node processes under test, with their disks and their archive. */
+final class Deployment implements AutoCloseable {
+  private static final Duration START_LIMIT = Duration.ofMinutes(2);
+
+  /** A node reserves 16 MiB of such a disk. */
+  private static final int DISK_MEBIBYTES = 256;
+
+  /** How long after a node's start leaders may still move to it. */
+  private static final long REBALANCING_NANOS = Duration.ofSeconds(45).toNanos();
+
+  private static final Pattern FAILOVER =
+      Pattern.compile(
+          "is the leader in term|leadership of|WARN: (Sessions|Lease|ShardHost|Peers|StoreError)");
+
+  /** One node, which keeps its addresses across restarts. */
+  final class Node {
+    final NodeAddresses addresses = NodeAddresses.onLoopback();
+    private final Path mount = WorkDirectory.create();
+    private final Optional<SmallDisk> disk =
+        store.isOnDisk() ? SmallDisk.mount(mount, DISK_MEBIBYTES) : Optional.empty();
+    private final Path root = disk.map(SmallDisk::root).orElse(mount);
+    private final List<String> wrapper = disk.map(SmallDisk::wrapper).orElse(List.of());
+    private volatile ChildProcess process; // null while it is down
+
+    private Node() throws IOException {}
+
+    HttpProbe http() {
+      return new HttpProbe(addresses.http());
+    }
+
+    private List<String> credentials() {
+      return List.of(
+          "-Daws.accessKeyId=node" + nodes.indexOf(this),
+          "-Daws.secretAccessKey=secret",
+          "-Daws.region=us-east-1");
+    }
+
+    private void start() throws Exception {
+      LaunchOptions options =
+          addresses.in(common).withWrapper(wrapper).withDataPath(mount.resolve("data"));
+      for (String credential : credentials()) {
+        options = options.withJavaOption(credential);
+      }
+      for (Node seed : store == Store.EMBEDDED ? List.<Node>of() : nodes) {
+        options = options.withHerald("--cluster-seed", NodeAddresses.text(seed.addresses.cluster()));
+      }
+      process = BrokerProcess.spawn(options);
+      lives.put(process, 0);
+      startedNanos = System.nanoTime();
+    }
+
+    /** Whether it serves requests. A node with a full disk is not ready, but consumers use it. */
+    private boolean isServing() throws InterruptedException {
+      checkAlive();
+      try {
+        HttpProbe.Response ready = http().get("/ready");
+        return ready.status() == 200 || (isSmall && ready.text().contains("disk"));
+      } catch (IOException closed) {
+        return false;
+      }
+    }
+
+    private void checkAlive() {
+      ChildProcess running = process;
+      if (running != null && !running.isAlive() && running == process) {
+        throw new Finding(Rule.NODE, "a node exited by itself: " + running.logTail());
+      }
+    }
+
+    void stop(boolean isKill) {
+      ChildProcess running = process;
+      process = null;
+      if (running != null && isKill) {
+        running.kill9();
+      } else if (running != null) {
+        running.signalTerminate();
+        running.awaitEnd(START_LIMIT);
+      }
+    }
+
+    /** Suspends the process for a while, which can outlast its leadership. */
+    void freeze(Duration span) throws Exception {
+      ChildProcess running = process;
+      running.pause();
+      Await.pass(span);
+      running.resume();
+    }
+  }
+
+  final Store store;
+  final FaultyBucket bucket = new FaultyBucket();
+  final List<Node> nodes = new ArrayList<>();
+  private final LaunchOptions common;
+
+  /** All processes so far, with the length of the output that earlier scripts have caused. */
+  private final Map<ChildProcess, Integer> lives = new ConcurrentHashMap<>();
+
+  private volatile long startedNanos;
+  private volatile boolean isSmall;
+
+  /**
+   * Starts the nodes.
+   *
+   * @param base the options that select the Cassandra store, or else the defaults
+   */
+  Deployment(Store store, LaunchOptions base) throws Exception {
+    this.store = store;
+    LaunchOptions options =
+        base.withMaxHeapMebibytes(384)
+            .withHerald("--segment-bytes", "1MiB")
+            .withHerald("--retention-check-interval", "200ms")
+            .withHerald("--drain-timeout", "2s")
+            .withHerald("--busy-poll", "false");
+    if (store.isOnDisk()) {
+      options =
+          options
+              .withHerald("--store", store.name().toLowerCase(Locale.ROOT))
+              .withHerald("--archive", "s3://" + FaultyBucket.NAME + "/herald")
+              .withHerald("--archive-endpoint", bucket.endpoint());
+    } else {
+      options = options.withHerald("--lease-duration", "5s").withHerald("--rebalance-interval", "1h");
+    }
+    common = options;
+    for (int i = 0; i < store.nodes; i++) {
+      nodes.add(new Node());
+    }
+    try {
+      startAll();
+    } catch (Exception | AssertionError failure) {
+      close();
+      throw failure;
+    }
+  }
+
+  /** A running node, chosen by any number; the first node if all are down. */
+  Node node(int number) {
+    List<Node> running = nodes.stream().filter(each -> each.process != null).toList();
+    return running.isEmpty() ? nodes.get(0) : running.get(number % running.size());
+  }
+
+  boolean isComplete() {
+    return nodes.stream().allMatch(each -> each.process != null);
+  }
+
+  /** Starts the nodes that are down, and waits until all nodes serve requests. */
+  void startAll() throws Exception {
+    for (Node node : nodes) {
+      if (node.process == null) {
+        node.start();
+      }
+    }
+    for (Node node : nodes) {
+      if (!Await.isMetWithin(START_LIMIT, node::isServing)) {
+        throw new Finding(Rule.STUCK, "a node does not become ready: " + node.process.logTail());
+      }
+    }
+  }
+
+  /** Fills all disks with a file, except for some space; does nothing without user namespaces. */
+  void shrinkDisks(int freeMebibytes) throws IOException {
+    for (Node node : nodes) {
+      if (node.disk.isPresent() && !Files.exists(node.root.resolve("ballast"))) {
+        isSmall = true;
+        try (OutputStream ballast = Files.newOutputStream(node.root.resolve("ballast"))) {
+          byte[] block = new byte[1 << 20];
+          while (node.root.toFile().getUsableSpace() >> 20 > freeMebibytes) {
+            ballast.write(block);
+          }
+        }
+      }
+    }
+  }
+
+  void growDisks() throws IOException {
+    for (Node node : nodes) {
+      Files.deleteIfExists(node.root.resolve("ballast"));
+    }
+    isSmall = false;
+  }
+
+  /** Replaces all data with a backup, as docs/guide/backup.md describes. */
+  void restore(byte[] backup, Map<String, byte[]> objects) throws Exception {
+    for (Node node : nodes) {
+      node.stop(true);
+      WorkDirectory.delete(node.root.resolve("data"));
+    }
+    growDisks();
+    bucket.objects().putAll(objects);
+    Node first = nodes.get(0);
+    Path file = Files.write(WorkDirectory.newLog("backup"), backup);
+    HeraldTool.Result result =
+        HeraldTool.result(
+            first.wrapper,
+            first.credentials(),
+            "restore",
+            file.toString(),
+            "--data-path=" + first.mount.resolve("data"));
+    Files.delete(file);
+    if (result.exitCode() != 0) {
+      throw new Finding(Rule.NODE, "the restore failed: " + result.output());
+    }
+    startAll();
+  }
+
+  /** Whether a leader may have changed during the current script. */
+  boolean mayHaveFailedOver(long sinceNanos) {
+    return store != Store.EMBEDDED
+        && (startedNanos + REBALANCING_NANOS - sinceNanos > 0
+            || lives.entrySet().stream()
+                .anyMatch(life -> FAILOVER.matcher(life.getKey().output()).find(life.getValue())));
+  }
+
+  /** Checks that no node has exited. */
+  void checkAlive() {
+    nodes.forEach(Node::checkAlive);
+  }
+
+  /** Checks the logs of a script that has ended, and forgets them. */
+  void checkLogs() {
+    for (ChildProcess life : List.copyOf(lives.keySet())) {
+      if (!life.traced().isEmpty()) {
+        throw new Finding(Rule.NODE, life.log() + " has stack traces: " + life.traced());
+      }
+      lives.compute(life, (any, read) -> life.isAlive() ? life.output().length() : null);
+    }
+  }
+
+  /** The log files that concern the current script. */
+  List<Path> logs() {
+    return lives.keySet().stream().map(ChildProcess::log).toList();
+  }
+
+  @Override
+  public void close() throws IOException {
+    bucket.close();
+    for (Node node : nodes) {
+      node.stop(true);
+      node.disk.ifPresent(SmallDisk::close);
+      WorkDirectory.delete(node.mount);
+    }
+  }
+}

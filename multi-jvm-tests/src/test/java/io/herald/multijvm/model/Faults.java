@@ -1,0 +1,203 @@
+package io.herald.multijvm.model;
+
+import java.util.List;
+import java.util.Map;
+import java.util.HashMap;
+import java.util.Set;
+import java.util.Arrays;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import java.time.Duration;
+import java.io.IOException;
+import io.herald.multijvm.HttpProbe;
+import io.herald.multijvm.model.Call.Outcome;
+import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.model.FaultyBucket.SegmentObject;
+
+/** Runs the steps that change the environment: processes, disks, backups and the archive. */
+final class Faults {
+  static final Set<String> VERBS =
+      Set.of(
+          "crash", "restart", "kill", "freeze", "backup", "restore", "small-disk", "archive",
+          "damage-object", "replace-archive");
+
+  /** Retries while reading is denied must not fill the bucket. */
+  private static final int UNREAD_UPLOADS_MAX = 3;
+
+  private record Backup(Call call, byte[] file, Map<String, byte[]> objects) {}
+
+  private final Run run;
+  private final Deployment deployment;
+  private final FaultyBucket bucket;
+  private final List<Call> outages = new CopyOnWriteArrayList<>();
+  private volatile Backup backup;
+
+  /** Since when reading from the archive fails. */
+  private volatile long unreadableSince = Long.MAX_VALUE;
+
+  Faults(Run run) {
+    this.run = run;
+    this.deployment = run.deployment;
+    this.bucket = deployment.bucket;
+  }
+
+  void inject(Step step) throws Exception {
+    switch (step.verb()) {
+      case "crash", "restart" -> {
+        stop(step.is("all") ? deployment.nodes : List.of(run.node(step)), step.verb().equals("crash"));
+        startNodes();
+      }
+      case "kill" -> { // until the next step that starts nodes
+        if (deployment.store != Store.EMBEDDED && deployment.isComplete()) {
+          stop(List.of(run.node(step)), true);
+        }
+      }
+      case "freeze" -> {
+        Call call = run.history.begin();
+        run.history.crashes.add(call);
+        run.node(step).freeze(Duration.ofMillis(step.number("millis", 1000)));
+        run.end(call, Outcome.OK);
+      }
+      case "backup" -> backUp(step);
+      case "restore" -> restore();
+      case "small-disk" -> {
+        run.history.wasDiskSmall = true;
+        deployment.shrinkDisks(step.number("free", 24));
+      }
+      case "archive" -> failArchive(step.text("faults"));
+      case "damage-object" -> damage(step);
+      default -> replaceArchive();
+    }
+  }
+
+  private void stop(List<Deployment.Node> nodes, boolean isKill) {
+    Call call = run.history.begin();
+    run.history.crashes.add(call);
+    outages.add(call);
+    nodes.forEach(each -> each.stop(isKill));
+  }
+
+  private void startNodes() throws Exception {
+    deployment.startAll();
+    outages.forEach(each -> run.end(each, Outcome.OK));
+    outages.clear();
+  }
+
+  /** Ends all faults, except that disks stay small and lost objects stay lost. */
+  void end() throws Exception {
+    failArchive("");
+    startNodes();
+  }
+
+  private void backUp(Step step) throws InterruptedException {
+    Map<String, byte[]> objects = new HashMap<>(bucket.objects());
+    Call call = run.history.begin();
+    try {
+      HttpProbe.Response response = run.node(step).http().get("/backup");
+      run.end(call, Outcome.OK);
+      objects.putAll(bucket.objects());
+      if (response.status() == 200 && !bucket.faults().contains("private")) {
+        backup = new Backup(call, response.response().body(), objects);
+      }
+    } catch (IOException broken) {
+      run.note("GET /backup -> " + broken);
+    }
+  }
+
+  /** The operator has kept the backup's objects, as docs/guide/tiered-storage.md advises. */
+  private void restore() throws Exception {
+    if (backup != null) {
+      run.closeConsumers(null);
+      failArchive("");
+      Call call = run.history.begin();
+      run.history.restores.add(new History.Restore(backup.call(), call));
+      stop(deployment.nodes, true);
+      deployment.restore(backup.file(), backup.objects());
+      run.end(call, Outcome.OK);
+      startNodes();
+      backup = null;
+    }
+  }
+
+  private void failArchive(String names) throws Exception {
+    if (bucket.unreadUploadsMax() > UNREAD_UPLOADS_MAX) {
+      throw new Finding(Rule.NODE, "a segment was uploaded " + bucket.unreadUploadsMax() + " times");
+    }
+    Set<String> faults = names.isEmpty() ? Set.of() : Set.of(names.split(",", -1));
+    boolean isReconfigured = faults.contains("private") || bucket.faults().contains("private");
+    if (isReconfigured) {
+      stop(deployment.nodes, true);
+    }
+    boolean isUnreadable = Stream.of("down", "hang", "GET", "private").anyMatch(faults::contains);
+    bucket.fail(faults);
+    unreadableSince = isUnreadable ? Math.min(unreadableSince, run.history.now()) : Long.MAX_VALUE;
+    if (isReconfigured) {
+      startNodes();
+    }
+  }
+
+  /**
+   * Whether a message may be only in an archive that cannot be read. No segment may be evicted
+   * while the archive cannot be read.
+   */
+  boolean mayBeUnreadable(ModelTopic topic, Message message) {
+    return topic.mayHaveLostSegments
+        || (unreadableSince < Long.MAX_VALUE
+            && message.publish.begin <= unreadableSince
+            && topic.mayBeEvicted(message));
+  }
+
+  /** Deletes, corrupts or truncates an object. That loses nothing while the segment is local. */
+  private void damage(Step step) {
+    ModelTopic topic = run.topic(step);
+    List<SegmentObject> objects = bucket.segmentsOf(topic.name);
+    if (objects.isEmpty()) {
+      return;
+    }
+    SegmentObject victim = objects.get(step.number("object", 0) % objects.size());
+    for (Message message : topic.messages) {
+      boolean mayBeInside =
+          mayContain(victim, objects, topic, message)
+              || topic.channels.stream().anyMatch(each -> each.mayBeDeadLetter(message));
+      if (mayBeInside && topic.mayBeEvicted(message)) {
+        message.mayBeDestroyed = true;
+        topic.mayHaveLostSegments = true;
+      }
+    }
+    run.note("damaging " + victim.key());
+    bucket.objects().computeIfPresent(victim.key(), (any, bytes) -> damaged(bytes, step.text("how")));
+  }
+
+  private static boolean mayContain(
+      SegmentObject object, List<SegmentObject> all, ModelTopic topic, Message message) {
+    if (message.partition() != object.partition()) {
+      return message.partition() < 0;
+    }
+    // After a compaction, the next object may be an obsolete one inside this one's range.
+    boolean mayBeCompacted = !topic.retains(message, topic.history.begin());
+    Predicate<SegmentObject> isBetween =
+        each ->
+            each.partition() == object.partition()
+                && each.offset() > object.offset()
+                && each.offset() <= message.offset();
+    return message.offset() >= object.offset() && (mayBeCompacted || all.stream().noneMatch(isBetween));
+  }
+
+  private static byte[] damaged(byte[] bytes, String how) {
+    byte[] flipped = bytes.clone();
+    flipped[bytes.length / 2] ^= 1;
+    return switch (how) {
+      case "flip" -> flipped;
+      case "truncate" -> Arrays.copyOf(bytes, bytes.length / 2);
+      default -> null;
+    };
+  }
+
+  /** Empties the bucket, as a new {@code --archive} would, if all segments are still local. */
+  private void replaceArchive() {
+    if (run.topics.stream().noneMatch(topic -> topic.messages.stream().anyMatch(topic::mayBeEvicted))) {
+      bucket.objects().clear();
+    }
+  }
+}

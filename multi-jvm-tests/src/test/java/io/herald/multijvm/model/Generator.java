@@ -1,0 +1,237 @@
+package io.herald.multijvm.model;
+
+import java.util.List;
+import java.util.ArrayList;
+import java.util.Set;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.regex.Matcher;
+import java.util.stream.Stream;
+import static java.util.stream.Collectors.joining;
+
+/**
+ * Makes a random script from a seed. Each script uses a random subset of the features, which
+ * reaches deeper states than using all of them at once (Groce et al., "Swarm Testing").
+ *
+ * <p>A feature is a list of templates. {@code {x|y}} stands for one of its alternatives, {@code T}
+ * for a topic and {@code T/C} for a channel; {@code ;} separates consecutive steps.
+ */
+final class Generator {
+  private static final int LINES = 30;
+  private static final Pattern CHOICE = Pattern.compile("\\{([^{}]*)}");
+
+  /** Steps whose model assumes that nothing else runs. */
+  private static final Pattern ALONE =
+      Pattern.compile("settle|probe|restore|small-disk|archive|-object|republish|wait|CLS| & ");
+
+  private static final Pattern NODE_FAULT = Pattern.compile("^(crash|restart|kill|freeze)");
+  private static final String KEY = "{key=k1|key=k1|key=k2|key=k3|}";
+  private static final String POISON = "{poison=true|}";
+  private static final String SUB = "SUB T/C rdy={1|4|100|100} {stay=true||}";
+  private static final String FLOOD =
+      "{MPUB|/mpub} T batches={3|5} count=8 size=65000 {compressible=true|} " + KEY + " " + POISON;
+
+  /**
+   * Steps that belong together.
+   *
+   * @param share the percentage of scripts that use it
+   * @param setup runs once, near the beginning
+   * @param steps the templates to choose from
+   */
+  record Feature(String name, int share, Predicate<Store> stores, String setup, List<String> steps) {}
+
+  private static Feature feature(String name, int share, String setup, String... steps) {
+    return new Feature(name, share, any -> true, setup, List.of(steps));
+  }
+
+  private static Feature onDisk(String name, int share, String setup, String... steps) {
+    return new Feature(name, share, Store::isOnDisk, setup, List.of(steps));
+  }
+
+  static final List<Feature> FEATURES =
+      List.of(
+          feature(
+              "basics",
+              100,
+              "",
+              "{PUB|PUB_EXT|PUB_TRACE|/pub|/pub_ext} T " + KEY + " " + POISON,
+              "{MPUB|MPUB_EXT|MPUB_TRACE|/mpub} T count={2|5|40} {gzip=true|} " + KEY + " " + POISON,
+              FLOOD,
+              SUB + " poison={FIN|hold|TOUCH|REQ|REQ delay={200|2500}}",
+              SUB + " poison={hold|REQ}",
+              "{CLS T/C|inspect T/C|probe T/C|wait millis={300|1200}|{settle|wait millis=100}}"),
+          feature(
+              "consumers",
+              25,
+              "",
+              SUB + " {others=hold|timeout=1000 poison=hold|filter=k1}",
+              "/channel/receive T/C max={1|20} poison={/channel/finish|/channel/requeue|/channel/touch} {dead=true|}",
+              "{SUB T|/channel/create T/C}"),
+          feature(
+              "deferral",
+              35,
+              "",
+              "{DPUB|DPUB_EXT|/pub|/mpub count=3} T defer={300|2000|6000} " + KEY,
+              "{DPUB T defer=4000|/channel/cancel T/C message={0|1|2|3}}"),
+          feature(
+              "deduplication", 25, "", "{PUB|MPUB|/mpub} T count=3 once=true {low=true|} " + KEY, "republish T"),
+          feature(
+              "order",
+              45,
+              "{/channel/config a/c order-by={key|key|key|partition|json:k|header:k|publisher} {order-on-failure=block||}|/channel/config a/c order-by=key|/topic/delete a;/topic/create a ordered=true partition_num={1|2};/channel/create a/c}",
+              "{/channel/config T/C {order-by={key|partition|}|order-on-failure={block|}}|SUB_ORDERED T/C|MPUB T count=9 key=k1|MPUB T count=9 key=k2 poison=true}",
+              "{/channel/unblock T/C action={retry|skip}|MPUB T count=4 key=k1 poison=true}"),
+          feature(
+              "dead-letters",
+              45,
+              "/channel/config a/c max-attempts={1|2|3} {dead-letter-topic=shared|||}",
+              "MPUB T count=2 poison=true " + KEY + ";" + SUB + " poison={REQ|dead|reason|report}",
+              "{/channel/redrive T/C {limit=1|reason=poison||}|/channel/redrive T/C & /channel/redrive T/C|/channel/config T/C max-attempts={1|3|}}"),
+          feature("ttl", 20, "/topic/config a ttl={1s|2s}", "{/topic/config T ttl={1s|3s|}|wait millis=1500}"),
+          feature(
+              "pause",
+              30,
+              "",
+              "{/channel/pause|/channel/pause|/channel/unpause} T/C",
+              "{/topic/pause T|/topic/unpause T|/channel/unpause T/C}"),
+          feature(
+              "partitions",
+              35,
+              "",
+              "/topic/partition/expand T partition_num={2|3|4} {remap-keys=true|||}",
+              "{/mpub T count=3 partition={0|1|2}|INTERNAL_CREATE_TOPIC T partition={1|2}|/topic/apply T/C partitions={1|3} {max-attempts=2|order-by=key|}}"),
+          feature(
+              "seek",
+              40,
+              "",
+              "/channel/seek T/C to=beginning {confirm=true|}",
+              "{/channel/seek T/C to={end|id|time|offset partition=0} message={0|3|11|29} {confirm=true|confirm=true|dry_run=true|}|/channel/create T/C from={beginning|id|time|end} message={0|7}|{/channel/setoffset T/C|SUB_ADVANCED T/C}}"),
+          feature(
+              "removal",
+              20,
+              "",
+              "{/channel/empty T/C|/topic/empty T|/channel/config T/C skip={true|}}",
+              "{/channel/delete T/C|/channel/create T/C|/channel/create T/C|{/topic/delete T|/channel/config T/C expire-unused={2s|1h}}}"),
+          feature(
+              "retention",
+              40,
+              "/topic/config a {retention-age={0s|1s}|retention-bytes=2MiB}",
+              FLOOD + ";" + SUB + " poison={hold|REQ delay=5000};wait millis=1200",
+              "/topic/config T {retention-age={0s|2s|}|retention-bytes={2MiB|}|compression={none|}}"),
+          feature(
+              "size-limits",
+              20,
+              "/topic/config a limit-bytes={2MiB|3MiB} {when-full=drop-oldest|}",
+              "{/topic/config T {limit-bytes={2MiB|}|when-full={drop-oldest|}}|" + FLOOD + "}"),
+          feature(
+              "rate-limits",
+              25,
+              "/topic/config a when-limited={overflow|overflow|refuse|wait} {publish-rate=40|publish-byte-rate=2MiB|}",
+              "{/mpub|MPUB} T count={3|8} size={20|65000} low=true " + POISON,
+              "{/topic/config T {when-limited={overflow|}|publish-limit-by={publisher|header:k}|overflow-share={0|50}|overflow-limit-bytes=2MiB {overflow-when-full=drop-oldest|}}|/channel/config T/C {rate-limit={200|}|rate-limit-bytes={8MiB|}}}"),
+          feature(
+              "formats",
+              10,
+              "",
+              "{/channel/config T/C {envelope={cloudevents|}|trace-one-in={1|}|unwanted=finish}|/topic/config T trace-one-in=2}"),
+          feature("crashes", 30, "", "{crash|crash|crash all=true|restart|kill|freeze millis={500|4000}}"),
+          onDisk("backups", 15, "", "{backup|backup;" + SUB + " poison=dead;restore}"),
+          onDisk(
+              "tiering",
+              40,
+              "{/topic/config a {local-retention-age=0s|local-retention-bytes=1MiB}||}",
+              FLOOD + ";wait millis=600",
+              "{/topic/config T {local-retention-age={0s|0s|}|archive={false|}}|/topic/skip-lost T confirm=true}"),
+          onDisk(
+              "archive-faults",
+              35,
+              "",
+              "archive faults={down|hang|GET|GET,LIST,DELETE|PUT|DELETE|LIST|short-list||};{probe T/C|" + FLOOD + ";wait millis=1500;probe T/C|}",
+              FLOOD + ";wait millis=600;{damage-object T object={0|1|2} how={delete|flip|truncate}|damage-object T|replace-archive};{/topic/config T local-retention-age=0s;wait millis=600|}"),
+          new Feature(
+              "private-archives",
+              15,
+              Store.REPLICATED::equals,
+              "archive faults=private;/topic/config a local-retention-age=0s",
+              List.of(FLOOD + ";wait millis=1500;kill;probe T/C")),
+          onDisk(
+              "small-disk",
+              15,
+              "{/topic/config a archive=false|archive faults=down|};small-disk free={20|28}",
+              "MPUB T batches=60 count=8 size=65000 poison=true " + KEY));
+
+  private final Random random;
+  private final Store store;
+
+  private Generator(long seed, Store store) {
+    this.random = new Random(new SplittableRandom(seed).nextLong());
+    this.store = store;
+  }
+
+  /**
+   * The script for a seed.
+   *
+   * @param required the names of features that it must use, in addition to the random ones
+   */
+  static Script script(long seed, Store store, Set<String> required) {
+    return new Generator(seed, store).generate(required);
+  }
+
+  private Script generate(Set<String> required) {
+    List<String> lines = new ArrayList<>(expand("{/channel/create a/c|/channel/create a/c|}"));
+    List<String> templates = new ArrayList<>();
+    for (Feature feature : FEATURES) {
+      boolean isChosen = random.nextInt(100) < feature.share() || required.contains(feature.name());
+      if (isChosen && feature.stores().test(store)) {
+        lines.addAll(expand(feature.setup()));
+        templates.addAll(feature.steps());
+      }
+    }
+    for (int end = lines.size() + LINES; lines.size() < end; ) {
+      List<String> next = expand(pick(templates));
+      String previous = lines.isEmpty() ? "wait" : lines.get(lines.size() - 1);
+      if (!next.isEmpty() && runsAlong(previous, next.get(0))) {
+        String delay = expand("{|| after={1|3|10|40}}").stream().collect(joining("", " ", ""));
+        lines.set(lines.size() - 1, (previous + Script.AND + next.remove(0) + delay).strip());
+      }
+      lines.addAll(next);
+    }
+    return new Script(lines);
+  }
+
+  /** Most crashes happen in the middle of another step. */
+  private boolean runsAlong(String previous, String next) {
+    return !ALONE.matcher(previous + " " + next).find()
+        && !NODE_FAULT.matcher(previous).find()
+        && random.nextInt(10) < (NODE_FAULT.matcher(next).find() ? 8 : 2);
+  }
+
+  private List<String> expand(String template) {
+    String text = template;
+    for (Matcher choice = CHOICE.matcher(text); choice.find(); choice = CHOICE.matcher(text)) {
+      String alternative = pick(List.of(choice.group(1).split("\\|", -1)));
+      text = text.substring(0, choice.start()) + alternative + text.substring(choice.end());
+    }
+    text =
+        text.replaceAll("\\bT\\b", random.nextInt(8) == 0 ? "b" : "a")
+            .replaceAll("/C\\b", random.nextInt(5) == 0 ? "/d" : "/c");
+    List<String> lines = new ArrayList<>();
+    for (String line : text.split(";", -1)) {
+      if (!line.isBlank()) {
+        lines.add(Stream.of(line.split(Script.AND)).map(this::withNode).collect(joining(Script.AND)));
+      }
+    }
+    return lines;
+  }
+
+  private String withNode(String step) {
+    int node = step.matches("\\s*(after|wait|settle).*") ? 0 : random.nextInt(store.nodes);
+    return step.strip().replaceAll(" +", " ") + (node == 0 ? "" : " node=" + node);
+  }
+
+  private String pick(List<String> choices) {
+    return choices.get(random.nextInt(choices.size()));
+  }
+}

@@ -1,0 +1,229 @@
+package io.herald.multijvm.model;
+
+import java.util.Map;
+import java.util.HashMap;
+import java.util.Set;
+import java.util.HashSet;
+import java.util.stream.Stream;
+import java.time.Duration;
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.multijvm.model.Call.Outcome;
+import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.model.Run.Reply;
+
+/** The checks that a node makes progress: after all faults have ended, and during a fault. */
+final class Liveness {
+  private static final Duration OPTIONAL_WAIT = Duration.ofMillis(500);
+
+  private final Run run;
+  private final Operator operator;
+  private final Publisher publisher;
+  private final Faults faults;
+  private final Map<ModelChannel, Consumer> consumers = new HashMap<>();
+
+  /** The requests that have succeeded during the current {@link #settle}. */
+  private final Set<String> done = new HashSet<>();
+
+  private String state = "";
+
+  Liveness(Run run, Operator operator, Publisher publisher, Faults faults) {
+    this.run = run;
+    this.operator = operator;
+    this.publisher = publisher;
+    this.faults = faults;
+  }
+
+  /**
+   * Ends all faults. Every channel must then drain, although poison messages still fail, and
+   * publishes must be accepted. After the dead letters are redriven, nothing may be missing.
+   *
+   * <p>The operator only undoes what the script has asked for: it resumes, unblocks, and skips
+   * segments that the archive has destroyed.
+   */
+  void settle() throws Exception {
+    run.closeConsumers(null);
+    faults.end();
+    done.clear();
+    run.await(() -> "a channel does not drain: " + state, () -> isDrained(true));
+    for (ModelTopic topic : run.topics) {
+      if (!topic.messages.isEmpty()) {
+        Step step = Step.parse("/pub " + name(topic));
+        run.await(
+            () -> topic + " rejects publishes, although it has drained",
+            () -> publisher.publish(step).publish.isOk());
+      }
+    }
+    closeConsumers();
+    Call[] call = new Call[1];
+    run.await(
+        () -> "a channel does not drain after a redrive: " + state,
+        () -> {
+          call[0] = run.history.begin();
+          return isDrained(false) && areDeadLettersGone() && isVerified() && isDrained(false);
+        });
+    closeConsumers();
+    run.check();
+    run.end(call[0], Outcome.OK);
+    run.topics.forEach(topic -> topic.channels.forEach(each -> each.drained(call[0])));
+  }
+
+  private void closeConsumers() throws InterruptedException {
+    for (Consumer consumer : consumers.values()) {
+      consumer.close(true);
+    }
+    consumers.clear();
+  }
+
+  private boolean isDrained(boolean isPoisonFailing) throws Exception {
+    boolean isDrained = true;
+    for (ModelTopic topic : run.topics) {
+      Reply reply = operator.describe(topic, 0);
+      if (reply.status() != 404 && !(reply.isOk() && isDrained(topic, reply.json(), isPoisonFailing))) {
+        state = reply.json().toString();
+        isDrained = false;
+      }
+    }
+    return isDrained;
+  }
+
+  private boolean isDrained(ModelTopic topic, JsonNode description, boolean isPoisonFailing)
+      throws Exception {
+    long now = run.history.now();
+    boolean isDrained = isDone(topic.isPaused.mayBe(true, now, now), "/topic/unpause " + name(topic));
+    if (topic.mayHaveLostSegments) {
+      isDrained &= isDone(true, "/topic/skip-lost %s confirm=true".formatted(name(topic)));
+    }
+    if (topic.channels.stream().allMatch(each -> Operator.find(description, each).isMissingNode())) {
+      operator.request(Step.parse("/channel/create " + name(topic.channels.get(0))));
+      return false;
+    }
+    for (ModelChannel channel : topic.channels) {
+      JsonNode shown = Operator.find(description, channel);
+      if (!shown.isMissingNode()) {
+        isDrained &= isDone(channel.isPaused.mayBe(true, now, now), "/channel/unpause " + name(channel));
+        consume(channel, isPoisonFailing);
+        isDrained &= shown.path("lag_messages").asLong() == 0;
+      }
+    }
+    return isDrained;
+  }
+
+  /** Sends a request unless it is needless or has succeeded, and says whether it was. */
+  private boolean isDone(boolean isNeeded, String request) throws Exception {
+    if (!isNeeded || done.contains(request)) {
+      return true;
+    }
+    if (operator.request(Step.parse(request)).isOk()) {
+      done.add(request);
+    }
+    return false;
+  }
+
+  private void consume(ModelChannel channel, boolean isPoisonFailing) throws Exception {
+    long now = run.history.now();
+    boolean mayBlock = channel.settings.since("order-on-failure", now).contains("block");
+    if (mayBlock) {
+      operator.request(Step.parse("/channel/unblock %s action=retry".formatted(name(channel))));
+    }
+    Consumer consumer = consumers.get(channel);
+    if (consumer == null || !consumer.isOpen()) {
+      boolean isLimited = !channel.settings.constantSince("max-attempts", now).isEmpty();
+      boolean expires = !channel.topic.settings.constantSince("ttl", now).isEmpty();
+      String answer =
+          !isPoisonFailing || mayBlock ? "FIN" : isLimited ? "REQ" : expires ? "REQ delay=200" : "FIN";
+      Consumer.open(run, Step.parse("SUB %s poison=%s".formatted(name(channel), answer)))
+          .ifPresent(opened -> consumers.put(channel, opened));
+    }
+  }
+
+  /** Redrives from each topic that has been a channel's dead-letter topic. */
+  private boolean areDeadLettersGone() throws Exception {
+    boolean areGone = true;
+    for (ModelChannel channel : consumers.keySet()) {
+      Set<String> topics = channel.settings.since("dead-letter-topic", 0);
+      for (String topic : topics) {
+        String setting = "/channel/config %s dead-letter-topic=%s".formatted(name(channel), topic);
+        areGone &= (topics.size() == 1 || operator.request(Step.parse(setting)).isOk()) && redrivesNothing(channel);
+      }
+    }
+    return areGone;
+  }
+
+  private boolean redrivesNothing(ModelChannel channel) throws Exception {
+    String peek = "/channel/peek" + Run.query(channel) + "&state=dead&body=none";
+    JsonNode missing = run.get(run.deployment.node(0), peek).json().path("lost");
+    if (!missing.isEmpty()) {
+      throw new Finding(Rule.RESPONSE, "%s lists %d dead letters as lost".formatted(channel, missing.size()));
+    }
+    Reply reply = operator.request(Step.parse("/channel/redrive " + name(channel)));
+    state = reply.json().toString();
+    return reply.isOk() && reply.json().path("redriven").asLong() == 0;
+  }
+
+  /** Whether all cursors are stored, and {@code herald verify} finds no differences. */
+  private boolean isVerified() throws InterruptedException {
+    for (ModelTopic topic : run.topics) {
+      Reply reply = run.get(run.deployment.node(0), "/verify" + Run.query(topic));
+      state = reply.json().toString();
+      boolean isCurrent = !reply.json().findValuesAsText("cursor").contains("behind");
+      if (reply.status() != 404 && !(reply.json().path("consistent").asBoolean() && isCurrent)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Checks, without ending any fault, that a new message is accepted, delivered and retried. It may
+   * wait behind a message that is only in an archive that cannot be read; its retry may not.
+   */
+  void probe(Step step) throws Exception {
+    ModelChannel channel = run.channel(step);
+    if (!isUnobstructed(channel)) {
+      return;
+    }
+    run.closeConsumers(channel);
+    boolean mayWait = channel.mayBeUnfinished().stream().anyMatch(each -> faults.mayBeUnreadable(channel.topic, each));
+    Message[] probe = new Message[1];
+    Step publish = Step.parse("/pub %s poison=true key=p%d".formatted(step.topic(), run.history.now()));
+    run.await(
+        () -> channel.topic + " rejects publishes during a fault that they do not depend on",
+        () -> {
+          probe[0] = publisher.publish(publish);
+          return probe[0].publish.isOk();
+        });
+    Step subscribe = Step.parse("SUB %s poison=REQ".formatted(name(channel)));
+    Consumer[] consumer = new Consumer[1];
+    long begin = run.history.now();
+    run.await(
+        () -> "%s does not deliver or retry %s during a fault".formatted(channel, probe[0]),
+        () -> {
+          if (consumer[0] == null || !consumer[0].isOpen()) {
+            consumer[0] = Consumer.open(run, subscribe).orElse(null);
+          }
+          int count = consumer[0] == null ? 0 : consumer[0].countOf(probe[0]);
+          return count > 1 || (count == 0 && mayWait && run.history.now() - begin > OPTIONAL_WAIT.toMillis());
+        });
+    run.closeConsumers(channel);
+  }
+
+  /** Whether no setting can reject, remove or hold up a message with a new key. */
+  private boolean isUnobstructed(ModelChannel channel) {
+    long now = run.history.now();
+    ModelTopic topic = channel.topic;
+    return !run.history.wasDiskSmall
+        && channel.exists.is(true, now, now)
+        && Stream.of(channel.isPaused, topic.isPaused, topic.isOrdered).allMatch(each -> each.is(false, now, now))
+        && Stream.of("ttl", "limit-bytes", "overflow-limit-bytes").allMatch(each -> topic.settings.isUnsetSince(each, now))
+        && Stream.of("skip", "max-attempts").allMatch(each -> channel.settings.isUnsetSince(each, now))
+        && !channel.settings.since("order-by", now).contains("partition");
+  }
+
+  private String name(ModelTopic topic) {
+    return Run.TOPICS.get(run.topics.indexOf(topic));
+  }
+
+  private String name(ModelChannel channel) {
+    return name(channel.topic) + "/" + channel.name;
+  }
+}

@@ -1,0 +1,16 @@
+package io.herald.multijvm.model;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import io.herald.multijvm.SharedCassandra;
+
+/** The reference model against two nodes with the Cassandra store. */
+@Tag("long")
+class ModelOnCassandraTest extends ModelSuite {
+  @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
+
+  ModelOnCassandraTest() {
+    super(Store.CASSANDRA, CASSANDRA::node, Duration.ofMinutes(1), Duration.ofMinutes(20));
+  }
+}

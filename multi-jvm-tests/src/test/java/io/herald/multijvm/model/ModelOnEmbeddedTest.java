@@ -1,0 +1,13 @@
+package io.herald.multijvm.model;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Order;
+import io.herald.multijvm.LaunchOptions;
+
+/** The reference model against one node with the embedded store. */
+@Order(4) // takes long: see junit-platform.properties
+class ModelOnEmbeddedTest extends ModelSuite {
+  ModelOnEmbeddedTest() {
+    super(Store.EMBEDDED, LaunchOptions::defaults, Duration.ofSeconds(50), Duration.ofHours(1));
+  }
+}

@@ -1,0 +1,13 @@
+package io.herald.multijvm.model;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import io.herald.multijvm.LaunchOptions;
+
+/** The reference model against three nodes with the replicated store. */
+@Tag("long")
+class ModelOnReplicatedTest extends ModelSuite {
+  ModelOnReplicatedTest() {
+    super(Store.REPLICATED, LaunchOptions::defaults, Duration.ofMinutes(1), Duration.ofMinutes(20));
+  }
+}

@@ -1,0 +1,281 @@
+package io.herald.multijvm.model;
+
+import java.util.List;
+import java.util.Map;
+import java.util.LinkedHashMap;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.io.IOException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.herald.protocol.message.MessageId;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.Frame;
+import io.herald.multijvm.model.Call.Outcome;
+import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.model.Run.Reply;
+import static java.util.stream.Collectors.joining;
+
+/**
+ * Runs administrative requests, and tells the model what each may change. Options other than {@code
+ * node}, {@code after} and {@code message} are the request's parameters.
+ */
+final class Operator {
+  private final Run run;
+
+  Operator(Run run) {
+    this.run = run;
+  }
+
+  Reply request(Step step) throws Exception {
+    Map<String, String> parameters = new LinkedHashMap<>(step.options());
+    parameters.keySet().removeAll(Set.of("node", "after", "message"));
+    Call call = run.history.begin();
+    String body =
+        step.channel().isEmpty() || step.verb().equals("/topic/apply")
+            ? changeTopic(step, call, parameters)
+            : changeChannel(step, call, parameters);
+    boolean isOfChannel = step.verb().startsWith("/channel/");
+    String query = isOfChannel ? Run.query(run.channel(step)) : Run.query(run.topic(step));
+    for (Map.Entry<String, String> each : parameters.entrySet()) {
+      query += "&" + each.getKey() + "=" + each.getValue();
+    }
+    Reply reply = run.post(run.node(step), step.verb() + query, body);
+    boolean hasStages = step.verb().matches("/topic/apply|/channel/redrive");
+    run.end(call, hasStages && !reply.isOk() && reply.status() != 404 ? Outcome.UNKNOWN : reply.outcome());
+    if (step.verb().equals("/channel/redrive") && !call.isOk()) {
+      run.channel(step).interrupt(call); // a later redrive may repeat some messages
+    }
+    return reply;
+  }
+
+  /** Returns the request's body. */
+  private String changeTopic(Step step, Call call, Map<String, String> parameters) {
+    ModelTopic topic = run.topic(step);
+    switch (step.verb()) {
+      case "/topic/create" -> {
+        if (step.is("ordered")) {
+          topic.isOrdered.write(call, true);
+        }
+      }
+      case "/topic/partition/expand" -> {
+        topic.reshapes.add(call);
+        topic.mayBeRemapped |= step.is("remap-keys");
+      }
+      case "/topic/config" -> parameters.forEach((name, value) -> topic.settings.get(name).write(call, value));
+      case "/topic/pause" -> topic.isPaused.write(call, true);
+      case "/topic/unpause" -> topic.isPaused.write(call, false);
+      case "/topic/empty" -> topic.empty(call);
+      case "/topic/delete" -> topic.delete(call);
+      case "/topic/skip-lost" -> {} // may remove only what the archive has destroyed
+      case "/topic/apply" -> {
+        return apply(step, call, parameters);
+      }
+      default -> throw new IllegalArgumentException(step.verb());
+    }
+    return "";
+  }
+
+  /** Declares {@code partitions}, and a channel that has the other options as its settings. */
+  private String apply(Step step, Call call, Map<String, String> parameters) {
+    ModelChannel channel = run.channel(step);
+    channel.create(call);
+    if (parameters.remove("partitions") != null) {
+      channel.topic.reshapes.add(call);
+    }
+    configure(channel, call, parameters);
+    String settings =
+        parameters.entrySet().stream()
+            .map(each -> "\"%s\":\"%s\"".formatted(each.getKey(), each.getValue()))
+            .collect(joining(","));
+    parameters.clear();
+    return "{\"partitions\":%d,\"channels\":{\"%s\":{%s}}}"
+        .formatted(step.number("partitions", 1), channel.name, settings);
+  }
+
+  private String changeChannel(Step step, Call call, Map<String, String> parameters) {
+    ModelChannel channel = run.channel(step);
+    switch (step.verb()) {
+      case "/channel/create" -> {
+        channel.create(call);
+        parameters.computeIfPresent("from", (any, target) -> seek(step, call, target, true));
+      }
+      case "/channel/config" -> configure(channel, call, parameters);
+      case "/channel/pause" -> channel.isPaused.write(call, true);
+      case "/channel/unpause" -> channel.isPaused.write(call, false);
+      case "/channel/empty" -> channel.skip(call, any -> Effect.CERTAIN);
+      case "/channel/delete" -> channel.delete(call, true);
+      case "/channel/seek" -> parameters.put("to", seek(step, call, step.text("to"), step.is("confirm")));
+      case "/channel/setoffset" -> {
+        seek(step, call, "end", true);
+        return "special:-1";
+      }
+      case "/channel/cancel" -> {
+        Message message = chosen(step, each -> each.delayMillis > 0 || each.isPoison);
+        channel.discard(call, each -> each == message ? Effect.CERTAIN : Effect.NONE);
+        parameters.put("id", "%016x".formatted(message == null ? 0 : message.id));
+      }
+      case "/channel/unblock" -> channel.unblock(call, step.text("action").equals("skip"));
+      case "/channel/redrive" -> {} // the message stays unfinished
+      default -> throw new IllegalArgumentException(step.verb());
+    }
+    return "";
+  }
+
+  private void configure(ModelChannel channel, Call call, Map<String, String> parameters) {
+    parameters.computeIfPresent(
+        "dead-letter-topic", (any, name) -> name.isEmpty() ? "" : channel.topic.name + ".dead");
+    parameters.forEach((name, value) -> channel.settings.get(name).write(call, value));
+    if (parameters.getOrDefault("expire-unused", "").endsWith("s")) {
+      channel.delete(run.history.begin(), false); // at any time from now on
+    }
+  }
+
+  /** One of a topic's acknowledged messages, by the option {@code message}; null if none. */
+  private Message chosen(Step step, Predicate<Message> isSuitable) {
+    List<Message> suitable =
+        run.topic(step).messages.stream().filter(each -> each.publish.isOk()).filter(isSuitable).toList();
+    return suitable.isEmpty() ? null : suitable.get(step.number("message", 0) % suitable.size());
+  }
+
+  /**
+   * Models a seek, and returns its position.
+   *
+   * @param kind {@code beginning}, {@code end}, or the {@code id}, {@code offset} or {@code time}
+   *     of a message
+   * @param mayDiscard whether the operator has agreed to discard unfinished messages
+   */
+  private String seek(Step step, Call call, String kind, boolean mayDiscard) {
+    Message target = chosen(step, any -> true);
+    String actual = target == null && !kind.equals("end") ? "beginning" : kind;
+    if (!step.is("dry_run")) {
+      ModelChannel channel = run.channel(step);
+      Function<Message, Effect> isAhead = each -> isAhead(each, actual, target);
+      channel.rewind(call, each -> inPartition(step, each, isAhead.apply(each)));
+      if (mayDiscard) {
+        channel.skip(call, each -> inPartition(step, each, isAhead.apply(each).inverse()));
+      }
+    }
+    return switch (actual) {
+      case "id" -> "id:%016x".formatted(target.id);
+      case "offset" -> "offset:" + target.offset();
+      case "time" -> "timestamp:" + run.epochMillis(target.publish.begin);
+      default -> actual;
+    };
+  }
+
+  /** Whether a message is at or after the position of a seek. */
+  private static Effect isAhead(Message message, String kind, Message target) {
+    if (kind.equals("beginning") || kind.equals("end")) {
+      return kind.equals("end") ? Effect.NONE : Effect.CERTAIN;
+    } else if (message.id == MessageId.NONE) {
+      return Effect.POSSIBLE;
+    } else if (kind.equals("offset") || (kind.equals("id") && message.partition() == target.partition())) {
+      return message.offset() >= target.offset() ? Effect.CERTAIN : Effect.NONE;
+    } else if (message.publish.end() < target.publish.begin - ModelChannel.CLOCK_ERROR_MILLIS) {
+      return Effect.NONE;
+    }
+    return Effect.CERTAIN.certainIf(
+        message.publish.begin > target.publish.end() + ModelChannel.CLOCK_ERROR_MILLIS);
+  }
+
+  private static Effect inPartition(Step step, Message message, Effect effect) {
+    int partition = step.number("partition", -1);
+    boolean isUnclear = message.partition() < 0 || message.partition() == MessageId.OVERFLOW_PARTITION;
+    return partition < 0 || partition == message.partition()
+        ? effect
+        : isUnclear ? effect.certainIf(false) : Effect.NONE;
+  }
+
+  /** Sends one of Youzan's TCP commands that change a topic or channel, and disconnects. */
+  void command(Step step) {
+    ModelTopic topic = run.topic(step);
+    Call call = run.history.begin();
+    String line = step.verb() + " " + topic.name + " ";
+    if (step.verb().equals("INTERNAL_CREATE_TOPIC")) {
+      topic.reshapes.add(call);
+      line += step.number("partition", 0);
+    } else if (step.channel().isEmpty()) { // SUB
+      topic.hadEphemeralChannel = true;
+      line += "tail#ephemeral";
+    } else {
+      ModelChannel channel = run.channel(step);
+      channel.create(call);
+      line += channel.name + " 0";
+      if (step.verb().equals("SUB_ORDERED")) {
+        channel.settings.get("order-by").write(call, "partition", false);
+      } else { // SUB_ADVANCED, which seeks only if the partition has no consumer
+        channel.skip(call, each -> each.partition() % MessageId.OVERFLOW_PARTITION > 0 ? Effect.NONE : Effect.POSSIBLE);
+        line += " special:-1";
+      }
+    }
+    Outcome outcome = Outcome.UNKNOWN;
+    try (NsqConnection connection = NsqConnection.open(run.node(step).addresses.tcp())) {
+      connection.send(line + "\n");
+      Frame reply = connection.readTimeout(Run.STALL_LIMIT).reply();
+      run.note(line + " -> " + reply.text());
+      outcome = reply.type() == Frame.RESPONSE ? Outcome.OK : outcome;
+    } catch (IOException broken) {
+      run.note(line + " -> " + broken);
+    }
+    run.end(call, outcome);
+  }
+
+  /** Describes a topic, and compares its channels and pauses with the model. */
+  Reply describe(ModelTopic topic, int node) throws InterruptedException {
+    long from = run.history.now();
+    Reply reply = run.get(run.deployment.node(node), "/topic/describe" + Run.query(topic));
+    if (reply.isOk() || reply.status() == 404) {
+      expect(topic.isPaused, reply.json().path("paused").asBoolean(), from, topic + " is paused");
+      for (ModelChannel channel : topic.channels) {
+        JsonNode shown = find(reply.json(), channel);
+        expect(channel.exists, !shown.isMissingNode(), from, channel + " exists");
+        expect(channel.isPaused, shown.path("paused").asBoolean(), from, channel + " is paused");
+      }
+    }
+    return reply;
+  }
+
+  /** A channel's part of a topic's description, or a missing node. */
+  static JsonNode find(JsonNode description, ModelChannel channel) {
+    for (JsonNode each : description.path("channels")) {
+      if (each.path("channel").asText().equals(channel.name)) {
+        return each;
+      }
+    }
+    return MissingNode.getInstance();
+  }
+
+  /** Runs the queries about a channel, whose answers must be possible in the model. */
+  void inspect(Step step) throws InterruptedException {
+    ModelChannel channel = run.channel(step);
+    describe(channel.topic, step.number("node", 0));
+    compareSettings(step, "/topic/config" + Run.query(channel.topic), channel.topic.settings);
+    compareSettings(step, "/channel/config" + Run.query(channel), channel.settings);
+    if (run.deployment.bucket.faults().isEmpty() && !channel.topic.mayHaveLostSegments) {
+      for (String state : List.of("ready", "deferred")) {
+        String path = "/channel/peek" + Run.query(channel) + "&body=none&state=" + state;
+        run.get(run.node(step), path);
+      }
+      run.get(run.node(step), "/message/search" + Run.query(channel.topic) + "&body=none&limit=3");
+    }
+  }
+
+  private void compareSettings(Step step, String path, Settings settings) throws InterruptedException {
+    long from = run.history.now();
+    for (JsonNode setting : run.get(run.node(step), path).json().path("settings")) {
+      String name = setting.path("name").asText();
+      boolean isSet = setting.path("value").isTextual();
+      if (settings.since(name, from).stream().noneMatch(value -> value.isEmpty() != isSet)) {
+        throw new Finding(Rule.RESPONSE, "%s shows %s instead of %s".formatted(path, setting, settings.since(name, from)));
+      }
+    }
+  }
+
+  private void expect(Register<Boolean> model, boolean shown, long from, String claim) {
+    if (!model.mayBe(shown, from, run.history.now())) {
+      throw new Finding(Rule.RESPONSE, "/topic/describe wrongly %s that %s".formatted(shown ? "says" : "denies", claim));
+    }
+  }
+}

@@ -1,0 +1,212 @@
+package io.herald.multijvm.model;
+
+import java.util.List;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.Random;
+import java.util.Locale;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import java.util.zip.GZIPOutputStream;
+import java.time.Duration;
+import java.io.IOException;
+import java.io.ByteArrayOutputStream;
+import io.herald.protocol.message.MessageId;
+import io.herald.testkit.Await;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.CommandBytes;
+import io.herald.multijvm.HttpProbe;
+import io.herald.multijvm.model.Call.Outcome;
+import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.model.History.Restore;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
+
+/**
+ * Runs the steps that publish. The verb is a TCP command or an HTTP path, and the options are
+ * {@code batches}, {@code count} per batch, {@code size} in bytes, {@code key}, {@code defer} in
+ * milliseconds, {@code partition}, and the flags {@code poison} (the first message), {@code once},
+ * {@code low} priority, {@code gzip} and {@code compressible}.
+ */
+final class Publisher {
+  static final List<String> VERBS =
+      List.of(
+          "PUB", "MPUB", "DPUB", "PUB_EXT", "MPUB_EXT", "DPUB_EXT", "PUB_TRACE", "MPUB_TRACE",
+          "/pub", "/mpub", "/pub_ext");
+
+  private static final Duration RETRY_LIMIT = Duration.ofSeconds(10);
+
+  private record Batch(Step step, ModelTopic topic, List<Message> messages) {
+    Message first() {
+      return messages.get(0);
+    }
+  }
+
+  private record Result(Outcome outcome, String id) {}
+
+  private final Run run;
+  private final AtomicInteger numbers = new AtomicInteger();
+  private final Map<ModelTopic, Batch> lastIdempotent = new ConcurrentHashMap<>();
+
+  Publisher(Run run) {
+    this.run = run;
+  }
+
+  /** Publishes batches until one fails, and returns the first message of the last one. */
+  Message publish(Step step) throws Exception {
+    Batch batch = null;
+    for (int i = 0; i < step.number("batches", 1); i++) {
+      batch = compose(step, i == 0 && step.is("poison"));
+      Result result = step.is("once") ? sendUntilKnown(batch) : send(batch);
+      if (result.outcome() == Outcome.OK) {
+        acknowledged(batch, HexFormat.fromHexDigitsToLong(result.id()));
+      }
+      run.end(batch.first().publish, result.outcome());
+      if (result.outcome() != Outcome.OK) {
+        break;
+      }
+    }
+    return batch.first();
+  }
+
+  /** Sends a topic's last idempotent publish again, which must not be stored twice. */
+  void republish(Step step) throws Exception {
+    Batch batch = lastIdempotent.get(run.topic(step));
+    if (batch != null && isKeyKnown(batch)) {
+      Result result = send(batch);
+      if (result.outcome() == Outcome.OK) {
+        acknowledged(batch, HexFormat.fromHexDigitsToLong(result.id()));
+      }
+    }
+  }
+
+  private void acknowledged(Batch batch, long firstId) {
+    long id = firstId;
+    for (Message message : batch.messages()) {
+      if (message.id != MessageId.NONE && message.id != id) {
+        throw new Finding(Rule.DUPLICATE, "%s is also stored as %016x".formatted(message, id));
+      }
+      message.id = id++;
+    }
+    if (batch.step().is("once")) {
+      lastIdempotent.put(batch.topic(), batch);
+    }
+  }
+
+  private boolean isKeyKnown(Batch batch) {
+    return Stream.concat(
+            batch.topic().reshapes.stream(), run.history.restores.stream().map(Restore::call))
+        .noneMatch(each -> each.overlaps(batch.first().publish.begin, Long.MAX_VALUE));
+  }
+
+  private Batch compose(Step step, boolean isPoisoned) {
+    Call call = run.history.begin();
+    List<Message> messages = new ArrayList<>();
+    for (int i = 0; i < (isBatch(step) ? step.number("count", 1) : 1); i++) {
+      int number = numbers.incrementAndGet();
+      byte[] noise = new byte[step.number("size", 20) * 3 / 4];
+      if (!step.is("compressible")) {
+        new Random(number).nextBytes(noise);
+      }
+      String payload = "<m%d>%s".formatted(number, Base64.getUrlEncoder().encodeToString(noise));
+      messages.add(
+          new Message(number, call, step.text("key"), delay(step), isPoisoned && i == 0, payload));
+      run.messages.put(number, messages.get(i));
+    }
+    run.topic(step).messages.addAll(messages);
+    return new Batch(step, run.topic(step), messages);
+  }
+
+  private static boolean isBatch(Step step) {
+    return step.verb().toLowerCase(Locale.ROOT).contains("mpub");
+  }
+
+  private static int delay(Step step) {
+    return step.verb().matches("DPUB.*|/.*") ? step.number("defer", 0) : 0;
+  }
+
+  /** Retries an unknown outcome with the same deduplication key, as the guide recommends. */
+  private Result sendUntilKnown(Batch batch) throws Exception {
+    Result[] result = {send(batch)};
+    if (result[0].outcome() == Outcome.UNKNOWN) {
+      Await.isMetWithin(
+          RETRY_LIMIT,
+          () -> {
+            if (isKeyKnown(batch)) {
+              Result retry = send(batch);
+              result[0] = retry.outcome() == Outcome.OK ? retry : result[0];
+            }
+            return result[0].outcome() == Outcome.OK || !isKeyKnown(batch);
+          });
+    }
+    return result[0];
+  }
+
+  private Result send(Batch batch) throws Exception {
+    Step step = batch.step();
+    List<String> options = new ArrayList<>();
+    if (!step.text("key").isEmpty()) { // the same key for every value of order-by
+      Stream.of("key=", "header.k=", "header.herald-publisher=")
+          .forEach(each -> options.add(each + step.text("key")));
+    }
+    if (step.is("once")) {
+      options.add("once=m" + batch.first().number);
+    }
+    if (step.is("low")) {
+      options.add("header.priority=low");
+    }
+    return step.verb().startsWith("/") ? overHttp(batch, options) : overTcp(batch, options);
+  }
+
+  private Result overHttp(Batch batch, List<String> options) throws Exception {
+    Step step = batch.step();
+    Stream.of("defer", "partition")
+        .filter(step.options()::containsKey)
+        .forEach(each -> options.add(each + "=" + step.text(each)));
+    options.add(0, step.verb() + Run.query(batch.topic()));
+    String path = String.join("&", options);
+    String lines = batch.messages().stream().map(Message::body).collect(joining("\n"));
+    HttpProbe http = run.node(step).http();
+    Run.Reply reply =
+        run.request(
+            path + " from m" + batch.first().number,
+            () -> step.is("gzip") ? http.postGzip(path, gzip(lines)) : http.post(path, lines));
+    return new Result(reply.outcome(), reply.id());
+  }
+
+  private static byte[] gzip(String text) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (GZIPOutputStream out = new GZIPOutputStream(bytes)) {
+      out.write(text.getBytes(UTF_8));
+    }
+    return bytes.toByteArray();
+  }
+
+  private Result overTcp(Batch batch, List<String> options) {
+    Step step = batch.step();
+    String verb = step.verb();
+    options.add(0, verb + " " + batch.topic().name + (verb.startsWith("D") ? " " + delay(step) : ""));
+    String line = String.join(" ", options);
+    String prefix = verb.endsWith("_EXT") ? "\0\2{}" : verb.endsWith("_TRACE") ? "\0".repeat(7) + "\1" : "";
+    List<byte[]> bodies =
+        batch.messages().stream().map(each -> (prefix + each.body()).getBytes(UTF_8)).toList();
+    Outcome ifBroken = Outcome.REJECTED;
+    try (NsqConnection connection = NsqConnection.open(run.node(step).addresses.tcp())) {
+      connection.readTimeout(Run.STALL_LIMIT).identify("{\"client_id\":\"model\",\"message_ids\":true}");
+      ifBroken = Outcome.UNKNOWN;
+      connection.send(
+          CommandBytes.withBody(line, isBatch(step) ? CommandBytes.batch(bodies) : bodies.get(0)));
+      String reply = connection.reply().text();
+      run.note("%s from m%d -> %s".formatted(line, batch.first().number, reply));
+      return reply.startsWith("OK ")
+          ? new Result(Outcome.OK, reply.split(" ", -1)[1])
+          : new Result(reply.contains("it is unknown whether") ? Outcome.UNKNOWN : Outcome.REJECTED, "");
+    } catch (IOException broken) {
+      run.note("%s from m%d -> %s".formatted(line, batch.first().number, broken));
+      return new Result(ifBroken, "");
+    }
+  }
+}

@@ -1,0 +1,20 @@
+package io.herald.multijvm.model;
+
+
+/** The stores, and the number of nodes that the model runs on each. */
+enum Store {
+  EMBEDDED(1),
+  REPLICATED(3),
+  CASSANDRA(2);
+
+  final int nodes;
+
+  Store(int nodes) {
+    this.nodes = nodes;
+  }
+
+  /** Whether messages are on the nodes' disks, which archives and backups require. */
+  boolean isOnDisk() {
+    return this != CASSANDRA;
+  }
+}
