@@ -1,10 +1,10 @@
 package io.herald.multijvm;
 
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.io.IOException;
-import java.io.BufferedReader;
-import java.nio.file.Path;
 
 /**
  * A tmpfs that outlives the nodes on it. It is mounted in a separate user namespace, which needs no

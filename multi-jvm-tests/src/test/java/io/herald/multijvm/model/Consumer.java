@@ -1,23 +1,23 @@
 package io.herald.multijvm.model;
 
-import java.util.Map;
-import java.util.Set;
-import java.util.HashSet;
-import java.util.Optional;
-import java.util.HexFormat;
-import java.util.concurrent.ConcurrentHashMap;
-import java.time.Duration;
-import java.io.IOException;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.testkit.Await;
-import io.herald.testkit.NsqConnection;
-import io.herald.testkit.CommandBytes;
-import io.herald.testkit.Frame;
-import io.herald.testkit.ReceivedMessage;
 import io.herald.multijvm.model.Call.Outcome;
 import io.herald.multijvm.model.Finding.Rule;
 import io.herald.multijvm.model.ModelChannel.Delivery;
 import io.herald.multijvm.model.Run.Reply;
+import io.herald.testkit.Await;
+import io.herald.testkit.CommandBytes;
+import io.herald.testkit.Frame;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.ReceivedMessage;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * A TCP consumer on a separate thread, which shows every delivery to the model. The options of its
@@ -152,11 +152,13 @@ final class Consumer {
       Delivery delivery = new Delivery(message, id, notBefore, run.history.now(), received.get(id));
       received.put(id, delivery);
       // An earlier FIN may apply to this delivery, if it crossed a seek.
-      String answer = finished.contains(id) ? "" : step.text(message.isPoison ? "poison" : "others");
+      String answer =
+          finished.contains(id) ? "" : step.text(message.isPoison ? "poison" : "others");
       if (delivery.previous() == null) {
         lastNews = delivery.at();
       }
-      run.note("%s: %s as %s #%d %s".formatted(channel, message, wire.id(), wire.attempt(), answer));
+      run.note(
+          "%s: %s as %s #%d %s".formatted(channel, message, wire.id(), wire.attempt(), answer));
       if (!step.text("filter").isEmpty() && !step.text("filter").equals(message.key)) {
         throw new Finding(Rule.UNEXPECTED, channel + " ignored the filter for " + message);
       }
@@ -187,7 +189,8 @@ final class Consumer {
       }
       case "report" -> {
         channel.failed(delivery, true);
-        run.post(run.node(step), "/channel/requeue" + Run.query(channel) + "&dead=poison&id=" + id, "");
+        run.post(
+            run.node(step), "/channel/requeue" + Run.query(channel) + "&dead=poison&id=" + id, "");
         connection.req(id, Duration.ofMillis(delay));
       }
       case "TOUCH" -> {
@@ -237,7 +240,10 @@ final class Consumer {
     channel.create(creation);
     channel.depart(held);
     Reply reply =
-        run.post(run.node(step), step.verb() + query + "&wait=1s&timeout=2s&max=" + step.number("max", 10), "");
+        run.post(
+            run.node(step),
+            step.verb() + query + "&wait=1s&timeout=2s&max=" + step.number("max", 10),
+            "");
     run.end(creation, reply.isOk() ? Outcome.OK : Outcome.UNKNOWN);
     channel.interrupt(held);
     boolean isSettled = reply.isOk();
@@ -255,7 +261,8 @@ final class Consumer {
         channel.failed(delivery, step.is("dead"));
       }
       String dead = path.endsWith("requeue") && step.is("dead") ? "&dead=poison" : "";
-      isSettled &= run.post(run.node(step), path + query + dead, each.path("receipt").asText()).isOk();
+      isSettled &=
+          run.post(run.node(step), path + query + dead, each.path("receipt").asText()).isOk();
       isSettled &= !path.endsWith("touch");
     }
     run.end(held, isSettled ? Outcome.REJECTED : Outcome.UNKNOWN);

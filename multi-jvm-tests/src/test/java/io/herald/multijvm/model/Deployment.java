@@ -1,27 +1,27 @@
 package io.herald.multijvm.model;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.Optional;
-import java.util.Locale;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
-import java.time.Duration;
-import java.io.IOException;
-import java.io.OutputStream;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import io.herald.testkit.Await;
-import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.LaunchOptions;
 import io.herald.multijvm.BrokerProcess;
 import io.herald.multijvm.ChildProcess;
-import io.herald.multijvm.WorkDirectory;
-import io.herald.multijvm.SmallDisk;
 import io.herald.multijvm.HeraldTool;
+import io.herald.multijvm.HttpProbe;
+import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.SmallDisk;
+import io.herald.multijvm.WorkDirectory;
 import io.herald.multijvm.faults.harness.NodeAddresses;
 import io.herald.multijvm.model.Finding.Rule;
+import io.herald.testkit.Await;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 
 /** The node processes under test, with their disks and their archive. */
 final class Deployment implements AutoCloseable {
@@ -67,7 +67,8 @@ final class Deployment implements AutoCloseable {
         options = options.withJavaOption(credential);
       }
       for (Node seed : store == Store.EMBEDDED ? List.<Node>of() : nodes) {
-        options = options.withHerald("--cluster-seed", NodeAddresses.text(seed.addresses.cluster()));
+        options =
+            options.withHerald("--cluster-seed", NodeAddresses.text(seed.addresses.cluster()));
       }
       process = BrokerProcess.spawn(options);
       lives.put(process, 0);
@@ -135,7 +136,7 @@ final class Deployment implements AutoCloseable {
             .withHerald("--segment-bytes", "1MiB")
             .withHerald("--retention-check-interval", "200ms")
             .withHerald("--drain-timeout", "2s")
-            .withHerald("--busy-poll", "false");
+            .with("--busy-poll=false");
     if (store.isOnDisk()) {
       options =
           options
@@ -143,7 +144,8 @@ final class Deployment implements AutoCloseable {
               .withHerald("--archive", "s3://" + FaultyBucket.NAME + "/herald")
               .withHerald("--archive-endpoint", bucket.endpoint());
     } else {
-      options = options.withHerald("--lease-duration", "5s").withHerald("--rebalance-interval", "1h");
+      options =
+          options.withHerald("--lease-duration", "5s").withHerald("--rebalance-interval", "1h");
     }
     common = options;
     for (int i = 0; i < store.nodes; i++) {

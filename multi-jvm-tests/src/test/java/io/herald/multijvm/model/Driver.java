@@ -1,16 +1,16 @@
 package io.herald.multijvm.model;
 
-import java.util.List;
+import io.herald.multijvm.LaunchOptions;
+import io.herald.testkit.Await;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.time.Duration;
-import java.io.IOException;
-import java.nio.file.Path;
-import io.herald.testkit.Await;
-import io.herald.multijvm.LaunchOptions;
 
 /**
  * Runs scripts against one deployment, each with new topics, and replaces the deployment after a

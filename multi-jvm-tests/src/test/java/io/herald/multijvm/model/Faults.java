@@ -1,26 +1,34 @@
 package io.herald.multijvm.model;
 
+import io.herald.multijvm.HttpProbe;
+import io.herald.multijvm.model.Call.Outcome;
+import io.herald.multijvm.model.FaultyBucket.SegmentObject;
+import io.herald.multijvm.model.Finding.Rule;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.HashMap;
 import java.util.Set;
-import java.util.Arrays;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import java.time.Duration;
-import java.io.IOException;
-import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.model.Call.Outcome;
-import io.herald.multijvm.model.Finding.Rule;
-import io.herald.multijvm.model.FaultyBucket.SegmentObject;
 
 /** Runs the steps that change the environment: processes, disks, backups and the archive. */
 final class Faults {
   static final Set<String> VERBS =
       Set.of(
-          "crash", "restart", "kill", "freeze", "backup", "restore", "small-disk", "archive",
-          "damage-object", "replace-archive");
+          "crash",
+          "restart",
+          "kill",
+          "freeze",
+          "backup",
+          "restore",
+          "small-disk",
+          "archive",
+          "damage-object",
+          "replace-archive");
 
   /** Retries while reading is denied must not fill the bucket. */
   private static final int UNREAD_UPLOADS_MAX = 3;
@@ -45,7 +53,9 @@ final class Faults {
   void inject(Step step) throws Exception {
     switch (step.verb()) {
       case "crash", "restart" -> {
-        stop(step.is("all") ? deployment.nodes : List.of(run.node(step)), step.verb().equals("crash"));
+        stop(
+            step.is("all") ? deployment.nodes : List.of(run.node(step)),
+            step.verb().equals("crash"));
         startNodes();
       }
       case "kill" -> { // until the next step that starts nodes
@@ -122,7 +132,8 @@ final class Faults {
 
   private void failArchive(String names) throws Exception {
     if (bucket.unreadUploadsMax() > UNREAD_UPLOADS_MAX) {
-      throw new Finding(Rule.NODE, "a segment was uploaded " + bucket.unreadUploadsMax() + " times");
+      throw new Finding(
+          Rule.NODE, "a segment was uploaded " + bucket.unreadUploadsMax() + " times");
     }
     Set<String> faults = names.isEmpty() ? Set.of() : Set.of(names.split(",", -1));
     boolean isReconfigured = faults.contains("private") || bucket.faults().contains("private");
@@ -166,7 +177,9 @@ final class Faults {
       }
     }
     run.note("damaging " + victim.key());
-    bucket.objects().computeIfPresent(victim.key(), (any, bytes) -> damaged(bytes, step.text("how")));
+    bucket
+        .objects()
+        .computeIfPresent(victim.key(), (any, bytes) -> damaged(bytes, step.text("how")));
   }
 
   private static boolean mayContain(
@@ -181,7 +194,8 @@ final class Faults {
             each.partition() == object.partition()
                 && each.offset() > object.offset()
                 && each.offset() <= message.offset();
-    return message.offset() >= object.offset() && (mayBeCompacted || all.stream().noneMatch(isBetween));
+    return message.offset() >= object.offset()
+        && (mayBeCompacted || all.stream().noneMatch(isBetween));
   }
 
   private static byte[] damaged(byte[] bytes, String how) {
@@ -196,7 +210,8 @@ final class Faults {
 
   /** Empties the bucket, as a new {@code --archive} would, if all segments are still local. */
   private void replaceArchive() {
-    if (run.topics.stream().noneMatch(topic -> topic.messages.stream().anyMatch(topic::mayBeEvicted))) {
+    if (run.topics.stream()
+        .noneMatch(topic -> topic.messages.stream().anyMatch(topic::mayBeEvicted))) {
       bucket.objects().clear();
     }
   }

@@ -1,26 +1,27 @@
 package io.herald.multijvm.model;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URLDecoder;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.Arrays;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.regex.Pattern;
 import java.util.regex.Matcher;
-import java.io.IOException;
-import java.io.ByteArrayOutputStream;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.URLDecoder;
-import com.sun.net.httpserver.HttpServer;
-import com.sun.net.httpserver.HttpExchange;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import java.util.regex.Pattern;
 
 /**
  * An S3 bucket in memory that fails on demand, which a real server cannot do for single verbs and
@@ -94,7 +95,10 @@ final class FaultyBucket implements AutoCloseable {
         .map(
             key ->
                 new SegmentObject(
-                    key.group(), topic, Integer.parseInt(key.group(2)), Long.parseLong(key.group(3))))
+                    key.group(),
+                    topic,
+                    Integer.parseInt(key.group(2)),
+                    Long.parseLong(key.group(3))))
         .toList();
   }
 
@@ -136,7 +140,8 @@ final class FaultyBucket implements AutoCloseable {
         if (active.contains("GET") && SEGMENT.matcher(key).matches()) {
           unreadUploads.merge(key.substring(0, key.lastIndexOf('-')), 1, Integer::sum);
         }
-        boolean isChunked = exchange.getRequestHeaders().containsKey("x-amz-decoded-content-length");
+        boolean isChunked =
+            exchange.getRequestHeaders().containsKey("x-amz-decoded-content-length");
         objects.put(key, isChunked ? withoutChunks(body) : body);
         exchange.sendResponseHeaders(200, -1);
       }
@@ -179,7 +184,8 @@ final class FaultyBucket implements AutoCloseable {
 
   private static void list(HttpExchange exchange, Map<String, byte[]> objects, boolean isShort)
       throws IOException {
-    Matcher parameter = Pattern.compile("prefix=([^&]*)").matcher(exchange.getRequestURI().getRawQuery());
+    Matcher parameter =
+        Pattern.compile("prefix=([^&]*)").matcher(exchange.getRequestURI().getRawQuery());
     String prefix = parameter.find() ? URLDecoder.decode(parameter.group(1), UTF_8) : "";
     StringBuilder page = new StringBuilder("<ListBucketResult><IsTruncated>false</IsTruncated>");
     objects.forEach(

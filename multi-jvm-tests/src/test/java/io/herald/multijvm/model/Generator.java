@@ -1,15 +1,16 @@
 package io.herald.multijvm.model;
 
-import java.util.List;
+import static java.util.stream.Collectors.joining;
+
 import java.util.ArrayList;
-import java.util.Set;
+import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Predicate;
-import java.util.regex.Pattern;
 import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import static java.util.stream.Collectors.joining;
 
 /**
  * Makes a random script from a seed. Each script uses a random subset of the features, which
@@ -40,7 +41,8 @@ final class Generator {
    * @param setup runs once, near the beginning
    * @param steps the templates to choose from
    */
-  record Feature(String name, int share, Predicate<Store> stores, String setup, List<String> steps) {}
+  record Feature(
+      String name, int share, Predicate<Store> stores, String setup, List<String> steps) {}
 
   private static Feature feature(String name, int share, String setup, String... steps) {
     return new Feature(name, share, any -> true, setup, List.of(steps));
@@ -57,7 +59,10 @@ final class Generator {
               100,
               "",
               "{PUB|PUB_EXT|PUB_TRACE|/pub|/pub_ext} T " + KEY + " " + POISON,
-              "{MPUB|MPUB_EXT|MPUB_TRACE|/mpub} T count={2|5|40} {gzip=true|} " + KEY + " " + POISON,
+              "{MPUB|MPUB_EXT|MPUB_TRACE|/mpub} T count={2|5|40} {gzip=true|} "
+                  + KEY
+                  + " "
+                  + POISON,
               FLOOD,
               SUB + " poison={FIN|hold|TOUCH|REQ|REQ delay={200|2500}}",
               SUB + " poison={hold|REQ}",
@@ -76,7 +81,11 @@ final class Generator {
               "{DPUB|DPUB_EXT|/pub|/mpub count=3} T defer={300|2000|6000} " + KEY,
               "{DPUB T defer=4000|/channel/cancel T/C message={0|1|2|3}}"),
           feature(
-              "deduplication", 25, "", "{PUB|MPUB|/mpub} T count=3 once=true {low=true|} " + KEY, "republish T"),
+              "deduplication",
+              25,
+              "",
+              "{PUB|MPUB|/mpub} T count=3 once=true {low=true|} " + KEY,
+              "republish T"),
           feature(
               "order",
               45,
@@ -89,7 +98,11 @@ final class Generator {
               "/channel/config a/c max-attempts={1|2|3} {dead-letter-topic=shared|||}",
               "MPUB T count=2 poison=true " + KEY + ";" + SUB + " poison={REQ|dead|reason|report}",
               "{/channel/redrive T/C {limit=1|reason=poison||}|/channel/redrive T/C & /channel/redrive T/C|/channel/config T/C max-attempts={1|3|}}"),
-          feature("ttl", 20, "/topic/config a ttl={1s|2s}", "{/topic/config T ttl={1s|3s|}|wait millis=1500}"),
+          feature(
+              "ttl",
+              20,
+              "/topic/config a ttl={1s|2s}",
+              "{/topic/config T ttl={1s|3s|}|wait millis=1500}"),
           feature(
               "pause",
               30,
@@ -136,7 +149,11 @@ final class Generator {
               10,
               "",
               "{/channel/config T/C {envelope={cloudevents|}|trace-one-in={1|}|unwanted=finish}|/topic/config T trace-one-in=2}"),
-          feature("crashes", 30, "", "{crash|crash|crash all=true|restart|kill|freeze millis={500|4000}}"),
+          feature(
+              "crashes",
+              30,
+              "",
+              "{crash|crash|crash all=true|restart|kill|freeze millis={500|4000}}"),
           onDisk("backups", 15, "", "{backup|backup;" + SUB + " poison=dead;restore}"),
           onDisk(
               "tiering",
@@ -148,8 +165,11 @@ final class Generator {
               "archive-faults",
               35,
               "",
-              "archive faults={down|hang|GET|GET,LIST,DELETE|PUT|DELETE|LIST|short-list||};{probe T/C|" + FLOOD + ";wait millis=1500;probe T/C|}",
-              FLOOD + ";wait millis=600;{damage-object T object={0|1|2} how={delete|flip|truncate}|damage-object T|replace-archive};{/topic/config T local-retention-age=0s;wait millis=600|}"),
+              "archive faults={down|hang|GET|GET,LIST,DELETE|PUT|DELETE|LIST|short-list||};{probe T/C|"
+                  + FLOOD
+                  + ";wait millis=1500;probe T/C|}",
+              FLOOD
+                  + ";wait millis=600;{damage-object T object={0|1|2} how={delete|flip|truncate}|damage-object T|replace-archive};{/topic/config T local-retention-age=0s;wait millis=600|}"),
           new Feature(
               "private-archives",
               15,
@@ -220,7 +240,8 @@ final class Generator {
     List<String> lines = new ArrayList<>();
     for (String line : text.split(";", -1)) {
       if (!line.isBlank()) {
-        lines.add(Stream.of(line.split(Script.AND)).map(this::withNode).collect(joining(Script.AND)));
+        lines.add(
+            Stream.of(line.split(Script.AND)).map(this::withNode).collect(joining(Script.AND)));
       }
     }
     return lines;

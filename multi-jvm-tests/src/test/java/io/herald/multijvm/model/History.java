@@ -2,8 +2,8 @@ package io.herald.multijvm.model;
 
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.LongSupplier;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 
 /** The clock of one script, and its events that concern all topics. Thread-safe. */
 final class History {

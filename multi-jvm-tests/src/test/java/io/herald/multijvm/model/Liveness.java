@@ -1,15 +1,15 @@
 package io.herald.multijvm.model;
 
-import java.util.Map;
-import java.util.HashMap;
-import java.util.Set;
-import java.util.HashSet;
-import java.util.stream.Stream;
-import java.time.Duration;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.multijvm.model.Call.Outcome;
 import io.herald.multijvm.model.Finding.Rule;
 import io.herald.multijvm.model.Run.Reply;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /** The checks that a node makes progress: after all faults have ended, and during a fault. */
 final class Liveness {
@@ -78,7 +78,8 @@ final class Liveness {
     boolean isDrained = true;
     for (ModelTopic topic : run.topics) {
       Reply reply = operator.describe(topic, 0);
-      if (reply.status() != 404 && !(reply.isOk() && isDrained(topic, reply.json(), isPoisonFailing))) {
+      if (reply.status() != 404
+          && !(reply.isOk() && isDrained(topic, reply.json(), isPoisonFailing))) {
         state = reply.json().toString();
         isDrained = false;
       }
@@ -89,18 +90,21 @@ final class Liveness {
   private boolean isDrained(ModelTopic topic, JsonNode description, boolean isPoisonFailing)
       throws Exception {
     long now = run.history.now();
-    boolean isDrained = isDone(topic.isPaused.mayBe(true, now, now), "/topic/unpause " + name(topic));
+    boolean isDrained =
+        isDone(topic.isPaused.mayBe(true, now, now), "/topic/unpause " + name(topic));
     if (topic.mayHaveLostSegments) {
       isDrained &= isDone(true, "/topic/skip-lost %s confirm=true".formatted(name(topic)));
     }
-    if (topic.channels.stream().allMatch(each -> Operator.find(description, each).isMissingNode())) {
+    if (topic.channels.stream()
+        .allMatch(each -> Operator.find(description, each).isMissingNode())) {
       operator.request(Step.parse("/channel/create " + name(topic.channels.get(0))));
       return false;
     }
     for (ModelChannel channel : topic.channels) {
       JsonNode shown = Operator.find(description, channel);
       if (!shown.isMissingNode()) {
-        isDrained &= isDone(channel.isPaused.mayBe(true, now, now), "/channel/unpause " + name(channel));
+        isDrained &=
+            isDone(channel.isPaused.mayBe(true, now, now), "/channel/unpause " + name(channel));
         consume(channel, isPoisonFailing);
         isDrained &= shown.path("lag_messages").asLong() == 0;
       }
@@ -130,7 +134,9 @@ final class Liveness {
       boolean isLimited = !channel.settings.constantSince("max-attempts", now).isEmpty();
       boolean expires = !channel.topic.settings.constantSince("ttl", now).isEmpty();
       String answer =
-          !isPoisonFailing || mayBlock ? "FIN" : isLimited ? "REQ" : expires ? "REQ delay=200" : "FIN";
+          !isPoisonFailing || mayBlock
+              ? "FIN"
+              : isLimited ? "REQ" : expires ? "REQ delay=200" : "FIN";
       Consumer.open(run, Step.parse("SUB %s poison=%s".formatted(name(channel), answer)))
           .ifPresent(opened -> consumers.put(channel, opened));
     }
@@ -143,7 +149,9 @@ final class Liveness {
       Set<String> topics = channel.settings.since("dead-letter-topic", 0);
       for (String topic : topics) {
         String setting = "/channel/config %s dead-letter-topic=%s".formatted(name(channel), topic);
-        areGone &= (topics.size() == 1 || operator.request(Step.parse(setting)).isOk()) && redrivesNothing(channel);
+        areGone &=
+            (topics.size() == 1 || operator.request(Step.parse(setting)).isOk())
+                && redrivesNothing(channel);
       }
     }
     return areGone;
@@ -153,7 +161,8 @@ final class Liveness {
     String peek = "/channel/peek" + Run.query(channel) + "&state=dead&body=none";
     JsonNode missing = run.get(run.deployment.node(0), peek).json().path("lost");
     if (!missing.isEmpty()) {
-      throw new Finding(Rule.RESPONSE, "%s lists %d dead letters as lost".formatted(channel, missing.size()));
+      throw new Finding(
+          Rule.RESPONSE, "%s lists %d dead letters as lost".formatted(channel, missing.size()));
     }
     Reply reply = operator.request(Step.parse("/channel/redrive " + name(channel)));
     state = reply.json().toString();
@@ -183,9 +192,12 @@ final class Liveness {
       return;
     }
     run.closeConsumers(channel);
-    boolean mayWait = channel.mayBeUnfinished().stream().anyMatch(each -> faults.mayBeUnreadable(channel.topic, each));
+    boolean mayWait =
+        channel.mayBeUnfinished().stream()
+            .anyMatch(each -> faults.mayBeUnreadable(channel.topic, each));
     Message[] probe = new Message[1];
-    Step publish = Step.parse("/pub %s poison=true key=p%d".formatted(step.topic(), run.history.now()));
+    Step publish =
+        Step.parse("/pub %s poison=true key=p%d".formatted(step.topic(), run.history.now()));
     run.await(
         () -> channel.topic + " rejects publishes during a fault that they do not depend on",
         () -> {
@@ -202,7 +214,8 @@ final class Liveness {
             consumer[0] = Consumer.open(run, subscribe).orElse(null);
           }
           int count = consumer[0] == null ? 0 : consumer[0].countOf(probe[0]);
-          return count > 1 || (count == 0 && mayWait && run.history.now() - begin > OPTIONAL_WAIT.toMillis());
+          return count > 1
+              || (count == 0 && mayWait && run.history.now() - begin > OPTIONAL_WAIT.toMillis());
         });
     run.closeConsumers(channel);
   }
@@ -213,9 +226,12 @@ final class Liveness {
     ModelTopic topic = channel.topic;
     return !run.history.wasDiskSmall
         && channel.exists.is(true, now, now)
-        && Stream.of(channel.isPaused, topic.isPaused, topic.isOrdered).allMatch(each -> each.is(false, now, now))
-        && Stream.of("ttl", "limit-bytes", "overflow-limit-bytes").allMatch(each -> topic.settings.isUnsetSince(each, now))
-        && Stream.of("skip", "max-attempts").allMatch(each -> channel.settings.isUnsetSince(each, now))
+        && Stream.of(channel.isPaused, topic.isPaused, topic.isOrdered)
+            .allMatch(each -> each.is(false, now, now))
+        && Stream.of("ttl", "limit-bytes", "overflow-limit-bytes")
+            .allMatch(each -> topic.settings.isUnsetSince(each, now))
+        && Stream.of("skip", "max-attempts")
+            .allMatch(each -> channel.settings.isUnsetSince(each, now))
         && !channel.settings.since("order-by", now).contains("partition");
   }
 

@@ -24,12 +24,7 @@ final class Message {
   volatile boolean mayBeDestroyed;
 
   Message(
-      int number,
-      Call publish,
-      String key,
-      long delayMillis,
-      boolean isPoison,
-      String payload) {
+      int number, Call publish, String key, long delayMillis, boolean isPoison, String payload) {
     this.number = number;
     this.publish = publish;
     this.key = key;

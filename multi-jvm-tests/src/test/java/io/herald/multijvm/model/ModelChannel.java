@@ -1,17 +1,17 @@
 package io.herald.multijvm.model;
 
-import java.util.List;
+import io.herald.multijvm.model.Call.Outcome;
+import io.herald.multijvm.model.Finding.Rule;
+import io.herald.protocol.message.MessageId;
+import io.herald.testkit.Await;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Map;
 import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
-import java.time.Duration;
-import io.herald.protocol.message.MessageId;
-import io.herald.testkit.Await;
-import io.herald.multijvm.model.Call.Outcome;
-import io.herald.multijvm.model.Finding.Rule;
 
 /**
  * What a channel must deliver, must not deliver, and in which order: the rules of
@@ -247,7 +247,9 @@ final class ModelChannel {
     require(
         at >= message.publish.begin + message.delayMillis, Rule.EARLY, delivery, "it is deferred");
     Progress state = progressOf(message);
-    if (state.requeued != null && state.requeued.id() == delivery.id() && at < state.requeuedUntil) {
+    if (state.requeued != null
+        && state.requeued.id() == delivery.id()
+        && at < state.requeuedUntil) {
       require(
           mayBeInterruptedSince(state.requeued.notBefore()),
           Rule.EARLY,

@@ -1,9 +1,9 @@
 package io.herald.multijvm.model;
 
+import io.herald.multijvm.SharedCassandra;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import io.herald.multijvm.SharedCassandra;
 
 /** The reference model against two nodes with the Cassandra store. */
 @Tag("long")

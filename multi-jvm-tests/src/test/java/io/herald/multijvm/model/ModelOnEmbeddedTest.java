@@ -1,8 +1,8 @@
 package io.herald.multijvm.model;
 
+import io.herald.multijvm.LaunchOptions;
 import java.time.Duration;
 import org.junit.jupiter.api.Order;
-import io.herald.multijvm.LaunchOptions;
 
 /** The reference model against one node with the embedded store. */
 @Order(4) // takes long: see junit-platform.properties

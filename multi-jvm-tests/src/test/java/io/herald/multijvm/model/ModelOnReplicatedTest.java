@@ -1,8 +1,8 @@
 package io.herald.multijvm.model;
 
+import io.herald.multijvm.LaunchOptions;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
-import io.herald.multijvm.LaunchOptions;
 
 /** The reference model against three nodes with the replicated store. */
 @Tag("long")

@@ -1,19 +1,20 @@
 package io.herald.multijvm.model;
 
-import java.util.Set;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.multijvm.HeraldOnly;
+import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.model.Driver.Failure;
+import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.Callable;
-import java.time.Duration;
-import java.io.IOException;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
-import io.herald.multijvm.LaunchOptions;
-import io.herald.multijvm.HeraldOnly;
-import io.herald.multijvm.model.Driver.Failure;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Compares one store with the model, on random scripts and on those that once failed. The
@@ -72,8 +73,11 @@ abstract class ModelSuite {
   private void report(long seed, int steps, Script script, Failure failure) {
     String found = "%s, -Dmodel.seed=%d, after %d steps: %s".formatted(store, seed, steps, failure);
     System.out.println(found + "\n" + script);
-    long end = System.nanoTime() + Duration.ofSeconds(Long.getLong("model.shrink-seconds", 300)).toNanos();
-    Script shrunk = script.shrink(shorter -> System.nanoTime() < end && breaks(shorter, failure.finding().rule));
+    long end =
+        System.nanoTime() + Duration.ofSeconds(Long.getLong("model.shrink-seconds", 300)).toNanos();
+    Script shrunk =
+        script.shrink(
+            shorter -> System.nanoTime() < end && breaks(shorter, failure.finding().rule));
     throw new AssertionError("%s%n%nassertPasses(\"\"\"%n%s%n\"\"\");".formatted(found, shrunk));
   }
 

@@ -1,9 +1,9 @@
 package io.herald.multijvm.model;
 
+import io.herald.protocol.message.MessageId;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
-import io.herald.protocol.message.MessageId;
 
 /** What a topic may contain, given the requests so far. Thread-safe. */
 final class ModelTopic {
@@ -104,11 +104,14 @@ final class ModelTopic {
     boolean mayBeExpired =
         settings.since("ttl", message.publish.begin).stream()
             .anyMatch(ttl -> !ttl.isEmpty() && age > millis(ttl) / 2);
-    String policy = message.partition() == MessageId.OVERFLOW_PARTITION ? "overflow-when-full" : "when-full";
+    String policy =
+        message.partition() == MessageId.OVERFLOW_PARTITION ? "overflow-when-full" : "when-full";
     boolean mayBeDropped =
         Stream.of(policy, message.partition() < 0 ? "overflow-when-full" : policy)
-                .anyMatch(each -> settings.since(each, message.publish.begin).contains("drop-oldest"))
-            && messages.stream().mapToLong(each -> each.payload().length()).sum() > DROPS_FROM_BYTES;
+                .anyMatch(
+                    each -> settings.since(each, message.publish.begin).contains("drop-oldest"))
+            && messages.stream().mapToLong(each -> each.payload().length()).sum()
+                > DROPS_FROM_BYTES;
     return mayBeExpired || mayBeDropped || message.mayBeDestroyed;
   }
 

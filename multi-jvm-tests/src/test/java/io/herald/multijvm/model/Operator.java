@@ -1,21 +1,22 @@
 package io.herald.multijvm.model;
 
-import java.util.List;
-import java.util.Map;
-import java.util.LinkedHashMap;
-import java.util.Set;
-import java.util.function.Function;
-import java.util.function.Predicate;
-import java.io.IOException;
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import io.herald.protocol.message.MessageId;
-import io.herald.testkit.NsqConnection;
-import io.herald.testkit.Frame;
 import io.herald.multijvm.model.Call.Outcome;
 import io.herald.multijvm.model.Finding.Rule;
 import io.herald.multijvm.model.Run.Reply;
-import static java.util.stream.Collectors.joining;
+import io.herald.protocol.message.MessageId;
+import io.herald.testkit.Frame;
+import io.herald.testkit.NsqConnection;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Runs administrative requests, and tells the model what each may change. Options other than {@code
@@ -43,7 +44,9 @@ final class Operator {
     }
     Reply reply = run.post(run.node(step), step.verb() + query, body);
     boolean hasStages = step.verb().matches("/topic/apply|/channel/redrive");
-    run.end(call, hasStages && !reply.isOk() && reply.status() != 404 ? Outcome.UNKNOWN : reply.outcome());
+    run.end(
+        call,
+        hasStages && !reply.isOk() && reply.status() != 404 ? Outcome.UNKNOWN : reply.outcome());
     if (step.verb().equals("/channel/redrive") && !call.isOk()) {
       run.channel(step).interrupt(call); // a later redrive may repeat some messages
     }
@@ -63,7 +66,8 @@ final class Operator {
         topic.reshapes.add(call);
         topic.mayBeRemapped |= step.is("remap-keys");
       }
-      case "/topic/config" -> parameters.forEach((name, value) -> topic.settings.get(name).write(call, value));
+      case "/topic/config" ->
+          parameters.forEach((name, value) -> topic.settings.get(name).write(call, value));
       case "/topic/pause" -> topic.isPaused.write(call, true);
       case "/topic/unpause" -> topic.isPaused.write(call, false);
       case "/topic/empty" -> topic.empty(call);
@@ -106,7 +110,8 @@ final class Operator {
       case "/channel/unpause" -> channel.isPaused.write(call, false);
       case "/channel/empty" -> channel.skip(call, any -> Effect.CERTAIN);
       case "/channel/delete" -> channel.delete(call, true);
-      case "/channel/seek" -> parameters.put("to", seek(step, call, step.text("to"), step.is("confirm")));
+      case "/channel/seek" ->
+          parameters.put("to", seek(step, call, step.text("to"), step.is("confirm")));
       case "/channel/setoffset" -> {
         seek(step, call, "end", true);
         return "special:-1";
@@ -135,7 +140,10 @@ final class Operator {
   /** One of a topic's acknowledged messages, by the option {@code message}; null if none. */
   private Message chosen(Step step, Predicate<Message> isSuitable) {
     List<Message> suitable =
-        run.topic(step).messages.stream().filter(each -> each.publish.isOk()).filter(isSuitable).toList();
+        run.topic(step).messages.stream()
+            .filter(each -> each.publish.isOk())
+            .filter(isSuitable)
+            .toList();
     return suitable.isEmpty() ? null : suitable.get(step.number("message", 0) % suitable.size());
   }
 
@@ -171,7 +179,8 @@ final class Operator {
       return kind.equals("end") ? Effect.NONE : Effect.CERTAIN;
     } else if (message.id == MessageId.NONE) {
       return Effect.POSSIBLE;
-    } else if (kind.equals("offset") || (kind.equals("id") && message.partition() == target.partition())) {
+    } else if (kind.equals("offset")
+        || (kind.equals("id") && message.partition() == target.partition())) {
       return message.offset() >= target.offset() ? Effect.CERTAIN : Effect.NONE;
     } else if (message.publish.end() < target.publish.begin - ModelChannel.CLOCK_ERROR_MILLIS) {
       return Effect.NONE;
@@ -182,7 +191,8 @@ final class Operator {
 
   private static Effect inPartition(Step step, Message message, Effect effect) {
     int partition = step.number("partition", -1);
-    boolean isUnclear = message.partition() < 0 || message.partition() == MessageId.OVERFLOW_PARTITION;
+    boolean isUnclear =
+        message.partition() < 0 || message.partition() == MessageId.OVERFLOW_PARTITION;
     return partition < 0 || partition == message.partition()
         ? effect
         : isUnclear ? effect.certainIf(false) : Effect.NONE;
@@ -206,7 +216,12 @@ final class Operator {
       if (step.verb().equals("SUB_ORDERED")) {
         channel.settings.get("order-by").write(call, "partition", false);
       } else { // SUB_ADVANCED, which seeks only if the partition has no consumer
-        channel.skip(call, each -> each.partition() % MessageId.OVERFLOW_PARTITION > 0 ? Effect.NONE : Effect.POSSIBLE);
+        channel.skip(
+            call,
+            each ->
+                each.partition() % MessageId.OVERFLOW_PARTITION > 0
+                    ? Effect.NONE
+                    : Effect.POSSIBLE);
         line += " special:-1";
       }
     }
@@ -262,20 +277,25 @@ final class Operator {
     }
   }
 
-  private void compareSettings(Step step, String path, Settings settings) throws InterruptedException {
+  private void compareSettings(Step step, String path, Settings settings)
+      throws InterruptedException {
     long from = run.history.now();
     for (JsonNode setting : run.get(run.node(step), path).json().path("settings")) {
       String name = setting.path("name").asText();
       boolean isSet = setting.path("value").isTextual();
       if (settings.since(name, from).stream().noneMatch(value -> value.isEmpty() != isSet)) {
-        throw new Finding(Rule.RESPONSE, "%s shows %s instead of %s".formatted(path, setting, settings.since(name, from)));
+        throw new Finding(
+            Rule.RESPONSE,
+            "%s shows %s instead of %s".formatted(path, setting, settings.since(name, from)));
       }
     }
   }
 
   private void expect(Register<Boolean> model, boolean shown, long from, String claim) {
     if (!model.mayBe(shown, from, run.history.now())) {
-      throw new Finding(Rule.RESPONSE, "/topic/describe wrongly %s that %s".formatted(shown ? "says" : "denies", claim));
+      throw new Finding(
+          Rule.RESPONSE,
+          "/topic/describe wrongly %s that %s".formatted(shown ? "says" : "denies", claim));
     }
   }
 }

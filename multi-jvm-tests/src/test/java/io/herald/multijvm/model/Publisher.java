@@ -1,29 +1,30 @@
 package io.herald.multijvm.model;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.Random;
-import java.util.Locale;
-import java.util.Base64;
-import java.util.HexFormat;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.Stream;
-import java.util.zip.GZIPOutputStream;
-import java.time.Duration;
-import java.io.IOException;
-import java.io.ByteArrayOutputStream;
-import io.herald.protocol.message.MessageId;
-import io.herald.testkit.Await;
-import io.herald.testkit.NsqConnection;
-import io.herald.testkit.CommandBytes;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
+
 import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.model.Call.Outcome;
 import io.herald.multijvm.model.Finding.Rule;
 import io.herald.multijvm.model.History.Restore;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.stream.Collectors.joining;
+import io.herald.protocol.message.MessageId;
+import io.herald.testkit.Await;
+import io.herald.testkit.CommandBytes;
+import io.herald.testkit.NsqConnection;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import java.util.zip.GZIPOutputStream;
 
 /**
  * Runs the steps that publish. The verb is a TCP command or an HTTP path, and the options are
@@ -34,8 +35,17 @@ import static java.util.stream.Collectors.joining;
 final class Publisher {
   static final List<String> VERBS =
       List.of(
-          "PUB", "MPUB", "DPUB", "PUB_EXT", "MPUB_EXT", "DPUB_EXT", "PUB_TRACE", "MPUB_TRACE",
-          "/pub", "/mpub", "/pub_ext");
+          "PUB",
+          "MPUB",
+          "DPUB",
+          "PUB_EXT",
+          "MPUB_EXT",
+          "DPUB_EXT",
+          "PUB_TRACE",
+          "MPUB_TRACE",
+          "/pub",
+          "/mpub",
+          "/pub_ext");
 
   private static final Duration RETRY_LIMIT = Duration.ofSeconds(10);
 
@@ -188,14 +198,18 @@ final class Publisher {
   private Result overTcp(Batch batch, List<String> options) {
     Step step = batch.step();
     String verb = step.verb();
-    options.add(0, verb + " " + batch.topic().name + (verb.startsWith("D") ? " " + delay(step) : ""));
+    options.add(
+        0, verb + " " + batch.topic().name + (verb.startsWith("D") ? " " + delay(step) : ""));
     String line = String.join(" ", options);
-    String prefix = verb.endsWith("_EXT") ? "\0\2{}" : verb.endsWith("_TRACE") ? "\0".repeat(7) + "\1" : "";
+    String prefix =
+        verb.endsWith("_EXT") ? "\0\2{}" : verb.endsWith("_TRACE") ? "\0".repeat(7) + "\1" : "";
     List<byte[]> bodies =
         batch.messages().stream().map(each -> (prefix + each.body()).getBytes(UTF_8)).toList();
     Outcome ifBroken = Outcome.REJECTED;
     try (NsqConnection connection = NsqConnection.open(run.node(step).addresses.tcp())) {
-      connection.readTimeout(Run.STALL_LIMIT).identify("{\"client_id\":\"model\",\"message_ids\":true}");
+      connection
+          .readTimeout(Run.STALL_LIMIT)
+          .identify("{\"client_id\":\"model\",\"message_ids\":true}");
       ifBroken = Outcome.UNKNOWN;
       connection.send(
           CommandBytes.withBody(line, isBatch(step) ? CommandBytes.batch(bodies) : bodies.get(0)));
@@ -203,7 +217,8 @@ final class Publisher {
       run.note("%s from m%d -> %s".formatted(line, batch.first().number, reply));
       return reply.startsWith("OK ")
           ? new Result(Outcome.OK, reply.split(" ", -1)[1])
-          : new Result(reply.contains("it is unknown whether") ? Outcome.UNKNOWN : Outcome.REJECTED, "");
+          : new Result(
+              reply.contains("it is unknown whether") ? Outcome.UNKNOWN : Outcome.REJECTED, "");
     } catch (IOException broken) {
       run.note("%s from m%d -> %s".formatted(line, batch.first().number, broken));
       return new Result(ifBroken, "");

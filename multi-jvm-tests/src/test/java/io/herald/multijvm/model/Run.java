@@ -1,31 +1,31 @@
 package io.herald.multijvm.model;
 
-import java.util.List;
-import java.util.Map;
-import java.util.Queue;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Callable;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Supplier;
-import java.util.regex.Pattern;
-import java.util.regex.Matcher;
-import java.time.Duration;
-import java.time.LocalTime;
-import java.time.ZoneId;
-import java.io.IOException;
-import java.net.ConnectException;
-import java.nio.file.Path;
-import java.nio.file.Files;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.testkit.Await;
 import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.WorkDirectory;
 import io.herald.multijvm.model.Call.Outcome;
 import io.herald.multijvm.model.Finding.Rule;
+import io.herald.testkit.Await;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** One execution of a script: its model, its connections and its first finding. Thread-safe. */
 final class Run {
@@ -117,7 +117,9 @@ final class Run {
         throw new Finding(Rule.RESPONSE, what + " failed with " + response.text());
       }
       Outcome outcome =
-          status == 200 ? Outcome.OK : status <= 503 && status != 502 ? Outcome.REJECTED : Outcome.UNKNOWN;
+          status == 200
+              ? Outcome.OK
+              : status <= 503 && status != 502 ? Outcome.REJECTED : Outcome.UNKNOWN;
       JsonNode json = response.text().startsWith("{") ? response.json() : JSON.missingNode();
       return new Reply(outcome, status, json, response.header("Herald-Message-Id").orElse(""));
     } catch (InterruptedException e) {

@@ -1,7 +1,7 @@
 package io.herald.multijvm.model;
 
-import java.util.Map;
 import java.util.LinkedHashMap;
+import java.util.Map;
 
 /**
  * One operation, written as {@code VERB [TOPIC[/CHANNEL]] NAME=VALUE…}. The verb of a request is

@@ -1,0 +1,99 @@
+package io.herald.multijvm.model;
+
+import java.util.List;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.Set;
+import java.util.HashSet;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.config.RuntimeSettings;
+import io.herald.http.route.ApiDescription;
+import io.herald.protocol.command.CommandDecoder;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Tag;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/** Fails when a new command, endpoint or setting is neither generated nor listed as irrelevant. */
+@Tag("fast")
+class GeneratorTest {
+  private static final String OF_EVERY_CONSUMER = "Consumer sends it on every connection";
+  private static final String DIAGNOSTICS = "changes only diagnostics";
+  private static final String MEMBERSHIP =
+      "changes the cluster's members, which FaultsTest and InterruptedOperationsTest cover";
+
+  /** What the generator leaves out, and why. */
+  private static final Map<String, String> IRRELEVANT =
+      Map.ofEntries(
+          Map.entry("AUTH", "decides who may send a command, not what the command does"),
+          Map.entry("IDENTIFY", OF_EVERY_CONSUMER),
+          Map.entry("RDY", OF_EVERY_CONSUMER),
+          Map.entry("NOP", "only answers heartbeats"),
+          Map.entry("/config/{option}", "changes the log level or the external nsqlookupds"),
+          Map.entry("/loglevel/set", DIAGNOSTICS),
+          Map.entry("/debug/setblockrate", DIAGNOSTICS),
+          Map.entry("/debug/freememory", DIAGNOSTICS),
+          Map.entry("/message/trace/enable", "sets trace-one-in, which is generated"),
+          Map.entry("/message/trace/disable", "sets trace-one-in, which is generated"),
+          Map.entry("/topic/tombstone", "changes only the responses of /lookup"),
+          Map.entry("/cluster/drain", MEMBERSHIP),
+          Map.entry("/cluster/forget", MEMBERSHIP),
+          Map.entry("/cluster/replace", MEMBERSHIP),
+          Map.entry("/cluster/remove", MEMBERSHIP));
+
+  @Test
+  void everyCommandEndpointAndSettingIsGeneratedOrIrrelevant() throws Exception {
+    Set<String> surface = new TreeSet<>();
+    for (Object word : Class.forName(CommandDecoder.class.getName() + "$Word").getEnumConstants()) {
+      surface.add(word.toString());
+    }
+    for (ApiDescription port : List.of(ApiDescription.NSQD, ApiDescription.LOOKUP)) {
+      for (Map.Entry<String, JsonNode> path : port.openApi(false).path("paths").properties()) {
+        if (Stream.of("post", "put", "patch", "delete").anyMatch(path.getValue()::has)) {
+          surface.add(path.getKey());
+        }
+      }
+    }
+    RuntimeSettings.TOPIC.all().forEach(each -> surface.add("/topic/config " + each.name()));
+    RuntimeSettings.CHANNEL.all().forEach(each -> surface.add("/channel/config " + each.name()));
+
+    surface.removeAll(generated());
+
+    assertThat(surface).containsExactlyInAnyOrderElementsOf(IRRELEVANT.keySet());
+  }
+
+  /** The verbs of many scripts, their options with their verbs, and the consumers' answers. */
+  private static Set<String> generated() {
+    Set<String> words = new HashSet<>();
+    for (long seed = 0; seed < 2000; seed++) {
+      for (String line : Generator.script(seed, Store.EMBEDDED, Set.of()).lines()) {
+        for (Step step : Script.steps(line)) {
+          words.addAll(List.of(step.verb(), step.text("poison")));
+          step.options().keySet().forEach(name -> words.add(step.verb() + " " + name));
+        }
+      }
+    }
+    return words;
+  }
+
+  @Test
+  void aSeedAlwaysGivesTheSameScriptAndItsTextCanBePasted() {
+    Script script = Generator.script(7, Store.REPLICATED, Set.of());
+
+    assertThat(Script.parse(script.toString()))
+        .isEqualTo(Generator.script(7, Store.REPLICATED, Set.of()))
+        .isNotEqualTo(Generator.script(8, Store.REPLICATED, Set.of()));
+  }
+
+  @Test
+  void aScriptShrinksToTheStepsThatMatter() {
+    List<String> lines = new ArrayList<>(Generator.script(7, Store.EMBEDDED, Set.of()).lines());
+    lines.add(5, "first");
+    lines.add(20, "PUB a & second");
+
+    Script shrunk = new Script(lines).shrink(each -> each.toString().matches("(?s).*first.*second.*"));
+
+    assertThat(shrunk.lines()).containsExactly("first", "second");
+  }
+}
