@@ -1,19 +1,20 @@
 package io.herald.multijvm.model;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.Set;
-import java.util.HashSet;
-import java.util.TreeSet;
-import java.util.stream.Stream;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.config.RuntimeSettings;
 import io.herald.http.route.ApiDescription;
 import io.herald.protocol.command.CommandDecoder;
-import org.junit.jupiter.api.Test;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.Test;
 
 /** Fails when a new command, endpoint or setting is neither generated nor listed as irrelevant. */
 @Tag("fast")
@@ -92,7 +93,8 @@ class GeneratorTest {
     lines.add(5, "first");
     lines.add(20, "PUB a & second");
 
-    Script shrunk = new Script(lines).shrink(each -> each.toString().matches("(?s).*first.*second.*"));
+    Script shrunk =
+        new Script(lines).shrink(each -> each.toString().matches("(?s).*first.*second.*"));
 
     assertThat(shrunk.lines()).containsExactly("first", "second");
   }

@@ -1,13 +1,14 @@
 package io.herald.multijvm.model;
 
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Tag;
-import io.herald.multijvm.model.Call.Outcome;
-import io.herald.multijvm.model.Finding.Rule;
-import io.herald.multijvm.model.ModelChannel.Delivery;
-import io.herald.multijvm.model.History.Restore;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.herald.multijvm.model.Call.Outcome;
+import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.model.History.Restore;
+import io.herald.multijvm.model.ModelChannel.Delivery;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 /** Shows each rule a broker that breaks it, and a similar history that it must accept. */
 @Tag("fast")
@@ -55,7 +56,8 @@ class ModelChannelTest {
   }
 
   private static void assertBreaks(Rule rule, Runnable events) {
-    assertThatThrownBy(events::run).isInstanceOfSatisfying(Finding.class, finding -> assertThat(finding.rule).isEqualTo(rule));
+    assertThatThrownBy(events::run)
+        .isInstanceOfSatisfying(Finding.class, finding -> assertThat(finding.rule).isEqualTo(rule));
   }
 
   @Test
