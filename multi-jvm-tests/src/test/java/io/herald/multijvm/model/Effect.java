@@ -1,5 +1,6 @@
 package io.herald.multijvm.model;
 
+
 /** Whether a successful request affects a particular message. */
 enum Effect {
   NONE,

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /**
- * Compares one store with the model, on random scripts and on those that once failed. The
+ * Compares one store with the model, mostly on random scripts. The
  * properties {@code model.*} are described in CONTRIBUTING.md.
  */
 @HeraldOnly("loses messages in a crash")
@@ -48,6 +48,29 @@ abstract class ModelSuite {
   /** Runs a script, such as one from the message of a failure. */
   void assertPasses(String script) throws Exception {
     assertThat(driver.run(Script.parse(script))).isEmpty();
+  }
+
+  @Test
+  void replayDelaysDeadLettersAndExpirySurviveACrash() throws Exception {
+    assertPasses(
+        """
+        /channel/create a/c
+        /channel/config a/c max-attempts=2
+        MPUB a count=50 poison=true
+        DPUB a defer=5000
+        DPUB a defer=5000
+        /channel/cancel a/c message=1
+        /channel/create b/c
+        /topic/config b ttl=1s
+        MPUB b count=5
+        SUB a/c poison=REQ & crash after=20
+        SUB a/c poison=REQ
+        /channel/redrive a/c & crash after=5
+        settle
+        /channel/create a/d from=beginning
+        /channel/seek a/c to=id message=10
+        crash
+        """);
   }
 
   @Test

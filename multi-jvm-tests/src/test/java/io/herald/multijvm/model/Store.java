@@ -1,5 +1,6 @@
 package io.herald.multijvm.model;
 
+
 /** The stores, and the number of nodes that the model runs on each. */
 enum Store {
   EMBEDDED(1),
