@@ -1,6 +1,5 @@
 package io.herald.multijvm.model;
 
-
 /**
  * A request or a fault, which takes effect at an unknown instant between its begin and its end.
  * Times are milliseconds of a {@link History}. Thread-safe.

@@ -1,6 +1,5 @@
 package io.herald.multijvm.model;
 
-
 /** Whether a successful request affects a particular message. */
 enum Effect {
   NONE,

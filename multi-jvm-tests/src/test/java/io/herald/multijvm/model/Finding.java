@@ -1,6 +1,5 @@
 package io.herald.multijvm.model;
 
-
 /** A difference between a node and the model. */
 final class Finding extends AssertionError {
   /** The broken rule. A script is shrunk only to one that breaks the same rule. */

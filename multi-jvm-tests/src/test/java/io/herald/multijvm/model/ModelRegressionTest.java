@@ -1,11 +1,12 @@
 package io.herald.multijvm.model;
 
-import java.io.IOException;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.AfterAll;
-import io.herald.multijvm.LaunchOptions;
-import io.herald.multijvm.HeraldOnly;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.multijvm.HeraldOnly;
+import io.herald.multijvm.LaunchOptions;
+import java.io.IOException;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 
 /** Scripts that once failed, on the embedded store. */
 @HeraldOnly("loses messages in a crash")

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /**
- * Compares one store with the model, mostly on random scripts. The
- * properties {@code model.*} are described in CONTRIBUTING.md.
+ * Compares one store with the model, mostly on random scripts. The properties {@code model.*} are
+ * described in CONTRIBUTING.md.
  */
 @HeraldOnly("loses messages in a crash")
 @TestInstance(Lifecycle.PER_CLASS)

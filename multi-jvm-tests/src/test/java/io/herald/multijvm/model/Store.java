@@ -1,6 +1,5 @@
 package io.herald.multijvm.model;
 
-
 /** The stores, and the number of nodes that the model runs on each. */
 enum Store {
   EMBEDDED(1),
