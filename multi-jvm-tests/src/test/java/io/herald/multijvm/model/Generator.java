@@ -120,7 +120,7 @@ final class Generator {
               40,
               "",
               "/channel/seek T/C to=beginning {confirm=true|}",
-              "{/channel/seek T/C to={end|id|time|offset partition=0} message={0|3|11|29} {confirm=true|confirm=true|dry_run=true|}|/channel/create T/C from={beginning|id|time|end} message={0|7}|{/channel/setoffset T/C|SUB_ADVANCED T/C}}"),
+              "{/channel/seek T/C to={end|id|time|offset partition=0} message={0|3|11|29} {confirm=true|confirm=true|dry_run=true|}|/channel/create T/C from={beginning|id|time|end} message={0|7} {confirm=true|}|{/channel/setoffset T/C|SUB_ADVANCED T/C}}"),
           feature(
               "removal",
               20,

@@ -162,7 +162,11 @@ final class Operator {
       Function<Message, Effect> isAhead = each -> isAhead(each, actual, target);
       channel.rewind(call, each -> inPartition(step, each, isAhead.apply(each)));
       if (mayDiscard) {
-        channel.skip(call, each -> inPartition(step, each, isAhead.apply(each).inverse()));
+        // A position that the channel has already read past is a rewind.
+        boolean isForward = actual.equals("end");
+        channel.skip(
+            call,
+            each -> inPartition(step, each, isAhead.apply(each).inverse().certainIf(isForward)));
       }
     }
     return switch (actual) {
