@@ -17,7 +17,8 @@ import java.util.stream.Stream;
  * reaches deeper states than using all of them at once (Groce et al., "Swarm Testing").
  *
  * <p>A feature is a list of templates. {@code {x|y}} stands for one of its alternatives, {@code T}
- * for a topic and {@code T/C} for a channel; {@code ;} separates consecutive steps.
+ * for a topic and {@code T/C} for a channel; {@code ;} separates consecutive steps, and {@code *}
+ * stands for any of the script's templates.
  */
 final class Generator {
   private static final int LINES = 30;
@@ -96,7 +97,11 @@ final class Generator {
               "dead-letters",
               45,
               "/channel/config a/c max-attempts={1|2|3} {dead-letter-topic=shared|||}",
-              "MPUB T count=2 poison=true " + KEY + ";" + SUB + " poison={REQ|dead|reason|report}",
+              "MPUB T count=2 poison=true "
+                  + KEY
+                  + ";"
+                  + SUB
+                  + " poison={REQ|dead|dead|reason|report};{/channel/redrive T/C & /channel/redrive T/C||}",
               "{/channel/redrive T/C {limit=1|reason=poison||}|/channel/redrive T/C & /channel/redrive T/C|/channel/config T/C max-attempts={1|3|}}"),
           feature(
               "ttl",
@@ -107,8 +112,8 @@ final class Generator {
               "pause",
               30,
               "",
-              "{/channel/pause|/channel/pause|/channel/unpause} T/C",
-              "{/topic/pause T|/topic/unpause T|/channel/unpause T/C}"),
+              "/channel/pause T/C;*;*;/mpub T count=3;" + SUB + ";{/channel/unpause T/C|}",
+              "{/topic/pause T;*;*;/topic/unpause T|/topic/pause T|/channel/unpause T/C}"),
           feature(
               "partitions",
               35,
@@ -119,8 +124,8 @@ final class Generator {
               "seek",
               40,
               "",
-              "/channel/seek T/C to=beginning {confirm=true|}",
-              "{/channel/seek T/C to={end|id|time|offset partition=0} message={0|3|11|29} {confirm=true|confirm=true|dry_run=true|}|/channel/create T/C from={beginning|id|time|end} message={0|7} {confirm=true|}|{/channel/setoffset T/C|SUB_ADVANCED T/C}}"),
+              "{*|};/channel/seek T/C to=beginning {confirm=true|}",
+              "{/channel/seek T/C to={beginning|end|id|time|offset partition=0} message={0|3|11|29} {confirm=true|confirm=true|dry_run=true|}|/channel/create T/C from={beginning|id|time|end} message={0|7} {confirm=true|}|{/channel/setoffset T/C|SUB_ADVANCED T/C}}"),
           feature(
               "removal",
               20,
@@ -164,7 +169,7 @@ final class Generator {
           onDisk(
               "archive-faults",
               35,
-              "",
+              "{/topic/config a local-retention-age=0s|}",
               "archive faults={down|hang|GET|GET,LIST,DELETE|PUT|DELETE|LIST|short-list||};{probe T/C|"
                   + FLOOD
                   + ";wait millis=1500;probe T/C|}",
@@ -184,6 +189,7 @@ final class Generator {
 
   private final Random random;
   private final Store store;
+  private final List<String> templates = new ArrayList<>();
 
   private Generator(long seed, Store store) {
     this.random = new Random(new SplittableRandom(seed).nextLong());
@@ -201,7 +207,6 @@ final class Generator {
 
   private Script generate(Set<String> required) {
     List<String> lines = new ArrayList<>(expand("{/channel/create a/c|/channel/create a/c|}"));
-    List<String> templates = new ArrayList<>();
     for (Feature feature : FEATURES) {
       boolean isChosen = random.nextInt(100) < feature.share() || required.contains(feature.name());
       if (isChosen && feature.stores().test(store)) {
@@ -239,7 +244,9 @@ final class Generator {
             .replaceAll("/C\\b", random.nextInt(5) == 0 ? "/d" : "/c");
     List<String> lines = new ArrayList<>();
     for (String line : text.split(";", -1)) {
-      if (!line.isBlank()) {
+      if (line.equals("*")) {
+        lines.addAll(expand(pick(templates).replace("*", "")));
+      } else if (!line.isBlank()) {
         lines.add(
             Stream.of(line.split(Script.AND)).map(this::withNode).collect(joining(Script.AND)));
       }
