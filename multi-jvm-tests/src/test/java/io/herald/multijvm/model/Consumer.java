@@ -38,7 +38,8 @@ final class Consumer {
   private static final int IMMEDIATE_RETRIES_MAX = 5;
 
   private static final int RETRY_DELAY_MILLIS = 300;
-  private static final Duration QUIET = Duration.ofMillis(150);
+  private static final int QUIET_MILLIS = 120;
+  private static final Duration FIRST_DELIVERY_MAX = Duration.ofMillis(400);
   private static final Duration BUSY_MAX = Duration.ofSeconds(2);
 
   final ModelChannel channel;
@@ -102,7 +103,11 @@ final class Consumer {
 
   /** Returns when new messages have stopped arriving. */
   void awaitQuiet() {
-    Await.isMetWithin(BUSY_MAX, () -> run.history.now() - lastNews > QUIET.toMillis());
+    if (channel.mayDeliverSoon()) {
+      Await.isMetWithin(FIRST_DELIVERY_MAX, () -> !received.isEmpty());
+    }
+    long quiet = Run.scaled(QUIET_MILLIS).toMillis();
+    Await.isMetWithin(BUSY_MAX, () -> run.history.now() - lastNews > quiet);
   }
 
   boolean isOpen() {

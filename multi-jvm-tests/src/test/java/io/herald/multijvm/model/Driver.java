@@ -120,7 +120,7 @@ final class Driver implements AutoCloseable {
           case "inspect" -> operator.inspect(step);
           case "probe" -> liveness.probe(step);
           case "settle" -> liveness.settle();
-          case "wait" -> Await.pass(Duration.ofMillis(step.number("millis", 0)));
+          case "wait" -> Await.pass(Run.scaled(step.number("millis", 0)));
           default -> operator.request(step);
         }
       }

@@ -313,6 +313,13 @@ final class ModelChannel {
 
   // Queries
 
+  /** Whether a new consumer has a reason to wait for a message. */
+  synchronized boolean mayDeliverSoon() {
+    long now = history.now();
+    return isPaused.mayBe(false, now, now)
+        && topic.messages.stream().anyMatch(each -> isOwed(each, now));
+  }
+
   /** The messages that may be unfinished. */
   synchronized List<Message> mayBeUnfinished() {
     long now = history.now();

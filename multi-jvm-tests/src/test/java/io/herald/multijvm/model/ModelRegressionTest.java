@@ -99,6 +99,7 @@ class ModelRegressionTest {
         /channel/create a/c
         PUB a poison=true
         SUB a/c poison=dead
+        wait millis=500
         backup
         restore
         PUB a poison=true
@@ -113,6 +114,7 @@ class ModelRegressionTest {
         /channel/create a/c
         MPUB a count=40
         SUB a/c others=dead
+        wait millis=500
         /channel/redrive a/c & /channel/redrive a/c
         """);
   }

@@ -131,6 +131,13 @@ final class Run {
     }
   }
 
+  /**
+   * A time that the script gives a node for background work; up to three times longer under load.
+   */
+  static Duration scaled(int millis) {
+    return Await.shortTimeout().multipliedBy(millis).dividedBy(1000);
+  }
+
   /** Ends a call, and lets the clock advance so that the next call does not overlap it. */
   void end(Call call, Outcome outcome) {
     call.end(outcome);
