@@ -542,7 +542,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   }
 
   private void onAsk(Ask ask) {
-    // Not only from the head, which may wait indefinitely for a full dead-letter topic.
+    // Not only from the head, which may wait indefinitely for the dead-letter topic.
     asked.removeIf(earlier -> earlier.replyTo().isAnswered());
     asked.add(ask);
     ask.task().handle(requests, ask.replyTo());
@@ -838,7 +838,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       } else {
         List<Long> unblocked =
             offsets.stream().filter(offset -> ledger.unblock(offset, isRetry)).toList();
-        deadLetters.await(unblocked, unblocked.size(), () -> afterStoring(done, refused));
+        deadLetters.await(unblocked, unblocked.size(), () -> afterStoring(done, refused), refused);
       }
     }
 
@@ -888,7 +888,8 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
         deadLetters.await(
             failed,
             request.ids().size(),
-            () -> done.accept(failed.stream().filter(ledger.deadLetters()::isSettled).toList()));
+            () -> done.accept(failed.stream().filter(ledger.deadLetters()::isSettled).toList()),
+            refused);
       } else {
         done.accept(failed);
       }

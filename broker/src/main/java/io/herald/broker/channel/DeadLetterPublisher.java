@@ -30,15 +30,17 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
  * Publishes messages that have exhausted their attempts to the dead-letter topic, and then marks
  * them as finished. Works in rounds of limited number and size. A failed round is retried with
- * backoff, and no messages are lost. After a crash between the two steps, the dead letter is
+ * backoff, and no messages are lost; if the rejections persist, the messages return to the channel
+ * (see {@link DeadLetterBackoff}). After a crash between the two steps, the dead letter is
  * published twice. Runs in its {@link Channel}.
  */
 final class DeadLetterPublisher implements MessageFetch.Receiver {
@@ -46,8 +48,6 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private static final int BYTES_MAX = 1 << 20; // may be exceeded by one message
   private static final int WAITERS_MAX = 1_000;
   private static final int WAITING_IDS_MAX = 10_000; // may be exceeded by one request
-  private static final Duration BACKOFF_MIN = Duration.ofMillis(500);
-  private static final Duration BACKOFF_MAX = Duration.ofSeconds(30);
   private static final Duration CIRCULAR_DELAY =
       Duration.ofHours(1); // delay before the next attempt
   private static final Duration PUBLISH_TIMEOUT = Duration.ofSeconds(30);
@@ -58,12 +58,13 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private final PendingDeadLetters deadLetters;
   private final MessageFetch fetch;
   private final List<Waiter> waiters = new ArrayList<>();
+  private final DeadLetterBackoff backoff = new DeadLetterBackoff();
   private TopicName deadLetterTopic;
   private OrderingKeys keys;
-  private Duration backoff = Duration.ZERO; // backoff after the last failure
   private boolean isPublishing;
   private boolean isStopped;
   private boolean hasLoggedCycle;
+  private boolean hasLoggedReturn; // since the last successful round
 
   private final List<byte[]> letters = new ArrayList<>();
   private Headers.Builder headers = new Headers.Builder(); // copied from the messages
@@ -73,7 +74,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private boolean isLowOnMemory;
 
   /** A request that is answered once none of its messages is a pending dead letter. */
-  private record Waiter(List<Long> offsets, int idCount, Runnable then) {}
+  private record Waiter(
+      List<Long> offsets, int idCount, Runnable then, Consumer<BrokerException> refused) {}
 
   DeadLetterPublisher(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable) {
     this.context = context;
@@ -106,9 +108,10 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
    * Runs {@code then} once these messages are published, or have left the queue otherwise.
    *
    * @param idCount the number of IDs in the request, all of which stay in memory until then
+   * @param refused runs instead if any of them returns to the channel
    */
-  void await(List<Long> awaited, int idCount, Runnable then) {
-    waiters.add(new Waiter(awaited, idCount, then));
+  void await(List<Long> awaited, int idCount, Runnable then, Consumer<BrokerException> refused) {
+    waiters.add(new Waiter(awaited, idCount, then, refused));
   }
 
   void answerWaiters() {
@@ -247,11 +250,20 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     String key = spec.partition().toString();
     return this.<Done>ask(
             replyTo -> new Topics.CreateTopic(to, TopicSpec.UNSPECIFIED, true, replyTo))
+        .exceptionallyCompose(failure -> CompletableFuture.failedStage(beforeStoring(failure)))
         .thenCompose(
             done -> this.<PartitionResults>ask(replyTo -> new Topics.Ask(to, keep, replyTo)))
         .thenCompose(
             done ->
                 ask(replyTo -> new Topics.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
+  }
+
+  /** With a shared store, even a topic that exceeds the budget has an unknown outcome. */
+  private static Throwable beforeStoring(Throwable failure) {
+    return BrokerException.unwrap(failure) instanceof BrokerException refusal
+            && refusal.reason() == Reason.OUTCOME_UNKNOWN
+        ? BrokerException.notStored(refusal.getMessage())
+        : failure;
   }
 
   private <T> CompletionStage<T> ask(Function<ActorRef<StatusReply<T>>, Topics.Command> message) {
@@ -266,15 +278,16 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     release();
     deadLetters.attempted(failure != null);
     if (failure == null) {
-      if (!backoff.isZero()) {
+      if (!backoff.delay().isZero()) {
         context.log().info("{}: resumed publishing dead letters to topic {}", spec, to);
       }
-      backoff = Duration.ZERO;
+      backoff.succeeded();
+      hasLoggedReturn = false;
       isPublishing = false;
       offsets.forEach(deadLetters::published);
       return;
     }
-    if (backoff.isZero()) {
+    if (backoff.delay().isZero()) {
       context
           .log()
           .warn(
@@ -288,10 +301,39 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
       deadLetters.putBack(
           offsets.get(n)); // each goes to the head of the queue, so this restores their order
     }
-    backoff =
-        backoff.isZero()
-            ? BACKOFF_MIN
-            : Collections.min(List.of(backoff.multipliedBy(2), BACKOFF_MAX));
-    context.after(backoff, () -> isPublishing = false);
+    if (backoff.failed(failure)) {
+      returnToChannel(to, BrokerException.unwrap(failure).getMessage());
+    }
+    context.after(backoff.delay(), this::endBackoff);
+  }
+
+  private void endBackoff() {
+    isPublishing = false;
+    if (!ledger.hasDeadLetters()) {
+      backoff.idle();
+    }
+  }
+
+  /** Messages that fail again wait for the next round, which limits the rate of redeliveries. */
+  private void returnToChannel(TopicName to, String why) {
+    if (!hasLoggedReturn) {
+      hasLoggedReturn = true;
+      context
+          .log()
+          .warn(
+              "{}: topic {} keeps rejecting dead letters; redelivering their messages until it"
+                  + " accepts them: {}",
+              spec,
+              to,
+              why);
+    }
+    String message = "topic %s rejects dead letters, so the messages stay in their channel: %s";
+    for (int n = waiters.size() - 1; n >= 0; n--) {
+      if (waiters.get(n).offsets().stream().anyMatch(deadLetters::contains)) {
+        var refusal = new BrokerException(Reason.NOT_AVAILABLE, message.formatted(to, why));
+        waiters.remove(n).refused().accept(refusal);
+      }
+    }
+    ledger.returnDeadLetters();
   }
 }

@@ -487,6 +487,24 @@ public final class ChannelLedger {
   }
 
   /**
+   * Takes back all messages that wait for the dead-letter topic, because it rejects them. A message
+   * that an operator has skipped blocks its key again. The others repeat their last attempt, under
+   * the same number, because go-nsq and pynsq discard a message with too many attempts.
+   */
+  public void returnDeadLetters() {
+    for (long offset : deadLetters.take(Integer.MAX_VALUE)) {
+      if (!deadLetters.blockAgain(offset)) {
+        int slot = messages.find(offset);
+        int failures = deadLetters.beforeLastAttempt(messages.failures(slot));
+        redeliveries.release(offset, Math.max(0, messages.attempts(slot) - 1));
+        messages.slots(slot).failures[UnfinishedMessages.index(slot)] = (char) failures;
+        deadLetters.forgetReason(offset);
+        changes.changed(offset);
+      }
+    }
+  }
+
+  /**
    * Cancels a deferred message, so that it is never delivered.
    *
    * @param dueMillis when it is due, if it was published as deferred; otherwise 0

@@ -13,8 +13,9 @@ import java.util.Map;
 import java.util.function.LongPredicate;
 
 /**
- * Messages that have reached the attempt limit. They are not redelivered; they wait in a queue
- * until the dead-letter topic has stored them, and are then finished.
+ * Messages that have reached the attempt limit. They wait in a queue until the dead-letter topic
+ * has stored them, and are then finished. They are redelivered only if that topic keeps rejecting
+ * them; see {@link ChannelLedger#returnDeadLetters}.
  *
  * <p>Until then they are unfinished, so they hold back the ack floor and, in an ordered channel,
  * their keys. The queue does not survive a crash, but the failure counts do, so the messages are
@@ -62,6 +63,11 @@ public final class PendingDeadLetters {
     return attemptsMax > 0 && failures >= attemptsMax;
   }
 
+  /** The failure count without the last failure, which leaves at least one attempt. */
+  int beforeLastAttempt(int failures) {
+    return Math.max(0, (isExhausted(failures) ? attemptsMax : failures) - 1);
+  }
+
   /** Adds a message that was not delivered successfully. */
   void add(long offset, MessageSlots slots, int index, DeadLetterReason reason) {
     slots.consumer[index] = reason.ordinal();
@@ -92,6 +98,20 @@ public final class PendingDeadLetters {
   void unblock(long offset) {
     messages.state(messages.find(offset), SPENT);
     queue.addLast(offset);
+  }
+
+  /** Undoes {@link #unblock} for a taken message, if the channel still blocks on failure. */
+  boolean blockAgain(long offset) {
+    int slot = messages.find(offset);
+    boolean isBlocked = wasBlocked(slot) && blocks.test(offset);
+    if (isBlocked) {
+      messages.state(slot, BLOCKED);
+    }
+    return isBlocked;
+  }
+
+  private boolean wasBlocked(int slot) {
+    return messages.slots(slot).time[UnfinishedMessages.index(slot)] == BLOCKED_DUE_MILLIS;
   }
 
   void forgetReason(long offset) {
@@ -278,9 +298,7 @@ public final class PendingDeadLetters {
     for (int left = queue.size(); left > 0; left--) {
       long offset = queue.removeFirst();
       int slot = messages.find(offset);
-      boolean wasBlocked =
-          messages.slots(slot).time[UnfinishedMessages.index(slot)] == BLOCKED_DUE_MILLIS;
-      if (wasBlocked || isExhausted(messages.failures(slot))) {
+      if (wasBlocked(slot) || isExhausted(messages.failures(slot))) {
         queue.addLast(offset);
       } else {
         unspent[count++] = offset;

@@ -255,7 +255,7 @@ final class Redeliveries {
     }
   }
 
-  /** Queues a message whose key was released, and which has just been given a slot. */
+  /** Queues a message that has a slot but is in no queue, such as one whose key was released. */
   void release(long offset, int attempts) {
     messages.replace(messages.find(offset), WAITING, attempts, -1, 0, nowMillis);
     (attempts == 0 ? untried : failed).queue.addLast(offset);

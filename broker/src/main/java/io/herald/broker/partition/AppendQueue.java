@@ -65,9 +65,9 @@ final class AppendQueue {
     return Math.max(batchBytesMax, waiting.getFirst().sizeBytes());
   }
 
-  /** Whether the next batch starts with an internal append; the queue must not be empty. */
-  boolean isNextInternal() {
-    return waiting.getFirst().isInternal();
+  /** The first append of the next batch; the queue must not be empty. */
+  Append next() {
+    return waiting.getFirst();
   }
 
   /** Whether the append has a known deduplication key and need not be stored. */

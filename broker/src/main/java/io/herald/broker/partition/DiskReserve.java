@@ -100,9 +100,14 @@ public final class DiskReserve {
     return writable >= 0 ? Room.SHORT : Room.NONE;
   }
 
-  /** Whether messages that a consumer's progress depends on fit, if need be in the reserve. */
-  boolean hasRoomForProgress(long bytes) {
-    return disk.absence().isEmpty() && lowest(Level::progressBytes) >= bytes;
+  /**
+   * Whether a consumer's progress depends on an append, and a batch of this size that starts with
+   * it fits, if need be in the reserve.
+   */
+  boolean hasRoomForProgress(TopicPartition.Append append, long bytes) {
+    return append.isInternal()
+        && disk.absence().isEmpty()
+        && lowest(append.isRedriven() ? Level::redriveBytes : Level::deadLetterBytes) >= bytes;
   }
 
   private long lowest(ToLongFunction<Level> bytes) {

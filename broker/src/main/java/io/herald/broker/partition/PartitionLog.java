@@ -548,8 +548,7 @@ final class PartitionLog {
       return UNREADABLE;
     }
     String full = isEphemeral ? null : reserve.refusal();
-    boolean fits =
-        full == null || (append.isInternal() && reserve.hasRoomForProgress(append.sizeBytes()));
+    boolean fits = full == null || reserve.hasRoomForProgress(append, append.sizeBytes());
     return fits ? sizeRefusal(append) : full;
   }
 

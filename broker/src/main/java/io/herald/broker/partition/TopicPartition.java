@@ -137,7 +137,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
      * Whether the messages return from a dead-letter topic. They may exceed the size limit, because
      * a full topic may itself be waiting for room in that dead-letter topic.
      */
-    private boolean isRedriven() {
+    boolean isRedriven() {
       return metadata.audience().isPresent();
     }
 
@@ -596,7 +596,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   }
 
   private boolean fitsInReserve() {
-    return appends.isNextInternal() && reserve.hasRoomForProgress(appends.nextBytesMax());
+    return reserve.hasRoomForProgress(appends.next(), appends.nextBytesMax());
   }
 
   private void retryWrite() {
@@ -693,10 +693,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         && !appends.isEmpty()
         && log.isWritable()
         && reserve.roomFor(appends.nextBytesMax()) == DiskReserve.Room.NONE) {
-      boolean hasReserve = reserve.hasRoomForProgress(appends.nextBytesMax());
+      long bytes = appends.nextBytesMax();
       stats.add(
           REFUSED,
-          appends.rejectUnless(reserve.explanation(), each -> hasReserve && each.isInternal()));
+          appends.rejectUnless(
+              reserve.explanation(), each -> reserve.hasRoomForProgress(each, bytes)));
     }
     writeNext();
   }

@@ -40,6 +40,29 @@ class LedgerDeadLetterTest extends LedgerFixture {
   }
 
   @Test
+  void aRejectedDeadLetterRepeatsItsLastAttemptEvenAfterARestart() {
+    ledger.limitAttempts(2);
+    consumer(1, 1);
+    offer(1);
+    deliverAndRequeue(2);
+    CursorState stored = flushed(CursorState.startingAt(0));
+    delivered.clear();
+
+    ledger.returnDeadLetters();
+    stored = flushed(stored);
+    deliverAndRequeue(1);
+    assertThat(ledger.hasDeadLetters()).as("it has failed again").isTrue();
+
+    ledger = ledgerFrom(stored);
+    ledger.limitAttempts(2);
+    consumer(2, 1);
+    redeliverAll(NOW);
+    assertThat(delivered).containsExactly("1:0 x2", "2:0 x2");
+    assertThat(ledger.finish(2, 0)).isTrue();
+    assertThat(ledger.deadLetteredCount()).isZero();
+  }
+
+  @Test
   void aReportedReasonAppliesToTheRequeueOfThatDeliveryOnly() {
     consumer(1, 1);
     offer(1);

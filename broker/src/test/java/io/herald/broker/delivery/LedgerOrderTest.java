@@ -152,6 +152,33 @@ class LedgerOrderTest extends LedgerFixture {
   }
 
   @Test
+  void aRejectedDeadLetterIsRedeliveredBeforeTheRestOfItsKey() {
+    open(SKIP, offset -> 1, 10);
+    ledger.limitAttempts(1);
+    offer(2);
+    ledger.requeue(1, 0, 0, NOW);
+    proceed();
+    delivered.clear();
+    ledger.returnDeadLetters();
+    proceed();
+    assertThat(delivered).containsExactly("1:0 x1");
+    ledger.finish(1, 0);
+    proceed();
+    assertThat(delivered).containsExactly("1:0 x1", "1:1 x1");
+  }
+
+  @Test
+  void aSkippedMessageBlocksItsKeyAgainIfItsDeadLetterIsRejected() {
+    open(BLOCK, offset -> 1, 10);
+    offer(2);
+    ledger.requeue(1, 0, 0, 1, "bad", NOW);
+    ledger.unblock(0, false);
+    ledger.returnDeadLetters();
+    assertThat(place(0)).isEqualTo(Place.BLOCKED);
+    assertThat(ledger.view().failureReason(0)).isEqualTo("bad");
+  }
+
+  @Test
   void aKeyIsReleasedOnlyByAConfirmationEvenIfItsFinishIsAlreadyStored() {
     open(Order.NONE, offset -> 1, 10);
     offer(2);

@@ -9,6 +9,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.pattern.StatusReply;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.SettleMessages.Settled;
 import io.herald.broker.request.FailMessages;
@@ -105,7 +106,30 @@ class DeadLetterPublisherTest {
     }
   }
 
-  /** A full dead-letter topic can keep a request waiting indefinitely. */
+  /** Takes the 15 s for which rejections must persist. */
+  @Test
+  void aMessageIsRedeliveredAndItsRequestFailsIfTheDeadLetterKeepsBeingRejected() {
+    try (PartitionWorld world =
+        PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
+      TestProbe<Topics.Command> topics = world.kit.createTestProbe();
+      world.shared.directory().openedBy(topics.ref());
+      world.start(false, "c");
+      TestConsumer c = world.subscribe("c", 600_000).ready(1);
+      world.publish("poison");
+      TestProbe<PartitionReply> caller = world.kit.createTestProbe();
+      report(c, List.of(MessageId.of(0, c.next().offset())), Settlement.NEVER, caller);
+      for (int n = 0; n < 6; n++) {
+        topics
+            .expectMessageClass(Topics.CreateTopic.class, TIMEOUT.plusSeconds(8))
+            .replyTo()
+            .tell(StatusReply.error(BrokerException.unknown("too many topics")));
+      }
+      caller.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
+      assertThat(c.consume(1)).containsExactly("poison");
+    }
+  }
+
+  /** An unresponsive dead-letter topic can keep a request waiting indefinitely. */
   @Test
   void aWaitingRequestRetainsNoLaterOnesAndItsIdsAreLimited() throws Exception {
     try (PartitionWorld world =

@@ -78,6 +78,10 @@ class FullDiskTest {
 
     disk.free(2);
     assertThat(isStored(DEAD_LETTER)).isFalse();
+    assertThat(isStored(REDRIVEN)).as("it frees the space of dead letters").isTrue();
+
+    disk.free(0);
+    assertThat(isStored(REDRIVEN)).isFalse();
   }
 
   /** At two seconds per segment, expired messages would fill the disk. */

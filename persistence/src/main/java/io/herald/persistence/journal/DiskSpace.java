@@ -24,9 +24,9 @@ public interface DiskSpace {
    * How full a disk is.
    *
    * <pre>
-   * free: all ────────── reserve ────────────────── last ───────────── last / 4 ────────── 0
-   *       messages are   │ finished ones are        │ only dead letters │ only cursors and
-   *       stored         │ deleted early            │ and redrives      │ manifests
+   * free: all ───── reserve ─────────── last ────────────── last / 4 ── last / 16 ──────── 0
+   *       messages  │ finished ones are │ only dead letters │ only      │ only cursors and
+   *       are stored│ deleted early     │ and redrives      │ redrives  │ manifests
    * </pre>
    *
    * @param node the cluster address of its node; empty for this node
@@ -50,11 +50,19 @@ public interface DiskSpace {
     }
 
     /**
-     * The space still available for dead letters and redriven messages. When publishes stop, it is
-     * about one segment, which is how far a channel must advance before anything can be deleted.
+     * The space still available for dead letters. When publishes stop, it is about one segment,
+     * which is how far a channel must advance before anything can be deleted.
      */
-    public long progressBytes() {
+    public long deadLetterBytes() {
       return freeBytes - lastBytes() / 4;
+    }
+
+    /**
+     * The space still available for redriven messages. Dead letters cannot use it up, because a
+     * redrive is what frees their space.
+     */
+    public long redriveBytes() {
+      return freeBytes - lastBytes() / 16;
     }
 
     /**

@@ -1,0 +1,56 @@
+package io.herald.broker.channel;
+
+import io.herald.broker.request.BrokerException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+
+/**
+ * Decides when to retry a failed write of dead letters, and when to stop waiting for it. A full
+ * dead-letter topic or disk may get room only if the source channel advances, so its messages must
+ * not wait for that room indefinitely.
+ */
+final class DeadLetterBackoff {
+  private static final Duration MIN = Duration.ofMillis(500);
+  private static final Duration MAX = Duration.ofSeconds(30);
+
+  /** Longer than a failover, which can also cause rejections. */
+  private static final Duration REJECTED_MAX = Duration.ofSeconds(15);
+
+  private Duration delay = Duration.ZERO;
+  private Duration rejectedFor; // null unless the last write was rejected
+
+  /** The delay after the last write; zero if it succeeded. */
+  Duration delay() {
+    return delay;
+  }
+
+  void succeeded() {
+    delay = Duration.ZERO;
+    rejectedFor = null;
+  }
+
+  /** Records that no dead letter was left to retry, so that earlier rejections no longer count. */
+  void idle() {
+    rejectedFor = null;
+  }
+
+  /** Records a failed write; returns whether the messages should return to their channel. */
+  boolean failed(Throwable failure) {
+    if (!isRejection(failure)) {
+      rejectedFor = null;
+    } else {
+      rejectedFor = rejectedFor == null ? Duration.ZERO : rejectedFor.plus(delay);
+    }
+    delay = delay.isZero() ? MIN : Collections.min(List.of(delay.multipliedBy(2), MAX));
+    return rejectedFor != null && rejectedFor.compareTo(REJECTED_MAX) >= 0;
+  }
+
+  private static boolean isRejection(Throwable failure) {
+    return BrokerException.unwrap(failure) instanceof BrokerException refusal
+        && switch (refusal.reason()) {
+          case OUTCOME_UNKNOWN, NOT_AVAILABLE, EXITING -> false;
+          default -> true;
+        };
+  }
+}
