@@ -53,7 +53,7 @@ final class NeededReader {
     if (!needed.parked().isEmpty()) {
       // Only reading the whole segment proves that none of its parked messages is missing.
       range = OffsetRanges.of(segment.baseOffset(), segment.endOffset());
-      unseen += segment.messageCount();
+      unseen += segment.readableCount();
     }
     next = range.isEmpty() ? 0 : range.start(0);
     end = range.isEmpty() ? 0 : range.end(range.rangeCount() - 1);

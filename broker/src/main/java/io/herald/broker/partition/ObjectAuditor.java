@@ -25,7 +25,7 @@ import java.util.concurrent.CompletionStage;
  * <p>An audit lists the objects, and then reads the suspects: those that are not listed, or that
  * have failed a read. Only a read decides that an object is bad. An archive may hold terabytes, so
  * the other objects are read only for as long as a caller waits, and the next audit continues from
- * there. Concurrent callers share one audit.
+ * there. One audit runs at a time, and the callers that arrive meanwhile share the next one.
  */
 final class ObjectAuditor {
   private static final int SUSPECT_READS_MAX = 4;
@@ -55,7 +55,9 @@ final class ObjectAuditor {
   }
 
   /**
-   * Completes with the findings so far when the time is up.
+   * Waits for an audit that begins after this call, because a running one may have listed or read
+   * the objects before they changed. When the time is up, completes with the findings so far of the
+   * one that is running.
    *
    * @param readsAll whether to read other objects than the suspects
    */
@@ -66,13 +68,27 @@ final class ObjectAuditor {
       return CompletableFuture.completedStage(ArchiveAudit.failed(objects, error));
     }
     CompletableFuture<ArchiveAudit> result = new CompletableFuture<>();
-    var unused = audit().thenAccept(result::complete);
-    Run joined = run;
-    if (readsAll) { // the last reads need some time to complete
-      joined.readsUntil =
-          Math.max(joined.readsUntil, NodeClock.monotonicMillis() + limit.toMillis() * 3 / 4);
+    // The last reads need some time to complete.
+    long readsUntil =
+        readsAll ? NodeClock.monotonicMillis() + limit.toMillis() * 3 / 4 : Long.MIN_VALUE;
+    Runnable join =
+        () -> {
+          if (!result.isDone()) {
+            var unused = audit().thenAccept(result::complete);
+            run.readsUntil = Math.max(run.readsUntil, readsUntil);
+          }
+        };
+    if (run == null) {
+      join.run();
+    } else {
+      var unused = run.result.thenRun(join); // it completes in the actor
     }
-    Runnable late = () -> result.complete(joined.findings());
+    Runnable late =
+        () -> {
+          if (!result.isDone()) {
+            result.complete(run.findings());
+          }
+        };
     var timer =
         log.context.scheduleOnce(limit, log.context.getSelf(), new TopicPartition.Resumed(late));
     return result.whenComplete((audit, failure) -> timer.cancel());

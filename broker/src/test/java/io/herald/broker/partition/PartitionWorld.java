@@ -345,9 +345,18 @@ public final class PartitionWorld implements AutoCloseable {
 
   /** Sends a request as the topic did at a revision. It starts the partition at revision 0. */
   PartitionReply askAt(long revision, PartitionRequest request) {
+    return send(revision, request).receiveMessage(TIMEOUT);
+  }
+
+  /** Sends a request without waiting for its reply. */
+  TestProbe<PartitionReply> send(PartitionRequest request) {
+    return send(latestRevision, request);
+  }
+
+  private TestProbe<PartitionReply> send(long revision, PartitionRequest request) {
     TestProbe<PartitionReply> replyTo = kit.createTestProbe();
     tell(new TopicPartition.Ask(request, revision, replyTo.ref()));
-    return replyTo.receiveMessage(TIMEOUT);
+    return replyTo;
   }
 
   public void expectDone() {

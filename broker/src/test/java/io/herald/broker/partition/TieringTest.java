@@ -33,6 +33,7 @@ import io.herald.broker.stats.Count;
 import io.herald.config.ArchiveSettings;
 import io.herald.config.ChannelSettings;
 import io.herald.config.Endpoint;
+import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ObjectArchive;
@@ -48,8 +49,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
@@ -73,6 +76,7 @@ class TieringTest {
 
   @TempDir private Path data;
   @TempDir private Path bucket; // a test may switch to another one
+  private Limits limits = SMALL;
   private PartitionWorld world;
   private FaultyArchive archive;
   private ArchiveStats stats;
@@ -85,7 +89,7 @@ class TieringTest {
   }
 
   private void open(long owner) {
-    world = PartitionWorld.embedded(data, "orders", SMALL);
+    world = PartitionWorld.embedded(data, "orders", limits);
     var settings = new ArchiveSettings(bucket.toString(), "");
     archive = new FaultyArchive(ObjectArchive.open(world.kit.system(), settings).orElseThrow());
     stats = new ArchiveStats();
@@ -501,6 +505,51 @@ class TieringTest {
     assertThat(world.ask(new SkipLost(DiscardPolicy.CONFIRMED, true)))
         .isInstanceOf(PartitionReply.Answered.class);
     assertThat(world.subscribe("c", LONG).ready(7).consume(10)).isEqualTo(bodies(80, MESSAGES));
+  }
+
+  @Test
+  void aCheckDoesNotReportTheResultOfAnAuditThatBeganBeforeIt() throws Exception {
+    publishAndEvict();
+    verify(); // waits for a running sweep
+    CompletableFuture<Done> earlier = new CompletableFuture<>();
+    archive.listsStart = earlier;
+    world.send(new CheckConsistency());
+    Await.until("the listing waits", () -> earlier.getNumberOfDependents() > 0);
+    archive.listsStart = CompletableFuture.completedFuture(Done.getInstance());
+    TestProbe<PartitionReply> later = world.send(new CheckConsistency());
+    read(); // the partition has received the request
+    earlier.completeExceptionally(
+        new ArchiveException(ArchiveException.Kind.UNAVAILABLE, "no listing"));
+
+    var answer = later.expectMessageClass(PartitionReply.Answered.class, TIMEOUT).answer();
+    assertThat(((PartitionMessageCounts) answer).archive().error()).isEmpty();
+  }
+
+  @Test
+  void aPartlyLostSegmentWithParkedMessagesIsCompacted() throws Exception {
+    int deferred = 2_100; // more than a channel keeps in memory
+    int others = 22; // of 50 kB; the last one is in the next segment
+    limits = new Limits(1 << 20, 1, Duration.ofDays(1), 0);
+    restartAs(1);
+    configure(AT_ONCE);
+    long due = NodeClock.millis() + 86_400_000;
+    world.expectAppended(world.append(due, Stream.generate(() -> "d").limit(deferred).toList()));
+    TestConsumer consumer = world.subscribe("c", LONG).ready(1);
+    byte[] body = new byte[25_000];
+    for (int n = 0; n < others; n++) {
+      new Random(n).nextBytes(body);
+      world.publish(HexFormat.of().formatHex(body));
+      consumer.finish(consumer.next());
+    }
+    awaitLocal(0);
+    Path damaged = objects().get(0);
+    corrupt(damaged);
+    assertThat(skipLost(DiscardPolicy.DRY_RUN).messages()).isBetween(1L, (long) others);
+    skipLost(DiscardPolicy.CONFIRMED);
+
+    configure(Map.of("retention-age", "1ms"));
+    Await.until("the segment is replaced", TIMEOUT, () -> Files.notExists(damaged), gone -> gone);
+    assertThat(world.stats("c").total(Count.DEFERRED)).isEqualTo(deferred);
   }
 
   @Test
