@@ -185,7 +185,9 @@ final class Generator {
               "small-disk",
               15,
               "{/topic/config a archive=false|archive faults=down|};small-disk free={20|28}",
-              "MPUB T batches=60 count=8 size=65000 poison=true " + KEY));
+              "MPUB T batches=60 count=8 size=65000 poison=true "
+                  + KEY
+                  + ";{SUB T/C others=dead|||}"));
 
   private final Random random;
   private final Store store;

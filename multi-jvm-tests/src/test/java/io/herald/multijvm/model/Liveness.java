@@ -44,6 +44,9 @@ final class Liveness {
     run.closeConsumers(null);
     faults.end();
     done.clear();
+    if (mayDeadLettersFillDisk()) {
+      finishEverything();
+    }
     run.await(() -> "a channel does not drain: " + state, () -> isDrained(true));
     for (ModelTopic topic : run.topics) {
       if (!topic.messages.isEmpty()) {
@@ -54,6 +57,21 @@ final class Liveness {
       }
     }
     closeConsumers();
+    finishEverything();
+  }
+
+  /** If so, nothing can drain until the consumers stop failing and the letters are redriven. */
+  private boolean mayDeadLettersFillDisk() {
+    return run.history.wasDiskSmall
+        && run.topics.stream()
+                .flatMap(topic -> topic.channels.stream())
+                .mapToLong(ModelChannel::failedBytes)
+                .sum()
+            > 1 << 20;
+  }
+
+  /** Lets consumers finish poison messages too, redrives, and checks that nothing is missing. */
+  private void finishEverything() throws Exception {
     Call[] call = new Call[1];
     run.await(
         () -> "a channel does not drain after a redrive: " + state,

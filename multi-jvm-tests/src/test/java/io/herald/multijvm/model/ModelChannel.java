@@ -219,7 +219,8 @@ final class ModelChannel {
       require(mayBeInterruptedSince(since), Rule.DUPLICATE, delivery, "it is finished");
     }
     String limit = settings.constantSince("max-attempts", delivery.notBefore());
-    if (!limit.isEmpty() && delivery.count() > Integer.parseInt(limit)) {
+    // A message returns to its channel if a full disk rejects its dead letter.
+    if (!limit.isEmpty() && !history.wasDiskSmall && delivery.count() > Integer.parseInt(limit)) {
       require(
           mayBeInterruptedSince(delivery.notBefore()),
           Rule.DUPLICATE,
@@ -318,6 +319,14 @@ final class ModelChannel {
     long now = history.now();
     return isPaused.mayBe(false, now, now)
         && topic.messages.stream().anyMatch(each -> isOwed(each, now));
+  }
+
+  /** The size of the messages that consumers have failed to process. */
+  synchronized long failedBytes() {
+    return topic.messages.stream()
+        .filter(each -> progressOf(each).hasFailed)
+        .mapToLong(each -> each.payload().length())
+        .sum();
   }
 
   /** The messages that may be unfinished. */

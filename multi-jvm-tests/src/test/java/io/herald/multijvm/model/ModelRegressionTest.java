@@ -79,6 +79,21 @@ class ModelRegressionTest {
   }
 
   @Test
+  void aBacklogThatFailsCompletelyOnAFullDiskCanStillDrain() throws Exception {
+    assertPasses(
+        """
+        /channel/create a/c
+        /channel/config a/c order-by=key
+        /topic/config a archive=false
+        archive faults=down
+        small-disk free=20
+        MPUB a batches=60 count=8 size=65000 key=k1
+        SUB a/c others=dead stay=true
+        wait millis=3000
+        """);
+  }
+
+  @Test
   void localMessagesAreRetriedWhileAnEvictedOneIsUnreadable() throws Exception {
     assertPasses(
         """
