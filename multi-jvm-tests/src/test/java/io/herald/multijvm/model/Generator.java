@@ -101,7 +101,7 @@ final class Generator {
                   + KEY
                   + ";"
                   + SUB
-                  + " {poison={REQ|dead|reason|report}|others=dead};wait millis=150;{/channel/redrive T/C & /channel/redrive T/C||}",
+                  + " {poison={REQ|dead|reason|report}|others=dead};wait millis=150;{/channel/redrive T/C & /channel/redrive T/C;SUB T/C||}",
               "{/channel/redrive T/C {limit=1|reason=poison||}|/channel/redrive T/C & /channel/redrive T/C|/channel/config T/C max-attempts={1|3|}}"),
           feature(
               "ttl",
@@ -201,16 +201,19 @@ final class Generator {
   /**
    * The script for a seed.
    *
-   * @param required the names of features that it must use, in addition to the random ones
+   * @param only the names of the features to use besides the basics; empty for a random subset
    */
-  static Script script(long seed, Store store, Set<String> required) {
-    return new Generator(seed, store).generate(required);
+  static Script script(long seed, Store store, Set<String> only) {
+    return new Generator(seed, store).generate(only);
   }
 
-  private Script generate(Set<String> required) {
+  private Script generate(Set<String> only) {
     List<String> lines = new ArrayList<>(expand("{/channel/create a/c|/channel/create a/c|}"));
     for (Feature feature : FEATURES) {
-      boolean isChosen = random.nextInt(100) < feature.share() || required.contains(feature.name());
+      boolean isChosen =
+          only.isEmpty() || feature.share() == 100
+              ? random.nextInt(100) < feature.share()
+              : only.contains(feature.name());
       if (isChosen && feature.stores().test(store)) {
         lines.addAll(expand(feature.setup()));
         templates.addAll(feature.steps());

@@ -76,7 +76,8 @@ abstract class ModelSuite {
   @Test
   void randomScriptsMatchTheModel() throws Exception {
     long first = Long.getLong("model.seed", new Random().nextInt(1_000_000) * 1000L);
-    Set<String> features = Set.of(System.getProperty("model.features", "").split(",", -1));
+    String only = System.getProperty("model.features");
+    Set<String> features = only == null ? Set.of() : Set.of(only.split(",", -1));
     long end = System.nanoTime() + time.toNanos();
     long seed = first;
     int steps = 0;
