@@ -310,11 +310,12 @@ class SegmentPlannerTest {
       inArchive.andNot(within(inArchive, old));
       onDisk.or(kept);
       boolean isGone = count == 0 && !SegmentPlanner.followsComplete(manifest, old);
+      lastNumber++;
       apply(
           new ManifestEvent.SegmentsCarriedOver(
               old.baseOffset(),
               old.endOffset(),
-              isGone ? 0 : -(++lastNumber),
+              isGone ? 0 : -lastNumber,
               count * BYTES,
               old.sealedAtMillis(),
               OffsetIndex.EMPTY,

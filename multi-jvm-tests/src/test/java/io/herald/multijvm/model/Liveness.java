@@ -183,8 +183,9 @@ final class Liveness {
           Rule.RESPONSE, "%s lists %d dead letters as lost".formatted(channel, missing.size()));
     }
     Reply reply = operator.request(Step.parse("/channel/redrive " + name(channel)));
-    state = reply.json().toString();
-    return reply.isOk() && reply.json().path("redriven").asLong() == 0;
+    boolean isEmpty = reply.isOk() && reply.json().path("redriven").asLong() == 0;
+    state = isEmpty ? state : reply.json().toString();
+    return isEmpty;
   }
 
   /** Whether all cursors are stored, and {@code herald verify} finds no differences. */

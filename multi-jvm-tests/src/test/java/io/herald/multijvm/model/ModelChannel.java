@@ -321,6 +321,11 @@ final class ModelChannel {
         && topic.messages.stream().anyMatch(each -> isOwed(each, now));
   }
 
+  /** The number of messages that consumers have finished at least once. */
+  synchronized long finishedCount() {
+    return progress.values().stream().filter(each -> each.finished != null).count();
+  }
+
   /** The size of the messages that consumers have failed to process. */
   synchronized long failedBytes() {
     return topic.messages.stream()

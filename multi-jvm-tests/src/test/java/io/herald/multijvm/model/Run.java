@@ -144,16 +144,30 @@ final class Run {
     Await.pass(Duration.ofMillis(1));
   }
 
-  /** Waits for a condition that must become true without an operator. */
+  /**
+   * Waits for a condition that must become true without an operator. The time limit starts again
+   * whenever consumers have finished more messages.
+   */
   void await(Supplier<String> problem, Await.Probe<Boolean, Exception> condition) throws Exception {
     Await.Probe<Boolean, Exception> checked =
         () -> {
           check();
           return condition.get();
         };
-    if (!Await.isMetWithin(STALL_LIMIT, checked)) {
-      throw new Finding(Rule.STUCK, problem.get());
+    long before = finishedCount();
+    while (!Await.isMetWithin(STALL_LIMIT, checked)) {
+      if (finishedCount() == before) {
+        throw new Finding(Rule.STUCK, problem.get());
+      }
+      before = finishedCount();
     }
+  }
+
+  private long finishedCount() {
+    return topics.stream()
+        .flatMap(topic -> topic.channels.stream())
+        .mapToLong(ModelChannel::finishedCount)
+        .sum();
   }
 
   /** Closes a channel's consumers, or all of them for null. */
