@@ -131,8 +131,9 @@ final class Deployment implements AutoCloseable {
    */
   Deployment(Store store, LaunchOptions base) throws Exception {
     this.store = store;
+    // A partition caches 1/64 of the heap, and most reads should reach the store.
     LaunchOptions options =
-        base.withMaxHeapMebibytes(384)
+        base.withMaxHeapMebibytes(store == Store.EMBEDDED ? 128 : 256)
             .withHerald("--segment-bytes", "1MiB")
             .withHerald("--retention-check-interval", "200ms")
             .withHerald("--drain-timeout", "2s")

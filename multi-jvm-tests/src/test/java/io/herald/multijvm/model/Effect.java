@@ -13,6 +13,6 @@ enum Effect {
 
   /** The effect on exactly the other messages. */
   Effect inverse() {
-    return values()[CERTAIN.ordinal() - ordinal()];
+    return this == POSSIBLE ? POSSIBLE : this == NONE ? CERTAIN : NONE;
   }
 }

@@ -211,7 +211,7 @@ final class Generator {
     List<String> lines = new ArrayList<>(expand("{/channel/create a/c|/channel/create a/c|}"));
     for (Feature feature : FEATURES) {
       boolean isChosen =
-          only.isEmpty() || feature.share() == 100
+          (only.isEmpty() || feature.share() == 100)
               ? random.nextInt(100) < feature.share()
               : only.contains(feature.name());
       if (isChosen && feature.stores().test(store)) {

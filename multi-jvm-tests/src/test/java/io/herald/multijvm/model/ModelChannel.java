@@ -50,7 +50,7 @@ final class ModelChannel {
   private static final class Progress {
     final List<Change> finishes = new ArrayList<>();
     Delivery finished;
-    Delivery stored;
+    boolean isFinishUnconfirmed;
     Delivery requeued;
     long requeuedUntil;
     boolean hasFailed;
@@ -155,6 +155,7 @@ final class ModelChannel {
   synchronized void finished(Delivery delivery) {
     Progress state = progressOf(delivery.message());
     state.finished = delivery;
+    state.isFinishUnconfirmed = true;
     // A FIN has no response. It is known to be stored only once the channel has drained.
     state.finishes.add(new Change(history.begin().end(Outcome.OK), false, any -> Effect.POSSIBLE));
   }
@@ -289,8 +290,8 @@ final class ModelChannel {
         !isOwed(earlier, delivery.notBefore()), Rule.ORDER, delivery, earlier + " is unfinished");
     Progress state = progressOf(earlier);
     boolean waitsForStore = !settings.isUnsetSince("order-by", earlier.publish.begin);
-    if (waitsForStore && state.finished != null && state.finished != state.stored) {
-      state.stored = state.finished;
+    if (waitsForStore && state.isFinishUnconfirmed) {
+      state.isFinishUnconfirmed = false;
       // The channel stores a FIN before it delivers the key's next message.
       Call stored = history.begin(delivery.notBefore()).end(Outcome.OK);
       state.finishes.add(new Change(stored, false, any -> Effect.CERTAIN));
