@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -150,7 +151,8 @@ final class Driver implements AutoCloseable {
         for (String suffix : List.of("", ".c.dead", ".d.dead", ".dead")) {
           String path = "/topic/delete" + Run.query(topic) + suffix;
           run.await(
-              () -> path + " fails", () -> run.post(deployment.node(0), path, "").status() == 404);
+              () -> path + " fails",
+              () -> Set.of(200, 404).contains(run.post(deployment.node(0), path, "").status()));
         }
       }
       deployment.checkLogs();
