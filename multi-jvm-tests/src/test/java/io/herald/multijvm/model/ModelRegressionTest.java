@@ -99,9 +99,9 @@ class ModelRegressionTest {
         """
         /channel/create a/c
         /topic/config a local-retention-age=0s
-        MPUB a batches=5 count=8 size=65000 poison=true
+        MPUB a batches=12 count=8 size=65000 poison=true
         SUB a/c poison=hold stay=true
-        wait millis=600
+        wait millis=2500
         archive faults=down
         probe a/c
         """);
