@@ -8,8 +8,10 @@ import io.herald.multijvm.LaunchOptions;
 import io.herald.multijvm.SmallDisk;
 import io.herald.multijvm.WorkDirectory;
 import io.herald.multijvm.faults.harness.NodeAddresses;
+import io.herald.multijvm.faults.harness.ReplicaNode;
 import io.herald.multijvm.model.Finding.Rule;
 import io.herald.testkit.Await;
+import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -22,6 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The node processes under test, with their disks and their archive. */
 final class Deployment implements AutoCloseable {
@@ -29,6 +32,9 @@ final class Deployment implements AutoCloseable {
 
   /** A node reserves 16 MiB of such a disk. */
   private static final int DISK_MEBIBYTES = 256;
+
+  /** The commit log or the Raft logs grow to this size on such a disk, and then keep it. */
+  private static final long WRITE_AHEAD_BYTES_MAX = 26 << 20;
 
   /** How long after a node's start leaders may still move to it. */
   private static final long REBALANCING_NANOS = Duration.ofSeconds(45).toNanos();
@@ -184,19 +190,31 @@ final class Deployment implements AutoCloseable {
     }
   }
 
-  /** Fills all disks with a file, except for some space; does nothing without user namespaces. */
+  /**
+   * Fills all disks with a file, except for some space for messages; does nothing without user
+   * namespaces.
+   */
   void shrinkDisks(int freeMebibytes) throws IOException {
     for (Node node : nodes) {
       if (node.disk.isPresent() && !Files.exists(node.root.resolve("ballast"))) {
         isSmall = true;
         try (OutputStream ballast = Files.newOutputStream(node.root.resolve("ballast"))) {
           byte[] block = new byte[1 << 20];
-          while (node.root.toFile().getUsableSpace() >> 20 > freeMebibytes) {
+          long growth = Math.max(0, WRITE_AHEAD_BYTES_MAX - writeAheadBytes(node));
+          while ((node.root.toFile().getUsableSpace() - growth) >> 20 > freeMebibytes) {
             ballast.write(block);
           }
         }
       }
     }
+  }
+
+  private static long writeAheadBytes(Node node) {
+    File[] entries = node.root.resolve("data").toFile().listFiles();
+    return Stream.of(entries)
+        .filter(each -> each.getName().matches("commit.*|raft"))
+        .mapToLong(ReplicaNode::bytes)
+        .sum();
   }
 
   void growDisks() throws IOException {

@@ -201,8 +201,11 @@ public final class ReplicaNode {
         .toList();
   }
 
-  /** Uses {@link File}, which tolerates concurrent deletions by a running node. */
-  private static long bytes(File file) {
+  /**
+   * The size of a file or directory. Uses {@link File}, which tolerates concurrent deletions by a
+   * running node.
+   */
+  public static long bytes(File file) {
     return file.isDirectory() ? list(file).mapToLong(ReplicaNode::bytes).sum() : file.length();
   }
 
