@@ -14,8 +14,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * Runs scripts against one deployment, each with new topics, and replaces the deployment after a
- * finding. Every script ends with {@link Liveness#settle}.
+ * Runs scripts against one deployment, each with the new topics {@code a} and {@code b}, and
+ * replaces the deployment after a finding. Every script ends with {@link Liveness#settle}.
  */
 final class Driver implements AutoCloseable {
   /**
@@ -47,6 +47,7 @@ final class Driver implements AutoCloseable {
     }
     Execution execution = new Execution(new Run(deployment));
     try {
+      execution.begin();
       for (String line : script.lines()) {
         execution.execute(line);
       }
@@ -84,6 +85,14 @@ final class Driver implements AutoCloseable {
       this.publisher = new Publisher(run);
       this.faults = new Faults(run);
       this.liveness = new Liveness(run, operator, publisher, faults);
+    }
+
+    /** Without its topic, a request for a channel or a setting would only return 404. */
+    void begin() throws Exception {
+      for (String topic : Run.TOPICS) {
+        Step step = Step.parse("/topic/create " + topic);
+        run.await(() -> "topics cannot be created", () -> operator.request(step).isOk());
+      }
     }
 
     void execute(String line) throws InterruptedException {
