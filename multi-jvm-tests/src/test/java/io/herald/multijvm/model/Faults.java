@@ -30,8 +30,10 @@ final class Faults {
           "damage-object",
           "replace-archive");
 
-  /** Retries while reading is denied must not fill the bucket. */
-  private static final int UNREAD_UPLOADS_MAX = 3;
+  /**
+   * Retries must not fill the bucket. A few are possible until a node's next probe finds the fault.
+   */
+  private static final int UNREAD_UPLOADS_MAX = 5;
 
   private record Backup(Call call, byte[] file, Map<String, byte[]> objects) {}
 
