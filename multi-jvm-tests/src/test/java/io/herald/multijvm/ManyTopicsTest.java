@@ -18,7 +18,10 @@ class ManyTopicsTest {
 
   @Test
   void clientsCannotExhaustMemoryWithTopicsAndExistingTopicsKeepWorking() throws Exception {
-    LaunchOptions small = LaunchOptions.defaults().withMaxHeapMebibytes(64);
+    LaunchOptions small =
+        LaunchOptions.defaults()
+            .withMaxHeapMebibytes(64)
+            .withHerald("--first-command-timeout", "1h");
     try (BrokerProcess node = BrokerProcess.start(small);
         NsqConnection publisher = NsqConnection.open(node.tcp());
         NsqConnection consumer = NsqConnection.open(node.tcp())) {
