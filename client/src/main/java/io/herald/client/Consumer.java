@@ -87,7 +87,7 @@ public final class Consumer implements AutoCloseable {
   private final Map<String, Subscription> subscriptions = new HashMap<>();
   private final List<Session> sessions = new ArrayList<>();
   private final ReadyCounts readyCounts;
-  private final Backoff backoff;
+  private final HandlerBackoff backoff;
   private int maxInFlight;
   private volatile boolean isFailing; // while set, successes update the backoff
   private volatile boolean isClosing;
@@ -114,7 +114,7 @@ public final class Consumer implements AutoCloseable {
         new ReadyCounts(settings.nanos(LOW_RDY_IDLE_TIMEOUT), settings.nanos(LOW_RDY_TIMEOUT));
     boolean isRandom = settings.value(BACKOFF_STRATEGY).equals("full_jitter");
     this.backoff =
-        new Backoff(
+        new HandlerBackoff(
             settings.nanos(BACKOFF_MULTIPLIER),
             settings.nanos(MAX_BACKOFF_DURATION),
             () -> isRandom ? ThreadLocalRandom.current().nextDouble() : 1);

@@ -2,6 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.MAX_RECONNECT_DELAY;
 
+import io.herald.protocol.retry.Backoff;
 import java.io.EOFException;
 import java.io.IOException;
 import java.time.Duration;
@@ -16,7 +17,7 @@ import org.slf4j.Logger;
  * backoff.
  */
 abstract class Link {
-  private static final long FIRST_PAUSE_NANOS = Duration.ofMillis(100).toNanos();
+  private static final Duration RECONNECT_DELAY_MIN = Duration.ofMillis(75);
 
   private final String address;
   private final ClientSettings settings;
@@ -96,13 +97,13 @@ abstract class Link {
   }
 
   private void run() {
-    long pause = FIRST_PAUSE_NANOS;
-    long longest = settings.nanos(MAX_RECONNECT_DELAY);
+    var backoff = new Backoff(RECONNECT_DELAY_MIN, settings.value(MAX_RECONNECT_DELAY));
+long retries = 0;
     while (!isStopped()) {
       hasWorked = false;
       lost(serve());
-      pause = Math.min(longest, hasWorked ? FIRST_PAUSE_NANOS : 2 * pause);
-      rest(pause / 2 + ThreadLocalRandom.current().nextLong(pause / 2 + 1));
+      retries = hasWorked ? 0 : retries + 1;
+rest(backoff.delay(retries).toNanos());
     }
     ended.countDown();
   }

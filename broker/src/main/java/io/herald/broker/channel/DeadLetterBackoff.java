@@ -1,6 +1,7 @@
 package io.herald.broker.channel;
 
 import io.herald.broker.request.BrokerException;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -11,13 +12,13 @@ import java.util.List;
  * not wait for that room indefinitely.
  */
 final class DeadLetterBackoff {
-  private static final Duration MIN = Duration.ofMillis(500);
-  private static final Duration MAX = Duration.ofSeconds(30);
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
 
   /** Longer than a failover, which can also cause rejections. */
   private static final Duration REJECTED_MAX = Duration.ofSeconds(15);
 
-  private Duration delay = Duration.ZERO;
+  private int retries;
+private Duration delay = Duration.ZERO;
   private Duration rejectedFor; // null unless the last write was rejected
 
   /** The delay after the last write; zero if it succeeded. */
@@ -26,6 +27,7 @@ final class DeadLetterBackoff {
   }
 
   void succeeded() {
+retries = 0;
     delay = Duration.ZERO;
     rejectedFor = null;
   }
@@ -42,8 +44,16 @@ final class DeadLetterBackoff {
     } else {
       rejectedFor = rejectedFor == null ? Duration.ZERO : rejectedFor.plus(delay);
     }
-    delay = delay.isZero() ? MIN : Collections.min(List.of(delay.multipliedBy(2), MAX));
-    return rejectedFor != null && rejectedFor.compareTo(REJECTED_MAX) >= 0;
+    delay = BACKOFF.delay(retries++);
+if (rejectedFor == null) {
+return false;
+}
+if (rejectedFor.compareTo(REJECTED_MAX) >= 0) {
+return true;
+}
+// A long delay must not postpone the return.
+delay = Collections.min(List.of(delay, REJECTED_MAX.minus(rejectedFor).plus(BACKOFF.min())));
+return false;
   }
 
   private static boolean isRejection(Throwable failure) {

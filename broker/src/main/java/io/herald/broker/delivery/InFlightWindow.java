@@ -8,6 +8,8 @@ import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.timeline.MessageEvent;
+import io.herald.protocol.retry.Backoff;
+import java.time.Duration;
 import java.util.function.LongPredicate;
 
 /**
@@ -18,10 +20,8 @@ import java.util.function.LongPredicate;
  * scans the unfinished messages only after it has passed.
  */
 final class InFlightWindow {
-  /** Maximum delay after the first failure of a message that holds a key. */
-  private static final long ORDERED_DELAY_MILLIS = 1_000;
-
-  private static final int ORDERED_DOUBLINGS_MAX = 20;
+  /** Limits the delay of a failed message that holds a key. */
+private static final Backoff ORDERED_BACKOFF = new Backoff(Duration.ofSeconds(1), Duration.ofDays(12));
 
   private final Limits limits;
   private final UnfinishedMessages messages;
@@ -144,8 +144,7 @@ final class InFlightWindow {
     int i = UnfinishedMessages.index(slot);
     long delay = Math.min(delayMillis, limits.maxReqTimeoutMillis());
     if (hasFailed && order.isOrdered(offset)) {
-      int doublings = Math.min(slots.attempts[i] - 1, ORDERED_DOUBLINGS_MAX);
-      delay = Math.min(delay, ORDERED_DELAY_MILLIS << doublings);
+      delay = Math.min(delay, ORDERED_BACKOFF.exactDelay(slots.attempts[i] - 1L).toMillis());
     }
     int failures = slots.failures[i] + 1;
     if (failures >= attemptsMax) {

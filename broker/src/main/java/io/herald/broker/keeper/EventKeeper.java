@@ -24,6 +24,7 @@ import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.fencing.OwnedEvents;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -87,8 +88,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
   private static final int EVENTS_PER_SNAPSHOT = 200;
 
-  private static final Duration BACKOFF_MIN = Duration.ofMillis(200);
-  private static final Duration BACKOFF_MAX = Duration.ofSeconds(10);
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(200), Duration.ofSeconds(10));
 
   /** The backoff resets to its minimum after a writer has run for this long without failing. */
   private static final Duration BACKOFF_RESET = Duration.ofSeconds(5);
@@ -98,7 +98,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
    * backoff, Akka would log a stack trace for each actor; see {@link StoreErrorLog}.
    */
   private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
-      SupervisorStrategy.restartWithBackoff(BACKOFF_MAX, BACKOFF_MAX, 0).withLogLevel(Level.DEBUG);
+      SupervisorStrategy.restartWithBackoff(BACKOFF.max(), BACKOFF.max(), 0).withLogLevel(Level.DEBUG);
 
   private final PersistenceId persistenceId;
   private final PersistencePlugins plugins;
@@ -112,7 +112,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private Persist<E> waiting; // held until the writer has recovered
   private boolean isStopping;
   private long recoveredNanos;
-  private Duration backoff = BACKOFF_MIN;
+  private int retries;
 
   private enum Phase {
     RECOVERING,
@@ -269,7 +269,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       StoreErrorLog.report(persistenceId.id(), "cannot be read: " + reason);
       owner.accept(new Unreadable<>(reason));
     } else if (System.nanoTime() - recoveredNanos > BACKOFF_RESET.toNanos()) {
-      backoff = BACKOFF_MIN;
+      retries = 0;
     }
     if (phase == Phase.WRITING) {
       StoreErrorLog.report(persistenceId.id(), "could not be written");
@@ -278,10 +278,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     getContext().stop(writer);
     writer = null;
     phase = Phase.RECOVERING;
-    // The jitter prevents thousands of keepers from retrying at the same moment.
-    Duration delay = backoff.plusNanos(ThreadLocalRandom.current().nextLong(backoff.toNanos() / 5));
+    Duration delay = BACKOFF.delay(retries++);
     getContext().scheduleOnce(delay, getContext().getSelf(), new Resumed<>(this::startWriter));
-    backoff = Collections.min(List.of(backoff.multipliedBy(2), BACKOFF_MAX));
   }
 
   /** The only command of a {@link Writer}; {@code ownership} is null if none was set. */

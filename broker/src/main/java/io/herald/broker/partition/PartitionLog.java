@@ -41,6 +41,7 @@ import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -71,8 +72,7 @@ final class PartitionLog {
   /** The error for publishers while the store is not responding. */
   static final String UNREADABLE = "the message log cannot be read: the store is not responding";
 
-  private static final long BACKOFF_MIN_MILLIS = 200;
-  private static final long BACKOFF_MAX_MILLIS = 5_000;
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(200), Duration.ofSeconds(5));
 
   /**
    * With the replicated store, a snapshot is taken after this many events, however small they are.
@@ -146,7 +146,7 @@ final class PartitionLog {
    */
   private boolean isOpenSegmentOurs;
 
-  private long backoffMillis = BACKOFF_MIN_MILLIS;
+  private int recoveryRetries;
   private boolean rollFailed;
   private boolean wroteSinceHousekeeping;
   private long writesFrom; // messages before this were written by an earlier run of the partition
@@ -321,15 +321,12 @@ final class PartitionLog {
             startSegmentActor();
           }
         };
-    long millis = backoffMillis + ThreadLocalRandom.current().nextLong(backoffMillis / 5);
-    backoffMillis = Math.min(2 * backoffMillis, BACKOFF_MAX_MILLIS);
-    context.scheduleOnce(
-        Duration.ofMillis(millis), context.getSelf(), new TopicPartition.Resumed(recover));
+    context.scheduleOnce(BACKOFF.delay(recoveryRetries++), context.getSelf(), new TopicPartition.Resumed(recover));
   }
 
   void segmentRecovered(SegmentRecovered reply) {
     isUnreadable = false;
-    backoffMillis = BACKOFF_MIN_MILLIS;
+    recoveryRetries = 0;
     lastSequenceNr = reply.lastSequenceNr();
     snapshotSequenceNr = 0;
     if (writer != null) {

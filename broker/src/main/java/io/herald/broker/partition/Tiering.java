@@ -7,6 +7,7 @@ import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.Segment;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -33,8 +34,7 @@ import java.util.function.LongConsumer;
 final class Tiering {
   private static final int UPLOADS_MAX = 2;
   private static final int EVICTIONS_MAX = 32;
-  private static final long BACKOFF_MIN_MILLIS = 250;
-  private static final long BACKOFF_MAX_MILLIS = 15_000;
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(250), Duration.ofSeconds(15));
 
   /** How long a segment that cannot be read locally is left out, so that later ones continue. */
   private static final long DAMAGED_RETRY_MILLIS = 60_000;
@@ -53,7 +53,7 @@ final class Tiering {
   private Runnable replan; // null until started
   private boolean isRunning;
   private boolean isBackingOff;
-  private long backoffMillis = BACKOFF_MIN_MILLIS;
+  private int retries; // since the last successful upload
   private long pendingBytes; // this partition's share of the node's statistic
 
   Tiering(PartitionLog log) {
@@ -148,7 +148,7 @@ final class Tiering {
   }
 
   private boolean isFailing() {
-    return backoffMillis > BACKOFF_MIN_MILLIS || archive.isFailingUploads();
+    return retries > 0 || archive.isFailingUploads();
   }
 
   private void upload(Segment segment) {
@@ -174,7 +174,7 @@ final class Tiering {
         List.of(new ManifestEvent.SegmentArchived(segment.number(), segment.baseOffset(), copy)),
         () -> {
           uploading.remove(segment.number());
-          backoffMillis = BACKOFF_MIN_MILLIS;
+          retries = 0;
           if (isRunning && log.current(segment) == null) { // deleted during the upload
             objects.delete(key);
           } else if (log.cleaner().isBeingDeleted(segment)) {
@@ -208,9 +208,7 @@ final class Tiering {
     objects.sweepSoon();
     if (!isBackingOff) {
       isBackingOff = true;
-      long jitter = ThreadLocalRandom.current().nextLong(backoffMillis / 5);
-      after(backoffMillis + jitter, () -> isBackingOff = false);
-      backoffMillis = Math.min(2 * backoffMillis, BACKOFF_MAX_MILLIS);
+      after(BACKOFF.delay(retries++).toMillis(), () -> isBackingOff = false);
     }
   }
 

@@ -25,6 +25,7 @@ import io.herald.config.LogLimit;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -61,7 +62,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private record PartitionEnded(int index, ActorRef<TopicPartition.Command> partition) {}
 
   /** Repeats requests sooner than {@link Check}, because an actor that is stopping loses them. */
-  private record Retry(Duration after) {}
+  private record Retry(int retries) {}
 
   /**
    * A located partition.
@@ -87,7 +88,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** Retry interval for pending requests, which can be lost while an actor moves. */
   private static final Duration CHECK = Duration.ofSeconds(1);
 
-  private static final Duration FIRST_RETRY = Duration.ofMillis(100);
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), CHECK);
+
+/** The number of retries that fit before the first check. */
+private static final int RETRIES_MAX = 3;
 
   /**
    * Number of checks after which waiting clients are rejected. This outlasts a failover but is
@@ -146,7 +150,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     this.topics = topics;
     shards.follow(TopicOrPartition.of(name), context.getSelf());
     check();
-    retrySoon(FIRST_RETRY);
+    retrySoon(0);
   }
 
   static Behavior<Topic.Command> create(
@@ -187,7 +191,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     } else if (message instanceof Retry retry) {
       isRetrying = false;
       request();
-      retrySoon(retry.after().multipliedBy(2));
+      retrySoon(retry.retries() + 1);
     } else if (message == Check.INSTANCE) {
       isChecking = false;
       check();
@@ -273,10 +277,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return topic == null || partitions.containsValue(null);
   }
 
-  private void retrySoon(Duration after) {
-    if (!isRetrying && isIncomplete() && after.compareTo(CHECK.dividedBy(2)) < 0) {
+  private void retrySoon(int retries) {
+    if (!isRetrying && isIncomplete() && retries < RETRIES_MAX) {
       isRetrying = true;
-      getContext().scheduleOnce(after, getContext().getSelf(), new Retry(after));
+      getContext().scheduleOnce(BACKOFF.delay(retries), getContext().getSelf(), new Retry(retries));
     }
   }
 
@@ -387,7 +391,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     if (ended.equals(topic)) {
       topic = null;
       attach();
-      retrySoon(FIRST_RETRY);
+      retrySoon(0);
       scheduleCheck();
     }
   }
@@ -401,7 +405,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
         route.local().actor().tell(RemotePartition.Gone.INSTANCE);
       }
       locate(index);
-      retrySoon(FIRST_RETRY);
+      retrySoon(0);
       scheduleCheck();
     }
   }

@@ -17,6 +17,7 @@ import io.herald.config.TopicSettings;
 import io.herald.lookup.announce.Listing;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
 import io.herald.protocol.text.GoDuration;
 import java.time.Duration;
 import java.util.HashSet;
@@ -60,8 +61,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
   }
 
   private static final Logger LOG = LoggerFactory.getLogger(ChannelDiscovery.class);
-  private static final Duration BACKOFF_MIN = Duration.ofSeconds(1);
-  private static final Duration BACKOFF_MAX = Duration.ofSeconds(15);
+  private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(15));
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(30);
   private static final int DELETED_MAX = 1000;
   private static final int PAUSE_RETRIES_MAX = 3;
@@ -76,7 +76,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
   /** Each finding is applied once, so that a retry does not undo an operator's unpause. */
   private Listing adopted;
 
-  private Duration backoff = BACKOFF_MIN;
+  private int retries;
   private boolean hasWarned;
   private int pauseRetries;
 
@@ -206,7 +206,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
 
   private void onChannelsComplete(Set<String> pauseProblems, boolean isOutOfTime) {
     if (!pauseProblems.isEmpty() && pauseRetries < PAUSE_RETRIES_MAX && !isOutOfTime) {
-      backoff = pauseRetries == 0 ? BACKOFF_MIN : backoff;
+      retries = pauseRetries == 0 ? 0 : retries;
       pauseRetries++;
       queryLater();
       return;
@@ -237,9 +237,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
   }
 
   private void queryLater() {
-    timers.startSingleTimer(Step.QUERY, backoff);
-    Duration doubled = backoff.multipliedBy(2);
-    backoff = doubled.compareTo(BACKOFF_MAX) < 0 ? doubled : BACKOFF_MAX;
+    timers.startSingleTimer(Step.QUERY, BACKOFF.delay(retries++));
   }
 
   /** Removes the setting, and repeats that until all partitions have confirmed it. */

@@ -3,8 +3,10 @@ package io.herald.spring;
 import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.TopicDeclaration;
+import io.herald.protocol.retry.Backoff;
 import io.herald.spring.NsqFailureAnalyzer.InvalidPropertyException;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -29,8 +31,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
   private static final Logger LOG = LoggerFactory.getLogger(NsqTopics.class);
   private static final long TIMEOUT_SECONDS = 10;
-  private static final long FIRST_PAUSE_MILLIS = 50;
-  private static final long LONGEST_PAUSE_MILLIS = 1_000;
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), Duration.ofSeconds(1));
 
   private final Declared declared;
   private final NsqProperties properties;
@@ -96,7 +97,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
 
   private void declareUntilDone(
       Map<String, Set<String>> channels, CompletableFuture<Void> firstTry) {
-    long pauseMillis = FIRST_PAUSE_MILLIS;
+    int retries = 0;
     try {
       do {
         try {
@@ -113,8 +114,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
             LOG.warn("cannot create topics and channels yet; retrying: {}", e.getMessage());
           }
         }
-        pauseMillis = Math.min(2 * pauseMillis, LONGEST_PAUSE_MILLIS);
-      } while (!closed.await(pauseMillis, TimeUnit.MILLISECONDS));
+      } while (!closed.await(BACKOFF.delay(retries++).toMillis(), TimeUnit.MILLISECONDS));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

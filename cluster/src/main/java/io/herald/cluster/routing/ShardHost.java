@@ -20,6 +20,7 @@ import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.config.Endpoint;
 import io.herald.config.LogLimit;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -51,6 +52,11 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   public static final String NAME = "herald-shards";
 
   private static final Logger LOG = LoggerFactory.getLogger(ShardHost.class);
+private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(500), Duration.ofSeconds(10));
+
+/** The backoff starts over after an entity has run for this long. */
+private static final Duration BACKOFF_RESET = Duration.ofSeconds(20);
+
 
   /** Maximum number of waiting commands on this node; any more are rejected. */
   static final int WAITING_MAX = 20_000;
@@ -146,7 +152,8 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     final Queue<Waiting> waiting = new ArrayDeque<>(1);
     ActorRef<Object> actor; // null until it may start, and after it has failed
     boolean isPassivating;
-    Backoff backoff; // null unless it has failed
+    long startedNanos;
+int restarts;
 
     Entity(Shard shard, TopicOrPartition key) {
       this.shard = shard;
@@ -327,9 +334,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     entity.actor = getContext().spawnAnonymous(behavior, factory.props(entity.key));
     getContext().watch(entity.actor);
     byActor.put(entity.actor, entity);
-    if (entity.backoff != null) {
-      entity.backoff.begun(System.nanoTime());
-    }
+    entity.startedNanos = System.nanoTime();
   }
 
   /**
@@ -376,10 +381,10 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
           shard.number,
           ending);
     }
-    if (entity.backoff == null) {
-      entity.backoff = new Backoff(new SplittableRandom(), now);
-    }
-    Duration wait = entity.backoff.failed(now);
+    if (now - entity.startedNanos >= BACKOFF_RESET.toNanos()) {
+entity.restarts = 0;
+}
+Duration wait = BACKOFF.delay(entity.restarts++);
     getContext().scheduleOnce(wait, getContext().getSelf(), new Restart(entity));
   }
 
@@ -480,37 +485,5 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     }
   }
 
-  /**
-   * Calculates restart delays: doubled after each failure up to a few seconds, plus up to half at
-   * random, so that many restarts do not coincide. Starts over after a long enough success.
-   */
-  static final class Backoff {
-    private static final long FIRST_MILLIS = 500;
-    private static final long LONGEST_MILLIS = 8_000;
-    private static final long RESET_AFTER_NANOS = Duration.ofSeconds(20).toNanos();
-
-    private final SplittableRandom random;
-    private long nextMillis = FIRST_MILLIS;
-    private long begunAt;
-
-    Backoff(SplittableRandom random, long now) {
-      this.random = random;
-      this.begunAt = now;
-    }
-
-    /** Notes the start of an attempt, by {@link System#nanoTime}. */
-    void begun(long now) {
-      begunAt = now;
-    }
-
-    /** Notes a failure and returns the delay before the next attempt. */
-    Duration failed(long now) {
-      if (now - begunAt >= RESET_AFTER_NANOS) {
-        nextMillis = FIRST_MILLIS;
-      }
-      long millis = nextMillis + random.nextLong(nextMillis / 2);
-      nextMillis = Math.min(LONGEST_MILLIS, nextMillis * 2);
-      return Duration.ofMillis(millis);
-    }
-  }
+  
 }

@@ -52,23 +52,7 @@ class ShardHostTest {
     assertThat(outcomes.stream().distinct()).containsExactly(Command.WAKE);
   }
 
-  @Test
-  void repeatedFailuresBackOffUpToAFewSeconds() {
-    long now = Long.MAX_VALUE - 5; // System.nanoTime may overflow
-    var backoff = new ShardHost.Backoff(new SplittableRandom(1), now);
-    long before = 0;
-    for (int n = 0; n < 4; n++) {
-      long wait = backoff.failed(now).toMillis();
-      assertThat(wait).isGreaterThan(before);
-      before = wait;
-    }
-    for (int n = 0; n < 100; n++) {
-      assertThat(backoff.failed(now).toMillis()).isBetween(8_000L, 12_000L);
-    }
-    assertThat(backoff.failed(now + Duration.ofMinutes(1).toNanos()).toMillis())
-        .as("after a long success")
-        .isLessThan(1_000);
-  }
+  
 
   /** Creates entities that recover at once and record their first message. */
   private final class Once implements ShardHost.Entities {

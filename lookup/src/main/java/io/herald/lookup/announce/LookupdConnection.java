@@ -92,7 +92,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
   private BoundedSourceQueue<ByteString> commands;
   private SharedKillSwitch end;
   private int link;
-  private Duration pause;
+  private int retries;
   private boolean isRegistered;
   private boolean isFailureLogged;
 
@@ -110,7 +110,6 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
     this.self = self;
     this.timing = timing;
     this.httpAddress = httpAddress;
-    this.pause = timing.retryMin();
     registrations.forEach(this.registrations::add);
     connect();
   }
@@ -258,7 +257,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
   private void onRegistered() {
     isRegistered = true;
     isFailureLogged = false;
-    pause = timing.retryMin();
+    retries = 0;
     LOG.info("nsqlookupd {}: registered this node", address);
   }
 
@@ -272,9 +271,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
           reason);
       isFailureLogged = true;
     }
-    timers.startSingleTimer(Tick.CONNECT, pause);
-    Duration doubled = pause.multipliedBy(2);
-    pause = doubled.compareTo(timing.retryMax()) < 0 ? doubled : timing.retryMax();
+    timers.startSingleTimer(Tick.CONNECT, timing.reconnect().delay(retries++));
   }
 
   private void disconnect() {

@@ -9,6 +9,7 @@ import io.herald.config.Endpoint;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
 import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -51,15 +52,13 @@ public final class Nsqlookupds {
    *
    * @param pingInterval time between PINGs
    * @param responseTimeout connect and response timeout
-   * @param retryMin initial backoff after a connection failure; doubles each time
-   * @param retryMax maximum backoff
+   * @param reconnect the delays after connection failures
    * @param queryMax timeout for each HTTP request to an nsqlookupd or one of its nsqds
    */
   public record Timing(
       Duration pingInterval,
       Duration responseTimeout,
-      Duration retryMin,
-      Duration retryMax,
+      Backoff reconnect,
       Duration queryMax) {
 
     /** Uses nsqd's PING and retry intervals, but a longer response timeout than its 1 s. */
@@ -67,8 +66,7 @@ public final class Nsqlookupds {
       return new Timing(
           Duration.ofSeconds(15),
           Duration.ofSeconds(5),
-          Duration.ofSeconds(1),
-          Duration.ofSeconds(15),
+          new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(15)),
           queryMax);
     }
   }

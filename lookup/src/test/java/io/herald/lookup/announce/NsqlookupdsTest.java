@@ -13,6 +13,7 @@ import io.herald.lookup.registry.Registration;
 import io.herald.lookup.tcp.LookupListener;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import java.net.InetAddress;
@@ -35,9 +36,9 @@ class NsqlookupdsTest {
   private static final Nsqlookupds.Timing TIMING =
       new Nsqlookupds.Timing(
           Duration.ofMillis(50),
-          Duration.ofSeconds(20),
+          Duration.ofSeconds(20), new Backoff(
           Duration.ofMillis(10),
-          Duration.ofMillis(100),
+          Duration.ofMillis(100)),
           Duration.ofSeconds(20));
 
   private final LookupNode lookupd = LookupNode.alone();
@@ -229,8 +230,7 @@ class NsqlookupdsTest {
         new Nsqlookupds.Timing(
             hour,
             TIMING.responseTimeout(),
-            TIMING.retryMin(),
-            TIMING.retryMax(),
+            TIMING.reconnect(),
             TIMING.queryMax());
     lookupds = new Nsqlookupds(lookupd.system(), lookupds.addresses(), timing);
     outcome(listener.close());

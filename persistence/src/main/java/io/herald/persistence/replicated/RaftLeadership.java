@@ -13,6 +13,7 @@ import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
+import io.herald.protocol.retry.Backoff;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -55,10 +56,8 @@ final class RaftLeadership implements Leadership {
   /** The same if the disk is failing, in which case the flush may never complete. */
   private static final long FLUSH_MILLIS_FAILING = 100;
 
-  /** The pause after a failed transfer doubles up to this limit. */
-  private static final Duration BACKOFF_MAX = Duration.ofMinutes(2);
-
-  private static final Duration BACKOFF_MIN = Duration.ofSeconds(2);
+  /** The pause after a failed transfer. */
+private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(2));
 
   private final Endpoint self;
   private final RaftConnections connections;
@@ -86,7 +85,7 @@ final class RaftLeadership implements Leadership {
     /** Held during a transfer; guards the backoff. */
     final ReentrantLock transferring = new ReentrantLock();
 
-    Duration backoff = BACKOFF_MIN;
+    int retries;
     long retryNanos = System.nanoTime();
 
     Shard(LocalReplica replica) {
@@ -285,15 +284,13 @@ final class RaftLeadership implements Leadership {
     }
     boolean hasMoved = resignFor(shard, target.get());
     if (hasMoved) {
-      shard.backoff = BACKOFF_MIN;
+      shard.retries = 0;
     } else {
       LOG.info(
           "Could not transfer leadership of Raft group {} to {}",
           group.number(),
           target.get().node());
-      shard.retryNanos = System.nanoTime() + shard.backoff.toNanos();
-      Duration doubled = shard.backoff.multipliedBy(2);
-      shard.backoff = doubled.compareTo(BACKOFF_MAX) < 0 ? doubled : BACKOFF_MAX;
+      shard.retryNanos = System.nanoTime() + BACKOFF.delay(shard.retries++).toNanos();
     }
     return hasMoved;
   }

@@ -6,6 +6,7 @@ import akka.actor.Cancellable;
 import akka.pattern.Patterns;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
+import io.herald.protocol.retry.Backoff;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -36,8 +37,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class Pipe implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Pipe.class);
-  private static final Duration BACKOFF_MIN = Duration.ofMillis(500);
-  private static final Duration BACKOFF_MAX = Duration.ofSeconds(30);
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
   private static final Duration GOODBYE = Duration.ofSeconds(30);
 
   /** A warning is logged if the output does not respond for this long. */
@@ -47,7 +47,7 @@ public final class Pipe implements AutoCloseable {
   private static final Duration LAST_RESPONSE_TIMEOUT = Duration.ofSeconds(10);
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
-  private static final Duration LONGEST_DELAY = Duration.ofMinutes(15);
+  private static final Backoff REDELIVERY = new Backoff(BACKOFF.min(), Duration.ofMinutes(15));
 
   /** Inputs limit the bytes they read, but decompression can expand them. */
   private static final long BATCH_BYTES = 8 << 20;
@@ -304,7 +304,7 @@ public final class Pipe implements AutoCloseable {
   /** Writes items once the earlier writes of their keys have ended, including any retries. */
   private CompletionStage<Done> writeInKeyOrder(List<Item> items) {
     if (!output.needsKeyOrder()) {
-      return write(items, BACKOFF_MIN);
+      return write(items, 0);
     }
     CompletableFuture<Done> own = new CompletableFuture<>();
     Set<CompletableFuture<Done>> earlier = new HashSet<>();
@@ -315,7 +315,7 @@ public final class Pipe implements AutoCloseable {
       }
     }
     return CompletableFuture.allOf(earlier.toArray(CompletableFuture<?>[]::new))
-        .thenCompose(done -> write(items, BACKOFF_MIN))
+        .thenCompose(done -> write(items, 0))
         .thenApply(
             done -> { // a failure ends the pipe, and the later writes never start
               items.forEach(item -> writes.remove(item.key(), own));
@@ -324,13 +324,13 @@ public final class Pipe implements AutoCloseable {
             });
   }
 
-  private CompletionStage<Done> write(List<Item> items, Duration pause) {
+  private CompletionStage<Done> write(List<Item> items, int retries) {
     stallDetector.requestSent(System.nanoTime());
     return written(items)
         .handle(
             (refusals, failure) -> {
               stallDetector.responseReceived(System.nanoTime());
-              return settled(items, refusals, failure, pause);
+              return settled(items, refusals, failure, retries);
             })
         .thenCompose(next -> next);
   }
@@ -344,14 +344,14 @@ public final class Pipe implements AutoCloseable {
   }
 
   /** Bisects a failed batch to find the items that cause the failure, and rejects only those. */
-  private CompletionStage<Done> isolate(List<Item> items, Throwable failure, Duration pause) {
+  private CompletionStage<Done> isolate(List<Item> items, Throwable failure, int retries) {
     if (items.size() == 1) {
       String reason = MessageFault.reason(output, failure);
-      return settled(items, List.of(new Output.Failure(items.get(0), reason, true)), null, pause);
+      return settled(items, List.of(new Output.Failure(items.get(0), reason, true)), null, retries);
     }
     int middle = items.size() / 2;
-    return write(items.subList(0, middle), pause)
-        .thenCompose(done -> write(items.subList(middle, items.size()), pause));
+    return write(items.subList(0, middle), retries)
+        .thenCompose(done -> write(items.subList(middle, items.size()), retries));
   }
 
   /**
@@ -367,20 +367,20 @@ public final class Pipe implements AutoCloseable {
   }
 
   private CompletionStage<Done> settled(
-      List<Item> items, List<Output.Failure> refusals, Throwable failure, Duration pause) {
+      List<Item> items, List<Output.Failure> refusals, Throwable failure, int retries) {
     if (failure != null) {
       Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
       if (reason instanceof Output.GoneException) {
         return CompletableFuture.failedStage(reason);
       }
       if (MessageFault.is(reason)) {
-        return isolate(items, reason, pause);
+        return isolate(items, reason, retries);
       }
       refused.add(items.size());
       if (warn(explained(reason) + "; retrying")) {
         isUnreachable.set(true);
       }
-      return again(items, pause);
+      return again(items, retries);
     }
     List<Item> held = new ArrayList<>();
     for (Output.Failure refusal : refusals) {
@@ -388,7 +388,9 @@ public final class Pipe implements AutoCloseable {
         giveUp(refusal.item(), refusal.reason());
       } else {
         refused.increment();
-        if (refusal.item().receipt().retry(delayAfter(refusal.item().attempts()))) {
+        // Jitter would scatter and reorder the items of a batch.
+Duration delay = REDELIVERY.exactDelay(refusal.item().attempts() - 1L);
+if (refusal.item().receipt().retry(delay)) {
           givenBack.increment();
         } else {
           held.add(refusal.item());
@@ -400,7 +402,7 @@ public final class Pipe implements AutoCloseable {
     }
     confirm(items, refusals);
     if (!held.isEmpty()) {
-      return again(held, pause);
+      return again(held, retries);
     }
     boolean isTaking =
         refusals.size() < items.size() || refusals.stream().anyMatch(Output.Failure::isFinal);
@@ -418,7 +420,7 @@ public final class Pipe implements AutoCloseable {
       refusesSince = now;
       return CompletableFuture.completedStage(Done.getInstance());
     }
-    long pause = Math.min(now - since, BACKOFF_MAX.toNanos());
+    long pause = Math.min(now - since, BACKOFF.max().toNanos());
     return pause(now + pause, () -> isStopping || refusesSince == 0);
   }
 
@@ -442,15 +444,10 @@ public final class Pipe implements AutoCloseable {
     return isDue;
   }
 
-  /** Doubles with each delivery: 0.5 s, 1 s, 2 s … */
-  private static Duration delayAfter(int attempts) {
-    Duration delay = BACKOFF_MIN.multipliedBy(1L << Math.min(20, Math.max(0, attempts - 1)));
-    return delay.compareTo(LONGEST_DELAY) < 0 ? delay : LONGEST_DELAY;
-  }
+  
 
-  private CompletionStage<Done> again(List<Item> items, Duration pause) {
-    Duration longer = pause.multipliedBy(2);
-    Duration next = longer.compareTo(BACKOFF_MAX) < 0 ? longer : BACKOFF_MAX;
+  private CompletionStage<Done> again(List<Item> items, int retries) {
+    Duration pause = BACKOFF.delay(retries);
     boolean wasStopping = isStopping;
     return pause(System.nanoTime() + pause.toNanos(), () -> isClosing || isStopping != wasStopping)
         .thenCompose(
@@ -458,7 +455,7 @@ public final class Pipe implements AutoCloseable {
                 isClosing
                     ? CompletableFuture.failedStage(
                         new IOException(output + " did not accept all messages"))
-                    : write(items, isStopping ? BACKOFF_MIN : next));
+                    : write(items, isStopping ? 0 : retries + 1));
   }
 
   /** Ends early if {@code isOver} returns true, for example when the pipe is closing. */

@@ -3,6 +3,7 @@ package io.herald.tools.sink;
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
 import io.herald.protocol.http.HttpUrl;
+import io.herald.protocol.retry.Backoff;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpClient;
@@ -18,12 +19,10 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
 /**
- * Chooses among addresses. A failed one is skipped for 30 s, and for twice as long after each
- * further failure, up to 15 minutes. If all have failed, all are tried.
+ * Chooses among addresses. A failed one is skipped with a backoff of 30 s to 15 minutes. If all have failed, all are tried.
  */
 final class HttpTargets {
-  private static final long BACKOFF_MIN = Duration.ofSeconds(30).toNanos();
-  private static final long BACKOFF_MAX = Duration.ofMinutes(15).toNanos();
+  private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(30), Duration.ofMinutes(15));
 
   /** How often "epsilon-greedy" picks a random address, to detect that a slow one has recovered. */
   private static final double EXPLORED = 0.1;
@@ -89,7 +88,7 @@ final class HttpTargets {
   static final class Target {
     private final String address;
     private boolean isResting;
-    private long restNanos;
+    private int retries;
     private long restsUntil;
     private double averageNanos = 1;
 
@@ -116,8 +115,7 @@ final class HttpTargets {
             ? fast(awake, random.nextDouble())
             : awake.get(turn++ % awake.size());
     if (chosen.isResting) { // probe it with a single request
-      chosen.restNanos = Math.min(BACKOFF_MAX, 2 * chosen.restNanos);
-      chosen.restsUntil = now + chosen.restNanos;
+      chosen.restsUntil = now + BACKOFF.delay(++chosen.retries).toNanos();
     }
     return chosen;
   }
@@ -142,8 +140,8 @@ final class HttpTargets {
   synchronized void failed(Target target, long now) {
     if (!target.isResting) {
       target.isResting = true;
-      target.restNanos = BACKOFF_MIN;
-      target.restsUntil = now + BACKOFF_MIN;
+      target.retries = 0;
+target.restsUntil = now + BACKOFF.delay(0).toNanos();
     }
   }
 }

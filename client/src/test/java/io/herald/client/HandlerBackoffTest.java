@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-class BackoffTest {
+class HandlerBackoffTest {
   @Test
   void pausesDoubleWithFailuresAndHalveWithSuccesses() {
-    Backoff backoff = new Backoff(1, 10, () -> 1);
+    HandlerBackoff backoff = new HandlerBackoff(1, 10, () -> 1);
     assertThat(backoff.allowed(200)).isEqualTo(200);
     fail(backoff, 9);
     assertThat(backoff.failed("last")).isEqualTo(2);
@@ -34,7 +34,7 @@ class BackoffTest {
 
   @Test
   void isolatedFailuresDoNotTriggerBackoff() {
-    Backoff backoff = new Backoff(1, 10, () -> 1);
+    HandlerBackoff backoff = new HandlerBackoff(1, 10, () -> 1);
     for (int n = 0; n < 100; n++) {
       fail(backoff, 9);
       assertThat(backoff.isCalm()).as("the next success counts").isFalse();
@@ -43,7 +43,7 @@ class BackoffTest {
     }
   }
 
-  private static void fail(Backoff backoff, int times) {
+  private static void fail(HandlerBackoff backoff, int times) {
     for (int n = 0; n < times; n++) {
       assertThat(backoff.failed("message " + n)).isEqualTo(-1);
     }
@@ -54,7 +54,7 @@ class BackoffTest {
    */
   @Test
   void repeatedFailuresOfAFewMessagesDoNotTriggerBackoff() {
-    Backoff backoff = new Backoff(1, 10, () -> 1);
+    HandlerBackoff backoff = new HandlerBackoff(1, 10, () -> 1);
     for (int n = 0; n < 10; n++) {
       fail(backoff, 9);
     }
@@ -63,10 +63,10 @@ class BackoffTest {
 
   @Test
   void aZeroMaximumDisablesBackoff() {
-    Backoff never = new Backoff(1, 0, () -> 1);
+    HandlerBackoff never = new HandlerBackoff(1, 0, () -> 1);
     assertThat(never.failed("last")).isEqualTo(-1);
     assertThat(never.allowed(5)).isEqualTo(5);
-    Backoff tooShort = new Backoff(100, 50, () -> 1);
+    HandlerBackoff tooShort = new HandlerBackoff(100, 50, () -> 1);
     fail(tooShort, 9);
     assertThat(tooShort.failed("last")).isEqualTo(-1);
     assertThat(tooShort.allowed(5)).isEqualTo(5);

@@ -1,5 +1,7 @@
 package io.herald.client;
 
+import io.herald.protocol.retry.Backoff;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.function.DoubleSupplier;
@@ -16,12 +18,11 @@ import java.util.function.DoubleSupplier;
  *                                                                    ▼ at 0, full speed
  * </pre>
  */
-final class Backoff {
+final class HandlerBackoff {
   /** The number of distinct messages that must fail in a row to trigger a backoff. */
   private static final int FAILED_MAX = 10;
 
-  private final long unitNanos;
-  private final long pauseNanosMax;
+  private final Backoff pauses;
   private final DoubleSupplier jitter;
   private int level;
   private boolean isPausing;
@@ -34,9 +35,8 @@ final class Backoff {
    * @param pauseNanosMax the maximum pause; 0 disables backoff
    * @param jitter supplies the fraction of the pause to use, from 0 to 1
    */
-  Backoff(long unitNanos, long pauseNanosMax, DoubleSupplier jitter) {
-    this.unitNanos = unitNanos;
-    this.pauseNanosMax = pauseNanosMax;
+  HandlerBackoff(long unitNanos, long pauseNanosMax, DoubleSupplier jitter) {
+    this.pauses = new Backoff(Duration.ofNanos(unitNanos), Duration.ofNanos(pauseNanosMax));
     this.jitter = jitter;
   }
 
@@ -52,7 +52,7 @@ final class Backoff {
 
   /** Records a failure. Returns the pause in nanoseconds, or -1 if nothing changes. */
   long failed(String message) {
-    if (isPausing || pauseNanosMax == 0) {
+    if (isPausing || pauses.max().isZero()) {
       return -1;
     }
     failed.add(message);
@@ -60,7 +60,8 @@ final class Backoff {
       return -1;
     }
     failed.clear();
-    if (nanosAt(level + 1) <= pauseNanosMax) {
+    // Like go-nsq, stay at the last level whose whole pause fits.
+ if (pauses.exactDelay(level).compareTo(pauses.max().dividedBy(2)) <= 0) {
       level++;
     }
     return pause();
@@ -88,10 +89,8 @@ final class Backoff {
       return -1; // even the first pause would be longer than allowed
     }
     isPausing = true;
-    return (long) (Math.min((double) pauseNanosMax, nanosAt(level)) * jitter.getAsDouble());
+    return (long) (pauses.exactDelay(level).toNanos() * jitter.getAsDouble());
   }
 
-  private double nanosAt(int atLevel) {
-    return Math.scalb((double) unitNanos, atLevel);
-  }
+  
 }
