@@ -6,6 +6,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -31,7 +32,7 @@ final class Backlog {
    */
   private static final int EMPTY_POLLS = 2;
 
-  private static final int POLLS_PER_LOG = 60;
+  private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
   private static final int NAMES_MAX = 5;
 
   private final ActorSystem<?> system;
@@ -39,7 +40,7 @@ final class Backlog {
   private final BooleanSupplier hasSuccessor;
   private final Runnable whenFinished;
   private final AtomicBoolean isAwaited = new AtomicBoolean();
-  private int polls;
+  private final LogLimit waitingLog = new LogLimit(LOG_INTERVAL);
   private int emptyPolls;
 
   /** Runs {@code whenFinished} when no messages are left, or another node can take them over. */
@@ -123,7 +124,7 @@ final class Backlog {
       whenFinished.run();
       return;
     }
-    if (!isEmpty && polls++ % POLLS_PER_LOG == 0) {
+    if (!isEmpty && waitingLog.allows(System.nanoTime())) {
       LOG.info(
           "This node accepts no more messages and stops when consumers have finished {}", left());
     }

@@ -6,7 +6,7 @@ import io.herald.broker.tls.KeyMaterial.Identity;
 import io.herald.broker.tls.SharedSecret;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.ClusterSettings;
-import io.herald.config.LogLimit;
+import io.herald.protocol.retry.LogLimit;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.Principal;

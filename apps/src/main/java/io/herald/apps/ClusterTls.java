@@ -17,7 +17,7 @@ import akka.stream.impl.io.TLSActor;
 import akka.stream.javadsl.Source;
 import io.herald.broker.transport.TlsLayer;
 import io.herald.config.Endpoint;
-import io.herald.config.LogLimit;
+import io.herald.protocol.retry.LogLimit;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -61,7 +61,7 @@ final class HandlerBackoff {
     }
     failed.clear();
     // Like go-nsq, stay at the last level whose whole pause fits.
- if (pauses.exactDelay(level).compareTo(pauses.max().dividedBy(2)) <= 0) {
+    if (pauses.exactDelay(level).compareTo(pauses.max().dividedBy(2)) <= 0) {
       level++;
     }
     return pause();
@@ -91,6 +91,4 @@ final class HandlerBackoff {
     isPausing = true;
     return (long) (pauses.exactDelay(level).toNanos() * jitter.getAsDouble());
   }
-
-  
 }

@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 
@@ -98,12 +97,12 @@ abstract class Link {
 
   private void run() {
     var backoff = new Backoff(RECONNECT_DELAY_MIN, settings.value(MAX_RECONNECT_DELAY));
-long retries = 0;
+    long retries = 0;
     while (!isStopped()) {
       hasWorked = false;
       lost(serve());
       retries = hasWorked ? 0 : retries + 1;
-rest(backoff.delay(retries).toNanos());
+      rest(backoff.delay(retries).toNanos());
     }
     ended.countDown();
   }

@@ -66,7 +66,8 @@ class ModuleRulesTest {
 
   @ArchTest static final ArchRule CLIENT_KNOWS_THE_PROTOCOL = only(CLIENT, PROTOCOL);
 
-  @ArchTest static final ArchRule SPRING_KNOWS_THE_CLIENT = only(SPRING, CLIENT, "io.herald.protocol.retry");
+  @ArchTest
+  static final ArchRule SPRING_KNOWS_THE_CLIENT = only(SPRING, CLIENT, "io.herald.protocol.retry");
 
   @ArchTest static final ArchRule FLUME_KNOWS_THE_CLIENT = only(FLUME, CLIENT);
 

@@ -1,7 +1,7 @@
 package io.herald.tools;
 
 import akka.actor.ActorSystem;
-import io.herald.tools.pipe.LogThrottle;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Output.Reopening;
 import io.herald.tools.pipe.Pipe;
@@ -48,7 +48,7 @@ final class PipeFile {
   private final long pauseNanos;
   private final Map<String, Running> running = new LinkedHashMap<>(); // by line; guarded by this
   private final Map<Pipe, Thread> ending = new LinkedHashMap<>(); // guarded by this
-  private final LogThrottle warnings = new LogThrottle();
+  private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
   private List<String> lastLines; // null = not read yet
   private Pipe.Stats ended = Pipe.Stats.NONE; // guarded by this
 
@@ -56,7 +56,7 @@ final class PipeFile {
     private Output output; // null before its first start
     private Pipe pipe; // null if it could not start, or has failed
     private long retryAt = System.nanoTime();
-    private final LogThrottle warnings = new LogThrottle();
+    private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
 
     private boolean hasFailed() {
       return pipe != null && pipe.ended().toCompletableFuture().isCompletedExceptionally();
@@ -88,7 +88,7 @@ final class PipeFile {
         String problem = path + " cannot be read: " + PipeRun.explained(e);
         throw new ParameterException(command, problem, e);
       }
-      if (warnings.isDue()) {
+      if (warnings.allows(System.nanoTime())) {
         LOG.warn("{} cannot be read: {}; keeping the current pipes", path, PipeRun.explained(e));
       }
     } catch (ParameterException e) {
@@ -194,7 +194,7 @@ final class PipeFile {
         // It may need a port or file that a stopping pipe still holds.
         each.retryAt = System.nanoTime();
       }
-      if (each.warnings.isDue()) {
+      if (each.warnings.allows(System.nanoTime())) {
         LOG.error("cannot start a pipe; retrying: {}: {}", shown(line), PipeRun.explained(e));
       }
     }

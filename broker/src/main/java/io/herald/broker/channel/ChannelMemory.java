@@ -4,7 +4,7 @@ import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.MemoryPressure;
 import io.herald.config.HeapBudget;
-import io.herald.config.LogLimit;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 
 /**

@@ -12,13 +12,14 @@ import java.util.List;
  * not wait for that room indefinitely.
  */
 final class DeadLetterBackoff {
-  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
+  private static final Backoff BACKOFF =
+      new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
 
   /** Longer than a failover, which can also cause rejections. */
   private static final Duration REJECTED_MAX = Duration.ofSeconds(15);
 
   private int retries;
-private Duration delay = Duration.ZERO;
+  private Duration delay = Duration.ZERO;
   private Duration rejectedFor; // null unless the last write was rejected
 
   /** The delay after the last write; zero if it succeeded. */
@@ -27,7 +28,7 @@ private Duration delay = Duration.ZERO;
   }
 
   void succeeded() {
-retries = 0;
+    retries = 0;
     delay = Duration.ZERO;
     rejectedFor = null;
   }
@@ -45,15 +46,15 @@ retries = 0;
       rejectedFor = rejectedFor == null ? Duration.ZERO : rejectedFor.plus(delay);
     }
     delay = BACKOFF.delay(retries++);
-if (rejectedFor == null) {
-return false;
-}
-if (rejectedFor.compareTo(REJECTED_MAX) >= 0) {
-return true;
-}
-// A long delay must not postpone the return.
-delay = Collections.min(List.of(delay, REJECTED_MAX.minus(rejectedFor).plus(BACKOFF.min())));
-return false;
+    if (rejectedFor == null) {
+      return false;
+    }
+    if (rejectedFor.compareTo(REJECTED_MAX) >= 0) {
+      return true;
+    }
+    // A long delay must not postpone the return.
+    delay = Collections.min(List.of(delay, REJECTED_MAX.minus(rejectedFor).plus(BACKOFF.min())));
+    return false;
   }
 
   private static boolean isRejection(Throwable failure) {

@@ -11,9 +11,9 @@ import io.herald.broker.delivery.LedgerView.Ordering;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
-import io.herald.config.LogLimit;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.protocol.text.Printable;
 import java.time.Duration;
 import java.util.Arrays;
@@ -79,7 +79,7 @@ final class OrderingMonitor {
 
   private static boolean mayLog(LogLimit own) {
     long now = System.nanoTime();
-    return own.suffix(now) != null && NODE_LIMIT.suffix(now) != null;
+    return own.allows(now) && NODE_LIMIT.allows(now);
   }
 
   /** Reads the message first, because the ledger has only the hash of its key. */

@@ -1,7 +1,7 @@
 package io.herald.broker.connection;
 
 import io.herald.broker.stats.ClientStats;
-import io.herald.config.LogLimit;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.protocol.text.Printable;
 import java.time.Duration;
 import org.slf4j.Logger;

@@ -21,7 +21,8 @@ import java.util.function.LongPredicate;
  */
 final class InFlightWindow {
   /** Limits the delay of a failed message that holds a key. */
-private static final Backoff ORDERED_BACKOFF = new Backoff(Duration.ofSeconds(1), Duration.ofDays(12));
+  private static final Backoff ORDERED_BACKOFF =
+      new Backoff(Duration.ofSeconds(1), Duration.ofDays(12));
 
   private final Limits limits;
   private final UnfinishedMessages messages;

@@ -27,10 +27,8 @@ import io.herald.persistence.fencing.OwnedEvents;
 import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -88,7 +86,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
   private static final int EVENTS_PER_SNAPSHOT = 200;
 
-  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(200), Duration.ofSeconds(10));
+  private static final Backoff BACKOFF =
+      new Backoff(Duration.ofMillis(200), Duration.ofSeconds(10));
 
   /** The backoff resets to its minimum after a writer has run for this long without failing. */
   private static final Duration BACKOFF_RESET = Duration.ofSeconds(5);
@@ -98,7 +97,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
    * backoff, Akka would log a stack trace for each actor; see {@link StoreErrorLog}.
    */
   private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
-      SupervisorStrategy.restartWithBackoff(BACKOFF.max(), BACKOFF.max(), 0).withLogLevel(Level.DEBUG);
+      SupervisorStrategy.restartWithBackoff(BACKOFF.max(), BACKOFF.max(), 0)
+          .withLogLevel(Level.DEBUG);
 
   private final PersistenceId persistenceId;
   private final PersistencePlugins plugins;

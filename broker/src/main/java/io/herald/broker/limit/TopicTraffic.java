@@ -5,15 +5,16 @@ import io.herald.broker.limit.PublishLimiter.Rule;
 import io.herald.broker.limit.Verdict.Kind;
 import io.herald.cluster.membership.PublishUsage;
 import io.herald.config.HeapBudget;
-import io.herald.config.LogLimit;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.protocol.text.Printable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
@@ -59,7 +60,7 @@ public final class TopicTraffic {
   private long delayed;
   private long rejected;
   private long overflowed;
-  private long nextLogMillis = Long.MIN_VALUE;
+  private final LogLimit topicLog = new LogLimit(LOG_INTERVAL);
 
   TopicTraffic(TopicName name, HeapBudget budget, LongSupplier millis) {
     this.name = name;
@@ -133,10 +134,9 @@ public final class TopicTraffic {
   }
 
   private void log(String publisher, long now) {
-    if (now < nextLogMillis) {
+    if (!topicLog.allows(TimeUnit.MILLISECONDS.toNanos(now))) {
       return;
     }
-    nextLogMillis = now + LOG_INTERVAL.toMillis();
     String ending = LOG_LIMIT.suffix(System.nanoTime());
     if (ending != null) {
       LOG.warn(

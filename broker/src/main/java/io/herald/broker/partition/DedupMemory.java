@@ -2,8 +2,8 @@ package io.herald.broker.partition;
 
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.config.HeapBudget;
-import io.herald.config.LogLimit;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;

@@ -11,8 +11,8 @@ import io.herald.broker.partition.DiskPressure.Step;
 import io.herald.broker.partition.TopicPartition.DiskLow;
 import io.herald.broker.stats.DiskStats;
 import io.herald.config.ByteSize;
-import io.herald.config.LogLimit;
 import io.herald.persistence.journal.DiskSpace.Level;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
@@ -368,7 +368,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void logDeletion() {
-    if (deletionLines.suffix(System.nanoTime()) != null) {
+    if (deletionLines.allows(System.nanoTime())) {
       Level disk = reserve.fullest();
       getContext()
           .getLog()

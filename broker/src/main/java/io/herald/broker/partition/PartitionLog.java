@@ -24,7 +24,6 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.topic.TopicContext;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.config.HeapBudget;
-import io.herald.config.LogLimit;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
@@ -42,12 +41,12 @@ import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.retry.Backoff;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -321,7 +320,8 @@ final class PartitionLog {
             startSegmentActor();
           }
         };
-    context.scheduleOnce(BACKOFF.delay(recoveryRetries++), context.getSelf(), new TopicPartition.Resumed(recover));
+    context.scheduleOnce(
+        BACKOFF.delay(recoveryRetries++), context.getSelf(), new TopicPartition.Resumed(recover));
   }
 
   void segmentRecovered(SegmentRecovered reply) {

@@ -34,7 +34,8 @@ import java.util.function.LongConsumer;
 final class Tiering {
   private static final int UPLOADS_MAX = 2;
   private static final int EVICTIONS_MAX = 32;
-  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(250), Duration.ofSeconds(15));
+  private static final Backoff BACKOFF =
+      new Backoff(Duration.ofMillis(250), Duration.ofSeconds(15));
 
   /** How long a segment that cannot be read locally is left out, so that later ones continue. */
   private static final long DAMAGED_RETRY_MILLIS = 60_000;

@@ -1,7 +1,7 @@
 package io.herald.broker.shard;
 
-import io.herald.config.LogLimit;
 import io.herald.config.NodeClock;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.protocol.text.GoDuration;
 import java.time.Duration;
 import java.util.HashMap;
@@ -53,7 +53,7 @@ final class ClockSkew {
     }
     if (samples == SAMPLES_MIN
         && Math.abs(skew) >= WARN_FROM_MILLIS
-        && before.lines().suffix(System.nanoTime()) != null) {
+        && before.lines().allows(System.nanoTime())) {
       warnings.accept(
           ("clock skew: the clock of %s is %s %s this node's. When a partition moves"
                   + " between them, its delays and message ages will be off by that amount.%s"

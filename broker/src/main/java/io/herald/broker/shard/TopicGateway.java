@@ -21,11 +21,11 @@ import io.herald.broker.topic.Topics;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.RemoteWatch;
-import io.herald.config.LogLimit;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.Backoff;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -90,8 +90,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), CHECK);
 
-/** The number of retries that fit before the first check. */
-private static final int RETRIES_MAX = 3;
+  /** The number of retries that fit before the first check. */
+  private static final int RETRIES_MAX = 3;
 
   /**
    * Number of checks after which waiting clients are rejected. This outlasts a failover but is

@@ -1,5 +1,6 @@
 package io.herald.broker.tls;
 
+import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,7 +34,7 @@ public final class CertificateFiles<T> {
   private volatile T newest;
   private long checkedNanos;
   private Instant expiry;
-  private Instant nextWarning = Instant.MIN;
+  private final LogLimit expiryLog = new LogLimit(REPEAT);
 
   /** Builds a value, such as a TLS context, from the files. */
   @FunctionalInterface
@@ -100,14 +101,13 @@ public final class CertificateFiles<T> {
     }
     newest = loaded;
     expiry = first;
-    nextWarning = Instant.MIN;
+    expiryLog.reset();
   }
 
   private void warnOfExpiry(Instant now) {
-    if (now.isBefore(nextWarning) || now.isBefore(expiry.minus(NOTICE))) {
+    if (now.isBefore(expiry.minus(NOTICE)) || !expiryLog.allows(checkedNanos)) {
       return;
     }
-    nextWarning = now.plus(REPEAT);
     LOG.warn(
         "{}: the certificate in {} {} at {}. Replace the file; no restart is needed",
         use,

@@ -19,8 +19,8 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.config.Endpoint;
-import io.herald.config.LogLimit;
 import io.herald.protocol.retry.Backoff;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -31,7 +31,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
-import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,11 +51,11 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   public static final String NAME = "herald-shards";
 
   private static final Logger LOG = LoggerFactory.getLogger(ShardHost.class);
-private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(500), Duration.ofSeconds(10));
+  private static final Backoff BACKOFF =
+      new Backoff(Duration.ofMillis(500), Duration.ofSeconds(10));
 
-/** The backoff starts over after an entity has run for this long. */
-private static final Duration BACKOFF_RESET = Duration.ofSeconds(20);
-
+  /** The backoff starts over after an entity has run for this long. */
+  private static final Duration BACKOFF_RESET = Duration.ofSeconds(20);
 
   /** Maximum number of waiting commands on this node; any more are rejected. */
   static final int WAITING_MAX = 20_000;
@@ -153,7 +152,7 @@ private static final Duration BACKOFF_RESET = Duration.ofSeconds(20);
     ActorRef<Object> actor; // null until it may start, and after it has failed
     boolean isPassivating;
     long startedNanos;
-int restarts;
+    int restarts;
 
     Entity(Shard shard, TopicOrPartition key) {
       this.shard = shard;
@@ -382,9 +381,9 @@ int restarts;
           ending);
     }
     if (now - entity.startedNanos >= BACKOFF_RESET.toNanos()) {
-entity.restarts = 0;
-}
-Duration wait = BACKOFF.delay(entity.restarts++);
+      entity.restarts = 0;
+    }
+    Duration wait = BACKOFF.delay(entity.restarts++);
     getContext().scheduleOnce(wait, getContext().getSelf(), new Restart(entity));
   }
 
@@ -484,6 +483,4 @@ Duration wait = BACKOFF.delay(entity.restarts++);
       }
     }
   }
-
-  
 }

@@ -12,10 +12,8 @@ import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.testkit.Await;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.AfterEach;
@@ -51,8 +49,6 @@ class ShardHostTest {
     Await.until("every command has an outcome", () -> outcomes.size() >= count);
     assertThat(outcomes.stream().distinct()).containsExactly(Command.WAKE);
   }
-
-  
 
   /** Creates entities that recover at once and record their first message. */
   private final class Once implements ShardHost.Entities {

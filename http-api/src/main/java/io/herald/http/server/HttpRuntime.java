@@ -6,7 +6,7 @@ import akka.stream.ActorMaterializer;
 import akka.stream.ActorMaterializerSettings;
 import akka.stream.Materializer;
 import io.herald.config.ClientMemory;
-import io.herald.config.LogLimit;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 

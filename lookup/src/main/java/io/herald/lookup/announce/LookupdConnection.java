@@ -31,7 +31,6 @@ import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.UntrustedJson;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.List;

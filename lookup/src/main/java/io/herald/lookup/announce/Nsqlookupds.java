@@ -56,10 +56,7 @@ public final class Nsqlookupds {
    * @param queryMax timeout for each HTTP request to an nsqlookupd or one of its nsqds
    */
   public record Timing(
-      Duration pingInterval,
-      Duration responseTimeout,
-      Backoff reconnect,
-      Duration queryMax) {
+      Duration pingInterval, Duration responseTimeout, Backoff reconnect, Duration queryMax) {
 
     /** Uses nsqd's PING and retry intervals, but a longer response timeout than its 1 s. */
     public static Timing of(Duration queryMax) {

@@ -17,6 +17,7 @@ import akka.util.ByteString;
 import io.herald.cluster.node.NodeActors;
 import io.herald.config.ClientMemory;
 import io.herald.lookup.registry.LookupRegistry;
+import io.herald.protocol.retry.LogLimit;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -45,7 +46,7 @@ public final class LookupListener {
   private final SharedKillSwitch connections = KillSwitches.shared("lookup-connections");
   private final AtomicInteger open = new AtomicInteger();
   private final PendingConnections pending = new PendingConnections();
-  private long nextWarningNanos = System.nanoTime(); // used only by the connection stream
+  private final LogLimit refusalLog = new LogLimit(WARNING_INTERVAL);
 
   private LookupListener(
       ActorSystem<?> system, LookupRegistry lookup, Identity identity, Limits limits) {
@@ -134,9 +135,7 @@ public final class LookupListener {
   }
 
   private void warnOfRefusal(String remote) {
-    long now = System.nanoTime();
-    if (now - nextWarningNanos >= 0) {
-      nextWarningNanos = now + WARNING_INTERVAL.toNanos();
+    if (refusalLog.allows(System.nanoTime())) {
       LOG.warn(
           "Lookup port: refused a connection from {} because the limit of {}"
               + " connections is reached; suppressing this warning for a minute",

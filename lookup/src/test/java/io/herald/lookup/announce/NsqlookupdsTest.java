@@ -36,9 +36,8 @@ class NsqlookupdsTest {
   private static final Nsqlookupds.Timing TIMING =
       new Nsqlookupds.Timing(
           Duration.ofMillis(50),
-          Duration.ofSeconds(20), new Backoff(
-          Duration.ofMillis(10),
-          Duration.ofMillis(100)),
+          Duration.ofSeconds(20),
+          new Backoff(Duration.ofMillis(10), Duration.ofMillis(100)),
           Duration.ofSeconds(20));
 
   private final LookupNode lookupd = LookupNode.alone();
@@ -228,10 +227,7 @@ class NsqlookupdsTest {
     Duration hour = Duration.ofHours(1);
     var timing =
         new Nsqlookupds.Timing(
-            hour,
-            TIMING.responseTimeout(),
-            TIMING.reconnect(),
-            TIMING.queryMax());
+            hour, TIMING.responseTimeout(), TIMING.reconnect(), TIMING.queryMax());
     lookupds = new Nsqlookupds(lookupd.system(), lookupds.addresses(), timing);
     outcome(listener.close());
     lookupds.announce(SELF);

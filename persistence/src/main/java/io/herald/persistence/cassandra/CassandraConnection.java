@@ -9,6 +9,7 @@ import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.metadata.Node;
 import com.typesafe.config.ConfigRenderOptions;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.protocol.text.GoDuration;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -56,7 +57,7 @@ public final class CassandraConnection implements AutoCloseable {
   public static CassandraConnection open(CassandraContact contact, Duration timeout)
       throws CassandraException {
     long begin = System.nanoTime();
-    long loggedAt = begin - LOG_INTERVAL.toNanos();
+    LogLimit waitingLog = new LogLimit(LOG_INTERVAL);
     while (true) {
       String obstacle = obstacle(contact);
       try {
@@ -76,8 +77,7 @@ public final class CassandraConnection implements AutoCloseable {
         throw new CassandraException(
             "Cassandra at " + contact.where() + " is not responding: " + obstacle);
       }
-      if (now - loggedAt >= LOG_INTERVAL.toNanos()) {
-        loggedAt = now;
+      if (waitingLog.allows(now)) {
         LOG.warn("waiting for Cassandra at {}: {}", contact.where(), obstacle);
       }
       LockSupport.parkNanos(RETRY_AFTER.toNanos());

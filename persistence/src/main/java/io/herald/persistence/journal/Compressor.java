@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.config.DaemonThread;
-import io.herald.config.LogLimit;
+import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.config.DaemonThread;
+import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -43,11 +44,11 @@ final class StoreMonitor implements AutoCloseable {
       Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-store-watch"));
   private volatile Operation
       stalled; // the oldest stalled operation; null if the disk is responding
-  private long stallLoggedNanos;
+  private final LogLimit stallLog = new LogLimit(STALL_LOG_INTERVAL);
   private volatile StoreHealth lastWrite = new StoreHealth(true, "OK", Instant.now());
   private boolean isFailing; // the state that was last logged
   private long failedNanos;
-  private long failureLoggedNanos;
+  private final LogLimit failureLog = new LogLimit(FAILURE_LOG_INTERVAL);
 
   StoreMonitor(Storage storage, Path directory) {
     this.storage = storage;
@@ -80,9 +81,8 @@ final class StoreMonitor implements AutoCloseable {
   synchronized void failed(String operation, Throwable cause) {
     failedNanos = System.nanoTime();
     StoreHealth before = lastWrite;
-    if (!isFailing || failedNanos - failureLoggedNanos >= FAILURE_LOG_INTERVAL.toNanos()) {
+    if (failureLog.allows(failedNanos)) {
       isFailing = true;
-      failureLoggedNanos = failedNanos;
       log.error(
           "The store cannot write: {} failed: {}; rejecting publishes until a write" + " succeeds",
           operation,
@@ -106,6 +106,7 @@ final class StoreMonitor implements AutoCloseable {
   synchronized void check(long now) {
     if (isFailing && lastWrite.isHealthy() && now - failedNanos >= FAILURE_LOG_INTERVAL.toNanos()) {
       isFailing = false;
+      failureLog.reset();
       log.info("The store in {} can write again", directory);
     }
     Operation before = stalled;
@@ -115,9 +116,10 @@ final class StoreMonitor implements AutoCloseable {
             .max(Comparator.comparingLong(operation -> now - operation.begun()))
             .orElse(null);
     stalled = oldest;
-    if (oldest != null
-        && (before == null || now - stallLoggedNanos >= STALL_LOG_INTERVAL.toNanos())) {
-      stallLoggedNanos = now;
+    if (before == null) {
+      stallLog.reset();
+    }
+    if (oldest != null && stallLog.allows(now)) {
       log.warn(
           "{}; publishes are not acknowledged until it recovers. Check the disk that" + " holds {}",
           describe(oldest, now),

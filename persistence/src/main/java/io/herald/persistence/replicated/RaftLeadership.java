@@ -57,7 +57,7 @@ final class RaftLeadership implements Leadership {
   private static final long FLUSH_MILLIS_FAILING = 100;
 
   /** The pause after a failed transfer. */
-private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(2));
+  private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(2));
 
   private final Endpoint self;
   private final RaftConnections connections;

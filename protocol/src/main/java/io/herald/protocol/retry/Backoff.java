@@ -20,8 +20,8 @@ public record Backoff(Duration min, Duration max) {
   }
 
   /**
-   * Returns {@link #exactDelay} plus up to a quarter at random, so that callers that failed together
-   * do not retry together. Near {@code max}, the random range shifts down to end there.
+   * Returns {@link #exactDelay} plus up to a quarter at random, so that callers that failed
+   * together do not retry together. Near {@code max}, the random range shifts down to end there.
    *
    * @param retries the number of earlier retries: 0 after the first failure
    */

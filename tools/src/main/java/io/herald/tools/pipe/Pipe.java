@@ -7,6 +7,7 @@ import akka.pattern.Patterns;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import io.herald.protocol.retry.Backoff;
+import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -37,7 +38,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class Pipe implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Pipe.class);
-  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
+  private static final Backoff BACKOFF =
+      new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
   private static final Duration GOODBYE = Duration.ofSeconds(30);
 
   /** A warning is logged if the output does not respond for this long. */
@@ -76,7 +78,7 @@ public final class Pipe implements AutoCloseable {
   private final LongAdder givenBack = new LongAdder();
   private final AtomicLong newestNanos = new AtomicLong();
   private final AtomicLong reachedNanos = new AtomicLong(); // decreases during a replay
-  private final LogThrottle warnings = new LogThrottle();
+  private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
   private final StallDetector stallDetector = new StallDetector();
   private final AtomicBoolean isUnreachable =
       new AtomicBoolean(); // the output's state, as last logged
@@ -389,8 +391,8 @@ public final class Pipe implements AutoCloseable {
       } else {
         refused.increment();
         // Jitter would scatter and reorder the items of a batch.
-Duration delay = REDELIVERY.exactDelay(refusal.item().attempts() - 1L);
-if (refusal.item().receipt().retry(delay)) {
+        Duration delay = REDELIVERY.exactDelay(refusal.item().attempts() - 1L);
+        if (refusal.item().receipt().retry(delay)) {
           givenBack.increment();
         } else {
           held.add(refusal.item());
@@ -434,7 +436,7 @@ if (refusal.item().receipt().retry(delay)) {
 
   /** Logs a problem, subject to rate limiting; returns whether it was logged. */
   private boolean warn(String problem) {
-    boolean isDue = warnings.isDue();
+    boolean isDue = warnings.allows(System.nanoTime());
     if (isDue) {
       String where = problem.startsWith(output + ": ") ? "" : output + ": ";
       long count = refused.sum();
@@ -443,8 +445,6 @@ if (refusal.item().receipt().retry(delay)) {
     }
     return isDue;
   }
-
-  
 
   private CompletionStage<Done> again(List<Item> items, int retries) {
     Duration pause = BACKOFF.delay(retries);

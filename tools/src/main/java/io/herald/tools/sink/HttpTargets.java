@@ -19,10 +19,12 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
 /**
- * Chooses among addresses. A failed one is skipped with a backoff of 30 s to 15 minutes. If all have failed, all are tried.
+ * Chooses among addresses. A failed one is skipped with a backoff of 30 s to 15 minutes. If all
+ * have failed, all are tried.
  */
 final class HttpTargets {
-  private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(30), Duration.ofMinutes(15));
+  private static final Backoff BACKOFF =
+      new Backoff(Duration.ofSeconds(30), Duration.ofMinutes(15));
 
   /** How often "epsilon-greedy" picks a random address, to detect that a slow one has recovered. */
   private static final double EXPLORED = 0.1;
@@ -141,7 +143,7 @@ final class HttpTargets {
     if (!target.isResting) {
       target.isResting = true;
       target.retries = 0;
-target.restsUntil = now + BACKOFF.delay(0).toNanos();
+      target.restsUntil = now + BACKOFF.delay(0).toNanos();
     }
   }
 }

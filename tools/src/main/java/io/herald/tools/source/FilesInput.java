@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
-import io.herald.tools.pipe.LogThrottle;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -138,7 +138,7 @@ public final class FilesInput implements Input {
   private Positions positions;
   private FollowedFiles files;
   private Thread thread;
-  private final LogThrottle warnings = new LogThrottle();
+  private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
   private boolean isBehind; // the positions file is out of date
 
   @Override
@@ -241,7 +241,7 @@ public final class FilesInput implements Input {
       }
     } catch (IOException e) {
       isBehind = true;
-      if (warnings.isDue()) {
+      if (warnings.allows(System.nanoTime())) {
         LOG.error("cannot write {}; retrying: {}", positionsFile, e.toString());
       }
     }

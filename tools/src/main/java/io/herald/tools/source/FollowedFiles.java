@@ -2,8 +2,8 @@ package io.herald.tools.source;
 
 import static java.util.function.Predicate.not;
 
+import io.herald.protocol.retry.LogLimit;
 import io.herald.tools.pipe.Item;
-import io.herald.tools.pipe.LogThrottle;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -50,8 +50,8 @@ final class FollowedFiles implements AutoCloseable {
   private final List<FollowedLog> active = new ArrayList<>(); // with open files
   private Set<String> problems = new LinkedHashSet<>(); // found in this scan
   private Set<String> previousProblems = Set.of();
-  private final LogThrottle longLineWarnings = new LogThrottle();
-  private final LogThrottle heldUpWarnings = new LogThrottle();
+  private final LogLimit longLineWarnings = new LogLimit(Duration.ofSeconds(30));
+  private final LogLimit heldUpWarnings = new LogLimit(Duration.ofSeconds(30));
   private long longLines;
   private Instant previousScan = Instant.MAX; // no scan yet
   private boolean isFirstScan = true;
@@ -279,7 +279,7 @@ final class FollowedFiles implements AutoCloseable {
         return false;
       }
       if (file.isHeldUp()) {
-        if (heldUpWarnings.isDue()) {
+        if (heldUpWarnings.allows(System.nanoTime())) {
           LOG.warn(
               "{}: waiting until the line at byte {} is stored",
               file.path(),
@@ -303,7 +303,7 @@ final class FollowedFiles implements AutoCloseable {
   private void countLongLines(FollowedFile file) {
     long found = file.takeTooLong();
     longLines += found;
-    if (found > 0 && longLineWarnings.isDue()) {
+    if (found > 0 && longLineWarnings.allows(System.nanoTime())) {
       LOG.warn(
           "{}: a line longer than --max-line was {} ({} so far)",
           file.path(),

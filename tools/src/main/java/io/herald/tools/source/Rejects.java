@@ -1,12 +1,13 @@
 package io.herald.tools.source;
 
-import io.herald.tools.pipe.LogThrottle;
+import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,8 +21,8 @@ final class Rejects implements AutoCloseable {
 
   private final Path file;
   private final FileChannel channel;
-  private final LogThrottle warnings = new LogThrottle();
-  private final LogThrottle rejections = new LogThrottle();
+  private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
+  private final LogLimit rejections = new LogLimit(Duration.ofSeconds(30));
   private long count; // guarded by this
 
   /** Opens the file. With null, rejected lines are only counted and logged. */
@@ -47,7 +48,7 @@ final class Rejects implements AutoCloseable {
   /** Writes a line and returns whether it was saved. {@code what} describes the line in the log. */
   synchronized boolean keep(String what, byte[] line, String reason) {
     boolean isKept = channel != null && isWritten(line);
-    if (rejections.isDue()) {
+    if (rejections.allows(System.nanoTime())) {
       LOG.warn(
           "permanently rejected {}: {}; {}{}",
           what,
@@ -69,7 +70,7 @@ final class Rejects implements AutoCloseable {
       }
       return true;
     } catch (IOException e) {
-      if (warnings.isDue()) {
+      if (warnings.allows(System.nanoTime())) {
         LOG.error("{} cannot be written: {}", file, e.toString());
       }
       return false;

@@ -5,11 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
-import io.herald.tools.pipe.LogThrottle;
 import io.herald.tools.pipe.MessageFault;
 import io.herald.tools.pipe.TopicPattern;
 import io.herald.tools.step.JsonBody;
@@ -144,8 +144,8 @@ public final class SyslogInput implements Input {
   private final List<AutoCloseable> listeners = new ArrayList<>();
   private final List<InetSocketAddress> addresses = new ArrayList<>();
   private final ZoneId zone = ZoneId.systemDefault();
-  private final LogThrottle warnings = new LogThrottle();
-  private final LogThrottle longLineWarnings = new LogThrottle();
+  private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
+  private final LogLimit longLineWarnings = new LogLimit(Duration.ofSeconds(30));
   private final AtomicLong longLines = new AtomicLong();
   private volatile SSLContext trust;
   private LineIntake intake;
@@ -198,7 +198,7 @@ public final class SyslogInput implements Input {
     try {
       trust = trust();
     } catch (IOException e) {
-      if (warnings.isDue()) {
+      if (warnings.allows(System.nanoTime())) {
         LOG.warn(
             "cannot use the renewed certificate, keeping the previous one: {}", e.getMessage());
       }
@@ -281,7 +281,7 @@ public final class SyslogInput implements Input {
       try {
         Socket sender = listener.accept();
         if (senders.size() >= connectionsMax) {
-          if (warnings.isDue()) {
+          if (warnings.allows(System.nanoTime())) {
             LOG.warn(
                 "refused a connection from {}: the limit of {} is reached (--max-connections)",
                 sender.getRemoteSocketAddress(),
@@ -294,7 +294,7 @@ public final class SyslogInput implements Input {
         begin("herald-syslog-tcp", () -> read(sender, isEncrypted));
       } catch (IOException e) {
         if (!listener.isClosed()) { // such as too many open files
-          if (warnings.isDue()) {
+          if (warnings.allows(System.nanoTime())) {
             LOG.warn(
                 "cannot accept connections at {}: {}",
                 listener.getLocalSocketAddress(),
@@ -310,7 +310,7 @@ public final class SyslogInput implements Input {
     try (plain) {
       read(isEncrypted ? encrypted(plain) : plain);
     } catch (IOException e) {
-      if (warnings.isDue()) {
+      if (warnings.allows(System.nanoTime())) {
         LOG.warn("refused {}: {}", plain.getRemoteSocketAddress(), e.getMessage());
       }
     }
@@ -346,7 +346,7 @@ public final class SyslogInput implements Input {
     long found = buffer.takeTooLong();
     if (found > 0) {
       long all = longLines.addAndGet(found);
-      if (longLineWarnings.isDue()) {
+      if (longLineWarnings.allows(System.nanoTime())) {
         LOG.warn(
             "{}: a line longer than --max-line was {} ({} so far)",
             sender,

@@ -14,9 +14,9 @@ import io.herald.client.Lookup;
 import io.herald.client.Message;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
-import io.herald.tools.pipe.LogThrottle;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
@@ -118,7 +118,7 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
   private final CountDownLatch closed = new CountDownLatch(1);
   private Duration lookupTimeout = LOOKUPD_POLL_TIMEOUT.defaultValue();
   private ClientSettings settings;
-  private final LogThrottle warnings = new LogThrottle();
+  private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
   private final LongAdder rejected = new LongAdder();
 
   /** Uses the tool's name as the default channel, as the NSQ utilities do. */
@@ -238,7 +238,7 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
 
   private void deadLetter(Message message, String reason) {
     rejected.increment();
-    if (warnings.isDue()) {
+    if (warnings.allows(System.nanoTime())) {
       LOG.warn(
           "dead-lettering message {} of topic {}: {} ({} so far)",
           message.id(),

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
+
 /**
  * Decides whether this node's disk is too slow for the node to lead a Raft group: either a write
  * takes 2 s, or local fsyncs consistently finish after the other nodes have stored the same
@@ -27,14 +28,15 @@ public final class SlowDiskDetector {
    * How long a slow disk must perform normally before it is considered recovered. Doubles each time
    * the disk becomes slow again, because it may only have been idle.
    */
-  private static final Backoff RECOVERY = new Backoff(Duration.ofMinutes(1), Duration.ofMinutes(16));
+  private static final Backoff RECOVERY =
+      new Backoff(Duration.ofMinutes(1), Duration.ofMinutes(16));
 
   private long flushed;
   private int stalls;
   private boolean wasLate;
   private int score;
   private int relapses;
-private long recovery; // in checks
+  private long recovery; // in checks
   private long quickChecks = Integer.MAX_VALUE; // since the disk was last slow
 
   /**
@@ -56,8 +58,8 @@ private long recovery; // in checks
     if (hangs() || (isLate && score == SCORE_MAX)) {
       if (!isSlow()) {
         boolean isRelapse = quickChecks < recovery + RECOVERY.max().toMillis() / CHECK_MILLIS;
-relapses = isRelapse ? relapses + 1 : 0;
-recovery = RECOVERY.exactDelay(relapses).toMillis() / CHECK_MILLIS;
+        relapses = isRelapse ? relapses + 1 : 0;
+        recovery = RECOVERY.exactDelay(relapses).toMillis() / CHECK_MILLIS;
       }
       quickChecks = 0;
     } else {

@@ -1,4 +1,4 @@
-package io.herald.config;
+package io.herald.protocol.retry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -18,5 +18,9 @@ class LogLimitTest {
     assertThat(limit.suffix(5)).isEqualTo(" (2 similar failures suppressed)");
     assertThat(limit.suffix(14)).isEmpty();
     assertThat(limit.suffix(14)).isNull();
+    assertThat(limit.allows(14)).isFalse();
+    limit.reset();
+    assertThat(limit.suffix(14)).isEmpty();
+    assertThat(limit.allows(14)).isTrue();
   }
 }

@@ -1,8 +1,8 @@
-package io.herald.config;
+package io.herald.protocol.retry;
 
 import java.time.Duration;
 
-/** Limits how often a line is logged, and counts the suppressed ones. */
+/** Limits how often a line is logged, and counts the suppressed ones. Thread-safe. */
 public final class LogLimit {
   private final int linesMax;
   private final long intervalNanos;
@@ -24,10 +24,25 @@ public final class LogLimit {
   }
 
   /**
+   * Like {@link #suffix}, for a line that does not report the number of suppressed ones.
+   *
+   * @return whether the line may be logged now
+   */
+  public boolean allows(long now) {
+    return suffix(now) != null;
+  }
+
+  /** Allows the next line at once, because it reports a new problem. */
+  public synchronized void reset() {
+    lines = 0;
+    suppressed = 0;
+  }
+
+  /**
    * Returns the suffix for a line that may be logged now: the number of suppressed lines, or an
    * empty string.
    *
-   * @param now {@code System.nanoTime()}
+   * @param now a monotonic time in nanoseconds, such as {@code System.nanoTime()}
    * @return null if this line must be suppressed because the interval's limit has been reached
    */
   public synchronized String suffix(long now) {
