@@ -72,6 +72,7 @@ nav:
       - docs/reference/http-api.md
       - docs/reference/metrics.md
       - docs/reference/protocol.md
+      - docs/reference/json-paths.md
       - docs/reference/storage-format.md
       - docs/reference/limits.md
       - docs/reference/library-workarounds.md

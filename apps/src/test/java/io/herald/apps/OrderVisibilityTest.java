@@ -69,6 +69,27 @@ class OrderVisibilityTest {
   }
 
   @Test
+  void messagesWithoutAKeyAreCounted() throws Exception {
+    node.post("/topic/create?topic=ecs");
+    node.post("/channel/create?topic=ecs&channel=c");
+    node.post("/channel/config?topic=ecs&channel=c&order-by=json:service.name");
+    node.publish("ecs", "{\"service.name\":\"cart\"}");
+    node.publish("ecs", "{\"service\":{\"name\":\"cart\"}}");
+    node.publish("ecs", "plain text");
+    try (NsqConnection consumer = node.consumer("ecs", "c", 5)) {
+      assertThat(next(consumer).id()).isNotEqualTo(next(consumer).id());
+      Await.until(
+          "the counters show it",
+          () -> stats("ecs").toString(),
+          text ->
+              text.contains("\"unkeyed_count\":1") && text.contains("\"waiting_for_key_count\":1"));
+      assertThat(node.text("/metrics?topic=ecs"))
+          .contains("herald_channel_unkeyed_messages_total{topic=\"ecs\",channel=\"c\"} 1\n");
+      assertThat(node.herald("channel", "describe", "ecs", "c")).contains("1 message had no key");
+    }
+  }
+
+  @Test
   void aBlockedKeyIsReportedEverywhere() throws Exception {
     node.post("/topic/create?topic=cards");
     node.post("/channel/create?topic=cards&channel=c");

@@ -1,6 +1,6 @@
 package io.herald.config;
 
-import com.fasterxml.jackson.core.JsonPointer;
+import io.herald.protocol.text.JsonPath;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
@@ -22,12 +22,6 @@ public record OrderBy(Kind kind, String name) {
           + " json:/items/0/id) or none";
 
   private static final Pattern NAME = Pattern.compile("(?! )\\P{Cc}{1,255}(?<! )");
-
-  /** Field names and array indexes, without the wildcards and filters of JSONPath. */
-  private static final Pattern DOTTED =
-      Pattern.compile("(\\.(?!\\*)[^.\\[\\]]++|\\[(0|[1-9]\\d{0,8})])++");
-
-  private static final Pattern BAD_ESCAPE = Pattern.compile("~(?![01])");
 
   public enum Kind {
     /** The setting is not set. */
@@ -51,7 +45,7 @@ public record OrderBy(Kind kind, String name) {
       throw new IllegalArgumentException("must be " + FORM);
     }
     if (kind == Kind.JSON) {
-      var unused = pointer(name);
+      var unused = JsonPath.parse(name);
     }
   }
 
@@ -73,22 +67,8 @@ public record OrderBy(Kind kind, String name) {
   }
 
   /** The field that holds the key. Only for {@link Kind#JSON}. */
-  public JsonPointer pointer() {
-    return pointer(name);
-  }
-
-  /** Reads {@code items[0].id}, {@code $.items[0].id} or the JSON Pointer {@code /items/0/id}. */
-  private static JsonPointer pointer(String path) {
-    if (path.startsWith("/") && !BAD_ESCAPE.matcher(path).find()) {
-      return JsonPointer.compile(path);
-    }
-    boolean hasRoot = path.equals("$") || path.startsWith("$.") || path.startsWith("$[");
-    String steps = hasRoot ? path.substring(1) : path.matches("[.\\[].*") ? path : "." + path;
-    if (path.startsWith("/") || !DOTTED.matcher(steps).matches()) {
-      throw new IllegalArgumentException("must be " + FORM);
-    }
-    String escaped = steps.replace("~", "~0").replace("/", "~1");
-    return JsonPointer.compile(escaped.replace("]", "").replace('[', '/').replace('.', '/'));
+  public JsonPath path() {
+    return JsonPath.parse(name);
   }
 
   /** The text of the setting, such as {@code header:tenant}; empty if it is not set. */

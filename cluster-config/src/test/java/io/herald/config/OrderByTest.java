@@ -26,23 +26,6 @@ class OrderByTest {
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "id, /id",
-    "$id, /$id",
-    "customer.id, /customer/id",
-    "$.customer.id, /customer/id",
-    ".customer.id, /customer/id",
-    "items[0].id, /items/0/id",
-    "$[1][2], /1/2",
-    "[1], /1",
-    "a/b~c, /a~1b~0c",
-    "/a.b/c~1d, /a.b/c~1d"
-  })
-  void aPathIsDottedOrAJsonPointer(String path, String pointer) {
-    assertThat(OrderBy.parse("json:" + path).pointer()).hasToString(pointer);
-  }
-
-  @ParameterizedTest
   @ValueSource(
       strings = {
         "keys",
@@ -52,14 +35,7 @@ class OrderByTest {
         "header: a",
         "header:a\nb",
         "json:",
-        "json:$",
-        "json:a..b",
-        "json:a.",
-        "json:a.*",
-        "json:a[*]",
-        "json:a[-1]",
-        "json:$['a']",
-        "json:/a~2"
+        "json:a[*]"
       })
   void anErrorListsTheValidForms(String given) {
     assertThatThrownBy(() -> CHANNEL.checkGiven("order-by", given))

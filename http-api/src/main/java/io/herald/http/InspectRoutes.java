@@ -60,6 +60,7 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.text.JsonPath;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -435,6 +436,13 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
     String value = text(query, "value");
     if (field.isEmpty() != query.find("value").isEmpty()) {
       throw HttpError.invalid("field, value: must be given together, as field=a.b&value=V");
+    }
+    if (!field.isEmpty()) {
+      try {
+        var unused = JsonPath.parse(field);
+      } catch (IllegalArgumentException e) {
+        throw HttpError.invalid("field: " + e.getMessage());
+      }
     }
     String header = text(query, "header");
     if (!header.isEmpty() && header.indexOf('=') < 1) {

@@ -261,6 +261,7 @@ record StatsView(
       if (channel.orderBy().isSet()) {
         json.writeStringField("order_by", channel.orderBy().toString());
         write(channel, OF_ORDERING.toArray(Count[]::new));
+        write(channel, UNKEYED);
       }
     }
 

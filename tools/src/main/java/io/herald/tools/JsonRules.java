@@ -26,6 +26,7 @@ import picocli.CommandLine.Option;
 
 /**
  * Selects the JSON messages that nsq_to_nsq copies, and their fields. Other messages are dropped.
+ * As in NSQ, a field is a top-level key, not a path.
  */
 final class JsonRules implements Step {
   private static final Logger LOG = LoggerFactory.getLogger(JsonRules.class);

@@ -217,6 +217,10 @@ public final class ChannelCommand extends CommandGroup {
     if (sum.has("order_by")) {
       lines.add("");
       lines.addAll(KeyText.summary(KeyText.totals(channel.subject(), sum)));
+      long unkeyed = sum.path(Count.UNKEYED.field()).asLong();
+      if (unkeyed > 0) {
+        lines.add(TextTable.count(unkeyed, "message") + " had no key and no order");
+      }
     }
     long gaveUp = sum.path(Count.GAVE_UP.field()).asLong();
     if (gaveUp > 0) {

@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonPointer;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadConstraints;
 import io.herald.config.OrderBy;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.text.JsonPath;
 import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
@@ -43,7 +43,7 @@ public final class OrderingKeys {
               StreamReadConstraints.builder().maxNumberLength(Integer.MAX_VALUE).build());
 
   private final OrderBy orderBy;
-  private final JsonPointer field;
+  private final JsonPath field; // null unless the key is in the body
 
   /** Weak, because the batch is charged to the cache that holds it. */
   private WeakReference<MessageBatch> lastBatch = new WeakReference<>(null);
@@ -53,7 +53,7 @@ public final class OrderingKeys {
 
   private OrderingKeys(OrderBy orderBy) {
     this.orderBy = orderBy;
-    this.field = orderBy.kind() == OrderBy.Kind.JSON ? orderBy.pointer() : JsonPointer.empty();
+    this.field = orderBy.kind() == OrderBy.Kind.JSON ? orderBy.path() : null;
   }
 
   public static OrderingKeys of(OrderBy orderBy) {
@@ -141,16 +141,7 @@ public final class OrderingKeys {
   }
 
   private String find(JsonParser parser) throws IOException {
-    JsonToken token = parser.nextToken();
-    for (JsonPointer rest = field; !rest.matches(); rest = rest.tail()) {
-      if (token == JsonToken.START_OBJECT) {
-        token = property(parser, rest.getMatchingProperty());
-      } else if (token == JsonToken.START_ARRAY && rest.mayMatchElement()) {
-        token = element(parser, rest.getMatchingIndex());
-      } else {
-        return "";
-      }
-    }
+    JsonToken token = field.seek(parser);
     if (token == null || !token.isScalarValue() || token == JsonToken.VALUE_NULL) {
       return "";
     }
@@ -159,28 +150,5 @@ public final class OrderingKeys {
 
   private static String truncated(String key) {
     return key.length() > KEY_CHARS_MAX ? key.substring(0, KEY_CHARS_MAX) : key;
-  }
-
-  /** Advances to the value of a field of the current object; null if it has no such field. */
-  private static JsonToken property(JsonParser parser, String name) throws IOException {
-    for (String next = parser.nextFieldName(); next != null; next = parser.nextFieldName()) {
-      JsonToken value = parser.nextToken();
-      if (next.equals(name)) {
-        return value;
-      }
-      parser.skipChildren();
-    }
-    return null;
-  }
-
-  /** Advances to an element of the current array; null if the array is too short. */
-  private static JsonToken element(JsonParser parser, int index) throws IOException {
-    for (int n = 0; parser.nextToken() != JsonToken.END_ARRAY; n++) {
-      if (n == index) {
-        return parser.currentToken();
-      }
-      parser.skipChildren();
-    }
-    return null;
   }
 }

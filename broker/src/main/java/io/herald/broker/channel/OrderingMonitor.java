@@ -3,6 +3,7 @@ package io.herald.broker.channel;
 import static io.herald.broker.stats.Count.ACTIVE_KEYS;
 import static io.herald.broker.stats.Count.BLOCKED_KEYS;
 import static io.herald.broker.stats.Count.ORDER_LIMIT;
+import static io.herald.broker.stats.Count.UNKEYED;
 import static io.herald.broker.stats.Count.WAITING_FOR_KEY;
 
 import io.herald.broker.delivery.ChannelLedger;
@@ -55,6 +56,7 @@ final class OrderingMonitor {
   }
 
   void update() {
+    stats.set(UNKEYED, view.unkeyedCount());
     Ordering now = view.ordering();
     if (!now.equals(published)) {
       published = now;

@@ -93,6 +93,11 @@ public final class LedgerView {
     return ledger.order.totals();
   }
 
+  /** How many new messages had no key while the channel was ordered; redeliveries do not count. */
+  public long unkeyedCount() {
+    return ledger.newMessages.unkeyedCount();
+  }
+
   /** Up to {@code max} keys: the blocked ones, then those with the most waiting messages. */
   public List<KeyQueue> busiestKeys(int max) {
     return ledger.order.busiest(max);

@@ -36,6 +36,7 @@ final class NewMessages implements Dispatcher.Allotment {
   private long now;
   private DeliverySink sink;
   private int given;
+  private long unkeyedCount;
 
   /** Creates an instance. Uses only ledger components that have already been initialized. */
   NewMessages(ChannelLedger ledger, CursorState recovered) {
@@ -143,8 +144,20 @@ final class NewMessages implements Dispatcher.Allotment {
     boolean isAccepted = dispatcher.share(offset, 1, 1, this) == 1;
     if (!isAccepted) {
       order.untake();
+      return false;
     }
-    return isAccepted;
+    countIfUnkeyed(hash);
+    return true;
+  }
+
+  private void countIfUnkeyed(long hash) {
+    if (order.isOn() && hash == KeyOrder.NO_KEY) {
+      unkeyedCount++;
+    }
+  }
+
+  long unkeyedCount() {
+    return unkeyedCount;
   }
 
   /**
@@ -158,6 +171,7 @@ final class NewMessages implements Dispatcher.Allotment {
       parked.close(); // based on its stored due time, the message would belong to the open span
     }
     if (!hasKey && parked.park(offset, due, now)) {
+      countIfUnkeyed(hash);
       return true;
     } else if (isExpired(Math.max(publishedMillis, due), now)) {
       return expire(offset, 1) == 1;
@@ -168,6 +182,7 @@ final class NewMessages implements Dispatcher.Allotment {
     } else if (hasKey && !order.accept(hash)) {
       return false;
     }
+    countIfUnkeyed(hash);
     messages.append(1, DEFERRED, 0, -1, due, 0);
     redeliveries.defer(offset, due);
     changes.changed(offset);

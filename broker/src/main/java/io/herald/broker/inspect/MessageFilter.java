@@ -5,15 +5,15 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.text.ByteSearch;
+import io.herald.protocol.text.JsonPath;
 import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
-import java.util.List;
 
 /**
  * A condition on messages. Thread-safe.
  *
  * @param contains a string that the body must contain; empty = any
- * @param field path of a field in a JSON body, with names separated by dots; empty = none
+ * @param field a valid {@link JsonPath} in the body; empty = none
  * @param value the value of that field: a string, or a number, true, false or null as written in
  *     the body
  * @param header {@code NAME=VALUE} of a header; empty = any
@@ -31,15 +31,15 @@ public record MessageFilter(String contains, String field, String value, String 
   /** The filter with its strings encoded as bytes. Not thread-safe. */
   static final class Matcher {
     private final ByteSearch contained;
-    private final List<String> path;
-    private final ByteSearch lastName;
+    private final JsonPath path; // null = any
+    private final ByteSearch requiredName;
     private final String value;
     private final String[] header; // name and value
 
     private Matcher(MessageFilter filter) {
       contained = new ByteSearch(filter.contains());
-      path = filter.field().isEmpty() ? List.of() : List.of(filter.field().split("\\.", -1));
-      lastName = new ByteSearch(path.isEmpty() ? "" : path.get(path.size() - 1));
+      path = filter.field().isEmpty() ? null : JsonPath.parse(filter.field());
+      requiredName = new ByteSearch(path == null ? "" : path.requiredName());
       value = filter.value();
       header = filter.header().split("=", 2);
     }
@@ -48,7 +48,7 @@ public record MessageFilter(String contains, String field, String value, String 
     boolean matches(String headers, byte[] bytes, int from, int to) {
       return (header.length < 2 || hasHeader(headers))
           && contained.isIn(bytes, from, to)
-          && (path.isEmpty() || (mayHave(bytes, from, to) && has(bytes, from, to)));
+          && (path == null || (mayHave(bytes, from, to) && has(bytes, from, to)));
     }
 
     private boolean hasHeader(String headers) {
@@ -57,35 +57,16 @@ public record MessageFilter(String contains, String field, String value, String 
 
     /** Quick check: whether the body contains the name of the field at all. */
     private boolean mayHave(byte[] bytes, int from, int to) {
-      return lastName.isIn(bytes, from, to) || ESCAPE.isIn(bytes, from, to);
+      return requiredName.isIn(bytes, from, to) || ESCAPE.isIn(bytes, from, to);
     }
 
     private boolean has(byte[] bytes, int from, int to) {
       try (JsonParser json = JSON.createParser(bytes, from, to - from)) {
-        return json.nextToken() == JsonToken.START_OBJECT && has(json, 0);
+        JsonToken token = path.seek(json);
+        return token != null && token.isScalarValue() && json.getText().equals(value);
       } catch (IOException noJson) {
         return false;
       }
-    }
-
-    /** Reads the rest of an object. */
-    private boolean has(JsonParser json, int depth) throws IOException {
-      while (json.nextToken() == JsonToken.FIELD_NAME) {
-        boolean isOnTheWay = json.currentName().equals(path.get(depth));
-        JsonToken token = json.nextToken();
-        boolean isLast = depth == path.size() - 1;
-        if (isOnTheWay && isLast && token.isScalarValue() && json.getText().equals(value)) {
-          return true;
-        }
-        if (isOnTheWay && !isLast && token == JsonToken.START_OBJECT) {
-          if (has(json, depth + 1)) {
-            return true;
-          }
-        } else {
-          json.skipChildren();
-        }
-      }
-      return false;
     }
   }
 }

@@ -64,6 +64,8 @@ public enum Count {
   BLOCKED_KEYS("blocked_key_count"),
   /** Partitions in which an ordered channel has stopped reading ahead to limit its memory use. */
   ORDER_LIMIT("order_limit_count"),
+  /** Messages that an ordered channel has read and does not order, because they have no key. */
+  UNKEYED("unkeyed_count"),
   /** Messages in the topic's log; 0 for an ephemeral topic. */
   STORED("stored_count"),
   /** Uncompressed size of the messages in the topic's log, whether local or archived. */

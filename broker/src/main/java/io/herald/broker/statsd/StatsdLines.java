@@ -89,6 +89,7 @@ final class StatsdLines {
     latency(name, channel.latency());
     if (channel.orderBy().isSet()) {
       OF_ORDERING.forEach(count -> gauges(name, channel, count));
+      counters(name, channel, UNKEYED);
     }
   }
 

@@ -65,6 +65,7 @@ class OrderingKeysTest {
           customer.id | {"id":1,"customer":{"name":{},"id":2}}         | 2
           items[1].id | {"items":[{"id":1},{"id":2}]}                  | 2
           a.0         | {"a":{"0":"field"}}                            | field
+          a.b         | {"a":{"c":1},"a.b":2}                          | 2
           /a.b        | {"a":{"b":1},"a.b":2}                          | 2
           id          | {"id":null}                                    | ''
           id          | {"id":""}                                      | ''

@@ -59,6 +59,14 @@ class LedgerOrderTest extends LedgerFixture {
   }
 
   @Test
+  void aMessageWithoutAKeyIsCountedOnce() {
+    open(SKIP, offset -> offset == 0 ? 1 : KeyOrder.NO_KEY, 3);
+    assertThat(offer(10)).isEqualTo(3);
+    assertThat(offer(7)).isZero();
+    assertThat(ledger.view().unkeyedCount()).isEqualTo(2);
+  }
+
+  @Test
   void fiveHundredKeysFillAReadyCountOfFiveHundred() {
     open(SKIP, offset -> 1 + offset / 10, 500);
     offer(5000);

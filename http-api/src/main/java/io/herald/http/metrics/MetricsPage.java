@@ -196,6 +196,10 @@ public final class MetricsPage implements Iterator<byte[]> {
         "herald_channel_order_limit_reached",
         "1 if so many messages wait for their keys that an ordered channel has stopped reading.",
         line -> Math.min(1, line.channel.value(ORDER_LIMIT))),
+    counter(
+        "herald_channel_unkeyed_messages",
+        "Messages that an ordered channel does not order, because they have no key.",
+        UNKEYED),
   };
 
   /**

@@ -1262,6 +1262,7 @@ schemas:
       waiting_for_key_count?: int64 The part of `depth` that waits for an earlier message with the same key.
       blocked_key_count?: int64 Keys that wait for `/channel/unblock`.
       order_limit_count?: int64 Partitions that have stopped reading ahead, because too many messages wait for their keys.
+      unkeyed_count?: int64 Messages that the channel does not order, because they have no key.
   ClientStats:
     fields:
       client_id: string

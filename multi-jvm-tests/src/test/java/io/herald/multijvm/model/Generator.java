@@ -90,7 +90,7 @@ final class Generator {
           feature(
               "order",
               45,
-              "{/channel/config a/c order-by={key|key|key|partition|json:k|header:k|publisher} {order-on-failure=block||}|/channel/config a/c order-by=key|/topic/delete a;/topic/create a ordered=true partition_num={1|2};/channel/create a/c}",
+              "{/channel/config a/c order-by={key|key|key|partition|json:x.y.k|header:k|publisher} {order-on-failure=block||}|/channel/config a/c order-by=key|/topic/delete a;/topic/create a ordered=true partition_num={1|2};/channel/create a/c}",
               "{/channel/config T/C {order-by={key|partition|}|order-on-failure={block|}}|SUB_ORDERED T/C|MPUB T count=9 key=k1|MPUB T count=9 key=k2 poison=true}",
               "{/channel/unblock T/C action={retry|skip}|MPUB T count=4 key=k1 poison=true}"),
           feature(

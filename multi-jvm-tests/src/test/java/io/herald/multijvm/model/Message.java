@@ -1,9 +1,16 @@
 package io.herald.multijvm.model;
 
 import io.herald.protocol.message.MessageId;
+import java.util.List;
 
 /** A message that the script has tried to publish. */
 final class Message {
+  /** Every spelling of the JSON path {@code x.y.k}. */
+  private static final List<String> KEY_FIELDS =
+      List.of(
+          "\"x.y.k\":\"%s\"",
+          "\"x.y\":{\"k\":\"%s\"}", "\"x\":{\"y.k\":\"%s\"}", "\"x\":{\"y\":{\"k\":\"%s\"}}");
+
   final int number;
   final Call publish;
 
@@ -39,7 +46,8 @@ final class Message {
   }
 
   String body() {
-    return "{\"k\":\"%s\",\"payload\":\"%s\"}".formatted(key, payload);
+    String field = KEY_FIELDS.get(number % KEY_FIELDS.size()).formatted(key);
+    return "{%s,\"payload\":\"%s\"}".formatted(field, payload);
   }
 
   /** Its partition; -1 if unknown. */

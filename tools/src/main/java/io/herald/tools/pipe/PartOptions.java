@@ -2,6 +2,7 @@ package io.herald.tools.pipe;
 
 import com.google.re2j.Pattern;
 import io.herald.protocol.text.GoDuration;
+import io.herald.protocol.text.JsonPath;
 import io.herald.protocol.text.RegexSet;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -35,6 +36,7 @@ public final class PartOptions {
         .registerConverter(
             Pattern.class, text -> new RegexSet(RegexSet.FROM_OPERATOR).compile(text))
         .registerConverter(HostPort.class, HostPort::parse)
+        .registerConverter(JsonPath.class, JsonPath::parse)
         .registerConverter(TopicPattern.class, TopicPattern::new)
         .setCaseInsensitiveEnumValuesAllowed(true);
   }

@@ -4,10 +4,10 @@ import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.protocol.text.JsonPath;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.step.JsonBody;
-import io.herald.tools.step.JsonPath;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -85,7 +85,7 @@ public final class KafkaOutput extends BlockingOutput {
 
   @Override
   public void open() {
-    keyPath = key == null ? null : new JsonPath(key);
+    keyPath = key == null ? null : JsonPath.parse(key);
     producer = newProducer();
   }
 

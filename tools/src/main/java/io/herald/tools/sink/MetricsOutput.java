@@ -5,11 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.protocol.text.JsonPath;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.step.JsonBody;
-import io.herald.tools.step.JsonPath;
 import io.prometheus.metrics.core.metrics.Counter;
 import io.prometheus.metrics.core.metrics.Histogram;
 import io.prometheus.metrics.model.registry.Collector;
@@ -128,10 +128,10 @@ public final class MetricsOutput implements Output {
   @Override
   public void open() throws IOException {
     check();
-    labelPaths = labels.values().stream().map(JsonPath::new).toList();
+    labelPaths = labels.values().stream().map(JsonPath::parse).toList();
     counts.forEach(name -> addCounter(name, null, "Messages."));
-    sums.forEach((name, field) -> addCounter(name, new JsonPath(field), "Sum of " + field + "."));
-    histograms.forEach((name, field) -> addHistogram(name, new JsonPath(field)));
+    sums.forEach((name, field) -> addCounter(name, JsonPath.parse(field), "Sum of " + field + "."));
+    histograms.forEach((name, field) -> addHistogram(name, JsonPath.parse(field)));
     sender = statsd == null ? null : new StatsdSender(statsd, List.copyOf(labels.keySet()));
   }
 
@@ -147,7 +147,7 @@ public final class MetricsOutput implements Output {
     Histogram histogram =
         Histogram.builder()
             .name(name)
-            .help("Values of " + field.name() + ".")
+            .help("Values of " + field + ".")
             .labelNames(labelNames())
             .classicUpperBounds(buckets)
             .register(registry);

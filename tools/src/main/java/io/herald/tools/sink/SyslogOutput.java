@@ -7,12 +7,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
+import io.herald.protocol.text.JsonPath;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.source.SyslogMessage;
 import io.herald.tools.step.JsonBody;
-import io.herald.tools.step.JsonPath;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -424,7 +424,7 @@ public final class SyslogOutput extends BlockingOutput {
         }
       }
       this.fallback = numbers.getOrDefault(fallback.toLowerCase(Locale.ROOT), -1);
-      this.field = field == null ? null : new JsonPath(field);
+      this.field = field == null ? null : JsonPath.parse(field);
       require(this.fallback >= 0, "unknown " + kind + " " + fallback);
     }
 

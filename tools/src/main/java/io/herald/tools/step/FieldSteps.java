@@ -1,6 +1,7 @@
 package io.herald.tools.step;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.protocol.text.JsonPath;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.List;
@@ -19,14 +20,14 @@ public final class FieldSteps {
         paramLabel = "FIELD",
         arity = "1..*",
         description = "Field to keep, such as level, or http.status for a nested field.")
-    private List<String> fields;
+    private List<JsonPath> fields;
 
     @Override
     public Optional<Item> apply(Item item) throws RejectedException {
       ObjectNode whole = JsonBody.require(item);
       ObjectNode kept = JsonBody.empty();
-      for (String field : fields) {
-        new JsonPath(field).copy(whole, kept);
+      for (JsonPath field : fields) {
+        field.copy(whole, kept);
       }
       return Optional.of(item.withBody(JsonBody.bytes(kept)));
     }
@@ -39,13 +40,13 @@ public final class FieldSteps {
         paramLabel = "FIELD",
         arity = "1..*",
         description = "Field to remove, such as password, or user.email for a nested field.")
-    private List<String> fields;
+    private List<JsonPath> fields;
 
     @Override
     public Optional<Item> apply(Item item) throws RejectedException {
       ObjectNode object = JsonBody.require(item);
-      for (String field : fields) {
-        new JsonPath(field).remove(object);
+      for (JsonPath field : fields) {
+        field.remove(object);
       }
       return Optional.of(item.withBody(JsonBody.bytes(object)));
     }

@@ -5,14 +5,13 @@ import static io.herald.tools.pipe.PartOptions.require;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import io.herald.protocol.text.JsonPath;
 import io.herald.protocol.text.RegexSet;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -47,7 +46,7 @@ public final class FilterStep implements Step {
 
   private final List<Predicate<ObjectNode>> ofObject = new ArrayList<>();
   private final List<Pattern> ofBody = new ArrayList<>();
-  private final Set<String> keys = new HashSet<>(); // the keys used in conditions
+  private final List<JsonPath> paths = new ArrayList<>();
 
   @Override
   public void start() {
@@ -78,9 +77,9 @@ public final class FilterStep implements Step {
   }
 
   private JsonPath path(String name) {
-    keys.add(name);
-    keys.addAll(List.of(name.split("\\.", -1)));
-    return new JsonPath(name);
+    JsonPath path = JsonPath.parse(name);
+    paths.add(path);
+    return path;
   }
 
   private static Pattern pattern(String regex) {
@@ -106,7 +105,7 @@ public final class FilterStep implements Step {
     if (ofObject.isEmpty()) {
       return true;
     }
-    ObjectNode object = JsonBody.unambiguous(item, keys);
+    ObjectNode object = JsonBody.unambiguous(item, paths);
     return object != null && ofObject.stream().allMatch(condition -> condition.test(object));
   }
 }

@@ -11,12 +11,14 @@ import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.protocol.text.JsonPath;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step.RejectedException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 
@@ -89,10 +91,11 @@ public final class JsonBody {
   /**
    * Returns the object for steps that filter messages by their fields; null for plain text.
    *
-   * @param names the keys that the step looks at
-   * @throws RejectedException if the message is malformed JSON, or has two values for such a key
+   * @param paths the fields that the step looks at
+   * @throws RejectedException if the message is malformed JSON, or has two values for a key on a
+   *     path
    */
-  static ObjectNode unambiguous(Item item, Set<String> names) throws RejectedException {
+  static ObjectNode unambiguous(Item item, List<JsonPath> paths) throws RejectedException {
     ObjectNode unique = find(item, STRICT); // so most messages are parsed once
     ObjectNode object = unique == null ? find(item) : unique;
     if (object == null || item.isWrapped()) {
@@ -100,18 +103,19 @@ public final class JsonBody {
       if (OBJECT_START.matcher(text).lookingAt()) {
         throw new RejectedException("the message is not valid JSON");
       }
-    } else if (unique == null && repeatsAny(item.body(), names)) {
+    } else if (unique == null && repeatsAny(item.body(), paths)) {
       throw new RejectedException("the message has two values for a field of the filter");
     }
     return object;
   }
 
-  private static boolean repeatsAny(byte[] body, Set<String> names) {
+  private static boolean repeatsAny(byte[] body, List<JsonPath> paths) {
     Set<String> seen = new HashSet<>();
     try (JsonParser parser = JSON.createParser(body)) {
       for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
+        String key = parser.currentName();
         if (token == JsonToken.FIELD_NAME
-            && names.contains(parser.currentName())
+            && paths.stream().anyMatch(path -> path.mayUse(key))
             && !seen.add(parser.getParsingContext().pathAsPointer().toString())) {
           return true;
         }

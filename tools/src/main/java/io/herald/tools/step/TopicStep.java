@@ -3,9 +3,12 @@ package io.herald.tools.step;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
+import io.herald.protocol.text.JsonPath;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import io.herald.tools.pipe.TopicPattern;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import picocli.CommandLine.Command;
@@ -29,6 +32,13 @@ public final class TopicStep implements Step {
       description = "Rename only topics whose whole name matches; {1} is the first group.")
   private Pattern pattern;
 
+  private final Map<String, JsonPath> paths = new HashMap<>();
+
+  @Override
+  public void start() {
+    name.fields().forEach(field -> paths.put(field, JsonPath.parse(field)));
+  }
+
   @Override
   public Optional<Item> apply(Item item) {
     Matcher match = pattern == null ? null : pattern.matcher(item.topic());
@@ -38,7 +48,7 @@ public final class TopicStep implements Step {
     return Optional.of(item.withTopic(name.name(new Fields(item, match))));
   }
 
-  private static final class Fields implements UnaryOperator<String> {
+  private final class Fields implements UnaryOperator<String> {
     private final Item item;
     private final Matcher match;
     private ObjectNode object;
@@ -58,7 +68,7 @@ public final class TopicStep implements Step {
         return group <= match.groupCount() ? match.group(group) : null;
       }
       object = object == null ? JsonBody.find(item) : object;
-      return new JsonPath(field).text(object);
+      return paths.get(field).text(object);
     }
   }
 }
