@@ -1,6 +1,5 @@
 package io.herald.protocol.command;
 
-import io.herald.protocol.command.CommandDecoder.InputBuffer;
 import io.herald.protocol.command.CommandDecoder.Limits;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
