@@ -1,7 +1,6 @@
 package io.herald.console;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
-import static java.util.stream.Collectors.joining;
 
 import akka.http.javadsl.model.HttpRequest;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -29,8 +28,6 @@ import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
-import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -40,8 +37,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -50,21 +45,10 @@ import java.util.stream.Stream;
 
 /** The data for the pages. Each view is returned once, or repeatedly while a page is open. */
 final class Views {
-  private static final int ROWS_MAX = 200;
+  private static final int ROWS_MAX = Graphs.TOPICS_MAX;
   private static final int ROWS_DEFAULT = 50;
   private static final int BUSIEST = 8;
-  private static final Duration CHECK_EVERY = Duration.ofMinutes(10);
 
-  /**
-   * The maximum number of cached graphs, because users choose the keys. Further graphs are not
-   * cached.
-   */
-  private static final int GRAPHS_MAX = 32;
-
-  private static final int SPARK_POINTS = 30;
-  private static final long GRAPH_FRESH_NANOS =
-      TimeUnit.SECONDS.toNanos(2); // graphs advance every 10 s
-  private static final long LONG_GRAPH_FRESH_NANOS = TimeUnit.SECONDS.toNanos(30);
   private static final int MESSAGES_MAX = 200;
 
   /** Heap for one topic or channel, which a view retains while it waits for other responses. */
@@ -86,13 +70,12 @@ final class Views {
 
   private final Nodes nodes;
   private final MessageViews messageViews;
+  private final Graphs graphs;
+  private final HealthMonitor health;
   private final CounterPoller poller;
   private final Supplier<ClusterResponse> cluster;
   private final AdminUsers users;
-  private final AlertAges ages = new AlertAges();
-  private final Map<Graph, Drawn> graphs = new ConcurrentHashMap<>();
   private final AtomicReference<Summed> summed = new AtomicReference<>();
-  private final AtomicReference<CheckResult> lastCheck = new AtomicReference<>(CheckResult.NONE);
 
   /** A view; its result is a record or JSON. */
   interface View {
@@ -103,6 +86,8 @@ final class Views {
     this.users = users;
     this.nodes = nodes;
     this.messageViews = new MessageViews(nodes);
+    this.graphs = new Graphs(nodes);
+    this.health = new HealthMonitor(nodes);
     this.poller = poller;
     this.cluster = cluster;
   }
@@ -248,43 +233,6 @@ final class Views {
     }
   }
 
-  /**
-   * The latest comparison of published messages with finished and waiting ones.
-   *
-   * @param unbalanced topics in which messages are missing
-   */
-  private record CheckResult(Instant at, List<String> unbalanced) {
-    static final CheckResult NONE = new CheckResult(Instant.MIN, List.of());
-  }
-
-  /**
-   * Periodically runs the nodes' consistency check while a page is open. Returns the latest result
-   * without waiting for the next one.
-   */
-  private List<String> unbalanced(ConsoleUser user) {
-    CheckResult last = lastCheck.get();
-    Instant now = Instant.now();
-    if (last.at().isBefore(now.minus(CHECK_EVERY))
-        && !user.caller().isLimited()
-        && lastCheck.compareAndSet(last, new CheckResult(now, last.unbalanced()))) {
-      nodes
-          .gather(
-              nodes.heralds(), node -> nodes.ask(node, user, "GET", "/verify", Nodes.LONG_TIMEOUT))
-          .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));
-    }
-    return last.unbalanced().stream().filter(user::maySee).toList();
-  }
-
-  private static List<String> unbalanced(Gathered<Nodes.Reply> verified) {
-    return verified.answers().values().stream()
-        .filter(Nodes.Reply::isOk)
-        .flatMap(reply -> reply.json().path("topics").valueStream())
-        .filter(topic -> topic.findValues("differences").stream().anyMatch(list -> !list.isEmpty()))
-        .map(topic -> topic.path("topic").asText())
-        .distinct()
-        .toList();
-  }
-
   private record Overview(
       String cluster,
       Totals totals,
@@ -299,13 +247,14 @@ final class Views {
     return snapshot(user)
         .thenCompose(
             snapshot ->
-                past(Optional.empty(), largest(snapshot.topics()), user, query)
+                graphs
+                    .ofNodes(Optional.empty(), snapshot.topics(), user, query)
                     .thenApply(
                         history ->
                             new Overview(
                                 members.cluster(),
                                 Totals.of(snapshot),
-                                concerns(snapshot, members, user),
+                                health.alerts(snapshot, members, user),
                                 busiest(snapshot.topics()),
                                 snapshot.nodes(),
                                 history,
@@ -322,15 +271,6 @@ final class Views {
         .toList();
   }
 
-  private List<Alert> concerns(
-      ClusterCounters snapshot, ClusterResponse members, ConsoleUser user) {
-    Instant now = Instant.now();
-    List<Alert> found = HealthAlerts.of(snapshot, members, unbalanced(user), now);
-    return user.caller().isLimited()
-        ? found
-        : ages.addTo(found, now); // only an unrestricted caller sees all alerts
-  }
-
   /**
    * Checks for problems in the background, so that the next user sees how long they have lasted.
    *
@@ -341,79 +281,7 @@ final class Views {
       return completedFuture(null);
     }
     return snapshot(new ConsoleUser(own, Caller.ANONYMOUS))
-        .thenAccept(
-            snapshot -> {
-              Instant now = Instant.now();
-              ages.addTo(
-                  HealthAlerts.of(snapshot, cluster.get(), lastCheck.get().unbalanced(), now), now);
-            });
-  }
-
-  /**
-   * The metrics history of one node or all nodes; limited to these topics for a caller that may not
-   * see whole nodes.
-   */
-  private CompletionStage<MetricsSeries> past(
-      Optional<Node> one, List<TopicRow> topics, ConsoleUser user, QueryParameters query) {
-    return user.caller().isLimited()
-        ? history(one, topics, user, query).thenApply(MetricsSeries::total)
-        : history(one, user, query, "");
-  }
-
-  /** The largest topics, up to the number that a node accepts in one request. */
-  private static List<TopicRow> largest(List<TopicRow> topics) {
-    return topics.stream()
-        .sorted(Comparator.comparingLong(TopicRow::messages).reversed())
-        .limit(ROWS_MAX)
-        .toList();
-  }
-
-  /** A graph's cache key; concurrent viewers with the same access share the result. */
-  private record Graph(Caller caller, String credentials, List<Node> nodes, String parameters) {}
-
-  private record Drawn(long untilNanos, CompletionStage<MetricsSeries> history) {}
-
-  /**
-   * The metrics history for the requested span, from one node or all nodes. Nodes without one, such
-   * as nsqds, are omitted.
-   */
-  private CompletionStage<MetricsSeries> history(
-      Optional<Node> one, ConsoleUser user, QueryParameters query, String parameters) {
-    String span = query.find("span").orElse("hour");
-    String target = "/stats/history?span=" + Paths.encode(span) + parameters;
-    List<Node> heralds =
-        one.map(List::of).orElseGet(nodes::all).stream().filter(Node::isHerald).toList();
-    boolean isWhole = one.isEmpty() && !heralds.isEmpty() && nodes.hidden().isEmpty();
-    long now = System.nanoTime();
-    long until = now + (span.equals("hour") ? GRAPH_FRESH_NANOS : LONG_GRAPH_FRESH_NANOS);
-    graphs.values().removeIf(old -> now - old.untilNanos() > 0);
-    Graph graph = new Graph(user.caller(), user.credentials(), heralds, target + isWhole);
-    Supplier<CompletionStage<MetricsSeries>> draw =
-        () ->
-            ask(heralds, user, target)
-                .thenCompose(own -> isWhole ? withGone(own, user, target) : completedFuture(own))
-                .thenApply(MetricsSeries::sum);
-    return graphs.size() < GRAPHS_MAX || graphs.containsKey(graph)
-        ? graphs.computeIfAbsent(graph, any -> new Drawn(until, draw.get())).history()
-        : draw.get();
-  }
-
-  private CompletionStage<List<MetricsSeries>> ask(List<Node> of, ConsoleUser user, String target) {
-    return nodes
-        .get(of, user, target)
-        .thenApply(
-            gathered ->
-                gathered.answers().values().stream()
-                    .map(json -> HeraldJson.MAPPER.convertValue(json, MetricsSeries.class))
-                    .toList());
-  }
-
-  /** Adds the metrics history that currently unresponsive nodes sent to this node earlier. */
-  private CompletionStage<List<MetricsSeries>> withGone(
-      List<MetricsSeries> own, ConsoleUser user, String target) {
-    String answered = own.stream().map(each -> "&without=" + each.node()).collect(joining());
-    return ask(List.of(nodes.self()), user, target + "&others=true" + answered)
-        .thenApply(gone -> Stream.concat(own.stream(), gone.stream()).toList());
+        .thenAccept(snapshot -> health.observe(snapshot, cluster.get()));
   }
 
   /**
@@ -491,7 +359,8 @@ final class Views {
                   unseen(snapshot, user).stream()
                       .filter(each -> each.topic().toLowerCase(Locale.ROOT).contains(filter))
                       .toList();
-              return history(Optional.empty(), rows, user, query)
+              return graphs
+                  .ofTopics(Optional.empty(), rows, user, query)
                   .thenApply(
                       hour ->
                           new Topics(
@@ -502,18 +371,6 @@ final class Views {
                               hour,
                               snapshot.problems()));
             });
-  }
-
-  private CompletionStage<MetricsSeries> history(
-      Optional<Node> one, List<TopicRow> rows, ConsoleUser user, QueryParameters query) {
-    if (rows.isEmpty()) {
-      return completedFuture(MetricsSeries.sum(List.of()));
-    }
-    String topics =
-        rows.stream()
-            .map(row -> "&topic=" + Paths.encode(row.topic()))
-            .collect(Collectors.joining());
-    return history(one, user, query, "&points=" + SPARK_POINTS + topics);
   }
 
   /**
@@ -537,7 +394,7 @@ final class Views {
     String name = visible(user, query);
     String topic = "?topic=" + Paths.encode(name);
     CompletionStage<MetricsSeries> history =
-        history(Optional.empty(), user, query, "&topic=" + Paths.encode(name));
+        graphs.history(Optional.empty(), user, query, "&topic=" + Paths.encode(name));
     CompletionStage<Gathered<JsonNode>> described =
         nodes.get(nodes.heralds(name), user, "/topic/describe" + topic);
     CompletionStage<Optional<Messages>> messages =
@@ -654,7 +511,8 @@ final class Views {
             .orElse(completedFuture(Optional.empty()));
     CompletionStage<Gathered<JsonNode>> stats =
         nodes.get(nodes.all(), user, "/stats?format=json&include_mem=false&" + both);
-    CompletionStage<MetricsSeries> history = history(Optional.empty(), user, query, "&" + both);
+    CompletionStage<MetricsSeries> history =
+        graphs.history(Optional.empty(), user, query, "&" + both);
     CompletionStage<ClusterCounters> seen = snapshot(user);
     return Nodes.all(List.of(seen, history, stats, messages))
         .thenApply(
@@ -773,7 +631,7 @@ final class Views {
             snapshot -> {
               List<TopicRow> topics = snapshot.parts().getOrDefault(name, List.of());
               CompletionStage<MetricsSeries> history =
-                  past(Optional.of(node), largest(topics), user, query);
+                  graphs.ofNodes(Optional.of(node), topics, user, query);
               return Nodes.all(List.of(history, memory, level))
                   .thenApply(
                       done ->

@@ -3,7 +3,7 @@
  *
  * <pre>
  * browser ─► ConsoleSite ─┬─► Assets     the page and its scripts
- *                         ├─► Views ─────┬─► ClusterCounters, HealthAlerts  counters of all nodes
+ *                         ├─► Views ─────┬─► ClusterCounters, Graphs, HealthMonitor
  *                         │  (once, or   │
  *                         │  as a stream)└─► Nodes ─┬─► this node's own endpoints, without a socket
  *                         ├─► Changes ──────────────┤

@@ -1,0 +1,78 @@
+package io.herald.console;
+
+
+import io.herald.console.HealthAlerts.Alert;
+import io.herald.console.Nodes.Gathered;
+import io.herald.http.response.ClusterResponse;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+
+/**
+ * The current {@link HealthAlerts}, with what one snapshot cannot show: how long each has lasted,
+ * and the result of the latest consistency check. Thread-safe.
+ */
+final class HealthMonitor {
+  private static final Duration CHECK_EVERY = Duration.ofMinutes(10);
+
+  /**
+   * The latest comparison of published messages with finished and waiting ones.
+   *
+   * @param unbalanced topics in which messages are missing
+   */
+  private record CheckResult(Instant at, List<String> unbalanced) {
+    static final CheckResult NONE = new CheckResult(Instant.MIN, List.of());
+  }
+
+  private final Nodes nodes;
+  private final AlertAges ages = new AlertAges();
+  private final AtomicReference<CheckResult> lastCheck = new AtomicReference<>(CheckResult.NONE);
+
+  HealthMonitor(Nodes nodes) {
+    this.nodes = nodes;
+  }
+
+  /** The alerts that the user may see. */
+  List<Alert> alerts(ClusterCounters snapshot, ClusterResponse members, ConsoleUser user) {
+    Instant now = Instant.now();
+    List<Alert> found = HealthAlerts.of(snapshot, members, unbalanced(user), now);
+    return user.caller().isLimited()
+        ? found
+        : ages.addTo(found, now); // only an unrestricted caller sees all alerts
+  }
+
+  /** Records the alerts of a complete snapshot, without starting a consistency check. */
+  void observe(ClusterCounters snapshot, ClusterResponse members) {
+    Instant now = Instant.now();
+    ages.addTo(HealthAlerts.of(snapshot, members, lastCheck.get().unbalanced(), now), now);
+  }
+
+  /**
+   * Periodically runs the nodes' consistency check while a page is open. Returns the latest result
+   * without waiting for the next one.
+   */
+  private List<String> unbalanced(ConsoleUser user) {
+    CheckResult last = lastCheck.get();
+    Instant now = Instant.now();
+    if (last.at().isBefore(now.minus(CHECK_EVERY))
+        && !user.caller().isLimited()
+        && lastCheck.compareAndSet(last, new CheckResult(now, last.unbalanced()))) {
+      nodes
+          .gather(
+              nodes.heralds(), node -> nodes.ask(node, user, "GET", "/verify", Nodes.LONG_TIMEOUT))
+          .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));
+    }
+    return last.unbalanced().stream().filter(user::maySee).toList();
+  }
+
+  private static List<String> unbalanced(Gathered<Nodes.Reply> verified) {
+    return verified.answers().values().stream()
+        .filter(Nodes.Reply::isOk)
+        .flatMap(reply -> reply.json().path("topics").valueStream())
+        .filter(topic -> topic.findValues("differences").stream().anyMatch(list -> !list.isEmpty()))
+        .map(topic -> topic.path("topic").asText())
+        .distinct()
+        .toList();
+  }
+}
