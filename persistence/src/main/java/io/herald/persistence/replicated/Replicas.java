@@ -74,15 +74,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   /** Once admitted, a node checks the groups that it does not replicate only every fifth round. */
   private static final int JOINS_PER_CHECK = 5;
 
-  /**
-   * After this many failure detection timeouts, a leaderless group no longer blocks a node's
-   * startup.
-   */
-  private static final int LEADERS_LATE = 10;
-
-  /** A node that cannot transfer leadership within this time starts anyway. */
-  private static final long BALANCING_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
-
   /** After startup, a leader keeps a group for at least this long before it is balanced. */
   private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
@@ -103,11 +94,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final ReplicaMonitor monitor;
   private final RaftLeadership leadership;
   private final Contacts contacts;
+  private final StartupProgress startup;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
-  private final CompletableFuture<Done> placed = new CompletableFuture<>();
-  private final CompletableFuture<Done> admitted = new CompletableFuture<>();
-  private final CompletableFuture<Done> led = new CompletableFuture<>();
-  private final CompletableFuture<Done> balanced = new CompletableFuture<>();
   private final ScheduledExecutorService syncing = thread("herald-replica-sync");
   private final ScheduledExecutorService comparing = thread("herald-replica-compare");
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
@@ -116,9 +104,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private volatile String archiveProof = "";
   private volatile DiskIdentity identity;
   private volatile String obstacle = "Waiting for the other nodes";
-  private int joins; // sync thread only, like the next two
-  private long firstLedNanos; // when the first group got a leader
-  private long balancingSince; // 0 until balancing starts
+  private int joins; // sync thread only
   private int endedChecks; // watcher thread only: checks since Ratis closed a group
   private volatile Optional<String> stopReason =
       Optional.empty(); // why this node stopped replicating
@@ -144,6 +130,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     this.leadership =
         new RaftLeadership(settings.self(), connections, this::others, this::statusOf);
     this.contacts = new Contacts(settings.self(), node -> connections.async(() -> statusOf(node)));
+    this.startup = new StartupProgress(settings.failureAfter());
   }
 
   /** Blocks; empty if the node does not respond or belongs to another cluster. */
@@ -175,7 +162,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       startGroups();
     }
     var unusedReports = store.findMissing();
-    firstLedNanos = System.nanoTime(); // a lower bound
     repeat(syncing, 0, JOIN_MILLIS, this::joinGroups);
     repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
@@ -293,12 +279,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    * the other nodes can confirm whether this node is still a member.
    */
   private void joinGroups() {
-    if (admitted.isDone() && led.isDone() && !balanced.isDone()) {
+    if (startup.isBalancing()) {
       balanceAtStart();
     }
     joins++;
-    boolean isQuiet = admitted.isDone() && (joins % JOINS_PER_CHECK != 0 || isSettled());
-    if (isQuiet || placed.isCompletedExceptionally()) {
+    boolean isQuiet = startup.isAdmitted() && (joins % JOINS_PER_CHECK != 0 || isSettled());
+    if (isQuiet || startup.isRejected()) {
       return;
     }
     try {
@@ -310,22 +296,16 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private void checkAdmitted(Optional<String> refusal) {
     leaderHasChanged();
-    long now = System.nanoTime();
-    if (groups.isEmpty() || !groups.get(0).hasPlace()) {
-      firstLedNanos = now;
-    }
-    boolean isLate = now - firstLedNanos > LEADERS_LATE * settings.failureAfter().toNanos();
-    List<LocalReplica> needed = // the other groups may have permanently lost their majority
-        groups.stream().filter(group -> !isLate || !members.canWait(group)).toList();
-    boolean hasPlace = !needed.isEmpty() && needed.stream().allMatch(LocalReplica::hasPlace);
-    if (hasPlace) {
-      placed.complete(Done.getInstance());
-    }
-    if (hasPlace && needed.stream().allMatch(each -> each.isMember() || each.isElsewhere())) {
+    if (startup.onGroups(groups.stream().map(this::progress).toList(), System.nanoTime())) {
       groups.forEach(group -> group.group().admit());
-      admitted.complete(Done.getInstance());
+      startup.admit();
     }
-    refusal.ifPresent(reason -> placed.completeExceptionally(new IllegalStateException(reason)));
+    refusal.ifPresent(startup::reject);
+  }
+
+  private StartupProgress.Group progress(LocalReplica group) {
+    return new StartupProgress.Group(
+        group.hasPlace(), group.isMember() || group.isElsewhere(), members.canWait(group));
   }
 
   /**
@@ -381,18 +361,18 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private void logObstacle() {
-    if (!placed.isDone()) {
+    if (startup.isJoining()) {
       LOG.info("{}{}", obstacle(), Endpoint.unresolvedAmong(settings.members()));
     }
   }
 
   private String startingReason() {
-    return "this node is starting" + (admitted.isDone() ? "" : ". " + obstacle());
+    return "this node is starting" + (startup.isAdmitted() ? "" : ". " + obstacle());
   }
 
   /** Throws an IllegalStateException while this node may not know all groups and their data. */
   public void requireAdmitted() {
-    if (!admitted.isDone()) {
+    if (!startup.isAdmitted()) {
       throw new IllegalStateException(startingReason());
     }
   }
@@ -468,7 +448,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       try {
         if (stopReason.isPresent()) {
           return;
-        } else if (!group.refreshLeader() && placed.isDone() && !each.isInTransition()) {
+        } else if (!group.refreshLeader() && !startup.isJoining() && !each.isInTransition()) {
           if (each.number() == 0 || endedChecks == ENDED_CHECKS_MAX) {
             stopReplication("its Raft server has closed a group", "Restart this node");
             return;
@@ -493,7 +473,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     ReplicaGroup group = replica.group();
     Fitness fitness = group.fitness();
     boolean isStarting = fitness == Fitness.SLOW && !group.hasBadDisk();
-    if (fitness != Fitness.FIT && group.hasLedFor(isStarting ? BALANCING_NANOS_MAX : 0)) {
+    if (fitness != Fitness.FIT
+        && group.hasLedFor(isStarting ? StartupProgress.BALANCING_NANOS_MAX : 0)) {
       String reason =
           group.hasBadDisk()
               ? "of a problem with this node's disk"
@@ -522,10 +503,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       LOG.debug("Cannot balance Raft leadership yet", e);
       isBalanced = false;
     }
-    balancingSince = balancingSince == 0 ? System.nanoTime() : balancingSince;
-    if (isBalanced || System.nanoTime() - balancingSince > BALANCING_NANOS_MAX) {
-      balanced.complete(Done.getInstance());
-    }
+    startup.onBalancing(isBalanced, System.nanoTime());
   }
 
   /** Transfers a group to its preferred leader; returns false if that is worth trying again. */
@@ -669,7 +647,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private void leaderHasChanged() {
     leadership.onRaftEvent();
     if (started.isDone() && members.haveLeaders()) {
-      led.complete(Done.getInstance());
+      startup.onLeadersElected();
     }
   }
 
@@ -678,7 +656,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    * an IllegalStateException for the operator if this node cannot be a member.
    */
   public CompletionStage<Done> whenComplete() {
-    return placed.thenCompose(done -> balanced);
+    return startup.whenComplete();
   }
 
   /** The replicas that this node has or should have; empty until it knows its cluster. */
@@ -745,7 +723,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     if (stopReason.isPresent()) {
       return stopReason;
     }
-    if (!balanced.isDone()) {
+    if (!startup.isComplete()) {
       return Optional.of(startingReason());
     }
     if (!groups.stream().allMatch(this::isAvailable)) {

@@ -1,0 +1,114 @@
+package io.herald.persistence.replicated;
+
+import akka.Done;
+import io.herald.persistence.replicated.raft.LocalReplica;
+import java.time.Duration;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * How far this node has come in joining its Raft groups. Reads no clock: callers pass monotonic
+ * nanoseconds. One thread reports the groups and the balancing; the other methods are thread-safe.
+ *
+ * <pre>
+ * joining ──► placed ──► admitted ── the groups have leaders ──► balancing ──► complete
+ *    └──► rejected
+ * </pre>
+ */
+final class StartupProgress {
+
+  /**
+   * After this many failure detection timeouts, a leaderless group no longer blocks a node's
+   * startup.
+   */
+  static final int LEADERS_LATE = 10;
+
+  /** A node that cannot transfer leadership within this time starts anyway. */
+  static final long BALANCING_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
+
+  /**
+   * This node's view of one Raft group.
+   *
+   * @param hasPlace see {@link LocalReplica#hasPlace}
+   * @param isJoined whether this node is a member, or need not be one
+   * @param canWait whether this node may start without the group
+   */
+  record Group(boolean hasPlace, boolean isJoined, boolean canWait) {}
+
+  private final long lateNanos;
+  private final CompletableFuture<Done> placed = new CompletableFuture<>();
+  private final CompletableFuture<Done> balanced = new CompletableFuture<>();
+  private volatile boolean isAdmitted;
+  private volatile boolean hasLeaders;
+  private OptionalLong firstLedNanos = OptionalLong.empty(); // when the first group got a leader
+  private OptionalLong balancingSinceNanos = OptionalLong.empty();
+
+  StartupProgress(Duration failureAfter) {
+    this.lateNanos = LEADERS_LATE * failureAfter.toNanos();
+  }
+
+  /** Reports all groups, in order, and returns whether this node may now be admitted. */
+  boolean onGroups(List<Group> groups, long nanos) {
+    if (firstLedNanos.isEmpty() || groups.isEmpty() || !groups.get(0).hasPlace()) {
+      firstLedNanos = OptionalLong.of(nanos);
+    }
+    boolean isLate = nanos - firstLedNanos.getAsLong() > lateNanos;
+    List<Group> needed = // the other groups may have permanently lost their majority
+        groups.stream().filter(group -> !isLate || !group.canWait()).toList();
+    if (needed.isEmpty() || !needed.stream().allMatch(Group::hasPlace)) {
+      return false;
+    }
+    placed.complete(Done.getInstance());
+    return needed.stream().allMatch(Group::isJoined);
+  }
+
+  void admit() {
+    isAdmitted = true;
+  }
+
+  /** Fails the startup, unless this node has been placed. */
+  void reject(String reason) {
+    placed.completeExceptionally(new IllegalStateException(reason));
+  }
+
+  void onLeadersElected() {
+    hasLeaders = true;
+  }
+
+  /** Reports an attempt to balance the leaders. */
+  void onBalancing(boolean isBalanced, long nanos) {
+    long since = balancingSinceNanos.orElse(nanos);
+    balancingSinceNanos = OptionalLong.of(since);
+    if (isBalanced || nanos - since > BALANCING_NANOS_MAX) {
+      balanced.complete(Done.getInstance());
+    }
+  }
+
+  boolean isJoining() {
+    return !placed.isDone();
+  }
+
+  boolean isRejected() {
+    return placed.isCompletedExceptionally();
+  }
+
+  boolean isAdmitted() {
+    return isAdmitted;
+  }
+
+  boolean isBalancing() {
+    return isAdmitted && hasLeaders && !isComplete();
+  }
+
+  boolean isComplete() {
+    return balanced.isDone();
+  }
+
+  /** See {@link Replicas#whenComplete}. */
+  CompletionStage<Done> whenComplete() {
+    return placed.thenCompose(done -> balanced);
+  }
+}
