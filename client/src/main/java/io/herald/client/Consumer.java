@@ -15,14 +15,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -67,13 +63,8 @@ public final class Consumer implements AutoCloseable {
   private final String channel;
   private final ClientSettings settings;
   private final ClientListener listener;
-  private final MessageHandler handler; // null for batch consumers
-  private final BatchHandler batchHandler; // null otherwise
-  private final Tracing tracing;
   private final Discovery discovery;
-  private final List<Thread> handlers = new ArrayList<>();
-  private final Optional<Executor> executor; // if set, runs the handler
-  private final ThreadLocal<Boolean> isHandling = ThreadLocal.withInitial(() -> false);
+  private final HandlerRunner handlers;
   private final ScheduledExecutorService clock =
       Executors.newSingleThreadScheduledExecutor(
           task -> Link.daemon("herald-consumer-clock", task));
@@ -91,13 +82,9 @@ public final class Consumer implements AutoCloseable {
   private int maxInFlight;
   private volatile boolean isFailing; // while set, successes update the backoff
   private volatile boolean isClosing;
-  private volatile boolean hasFailedBatch; // redelivered messages are handled one by one
-  private volatile Throwable lastFailure; // its stack trace has already been logged
 
   private final Inbox waiting;
   private final AtomicLong sessionNumbers = new AtomicLong();
-
-  private volatile boolean isClosed; // stops the handler threads
 
   private Consumer(Builder builder, MessageHandler handler, BatchHandler batchHandler) {
     this.topic = builder.topic;
@@ -105,10 +92,7 @@ public final class Consumer implements AutoCloseable {
     this.settings = builder.settings.checked();
     this.listener = builder.listener;
     this.waiting = new Inbox(settings.value(MAX_BUFFERED_BYTES));
-    this.handler = handler;
-    this.batchHandler = batchHandler;
     this.deadLetters = new DeadLetters(settings);
-    this.tracing = builder.isStream ? new Tracing() : Tracing.of(settings);
     this.maxInFlight = Math.min(builder.startsWith, settings.value(MAX_IN_FLIGHT));
     this.readyCounts =
         new ReadyCounts(settings.nanos(LOW_RDY_IDLE_TIMEOUT), settings.nanos(LOW_RDY_TIMEOUT));
@@ -118,13 +102,10 @@ public final class Consumer implements AutoCloseable {
             settings.nanos(BACKOFF_MULTIPLIER),
             settings.nanos(MAX_BACKOFF_DURATION),
             () -> isRandom ? ThreadLocalRandom.current().nextDouble() : 1);
-    this.executor = builder.isStream ? Optional.empty() : settings.value(EXECUTOR);
-    for (int i = 0; i < (executor.isPresent() ? 1 : settings.value(HANDLER_THREADS)); i++) {
-      Thread thread =
-          new Thread(this::handle, "herald-consumer-" + topic + "/" + channel + "-" + i);
-      handlers.add(thread);
-      thread.start();
-    }
+    var application =
+        new HandlerRunner.Application(handler, batchHandler, listener, builder.isStream);
+    this.handlers = new HandlerRunner(topic + "/" + channel, settings, waiting, application);
+    handlers.start();
     every(TICK_MILLIS, this::tick);
     every(Math.max(1, settings.millis(RDY_REDISTRIBUTE_INTERVAL)), this::redistribute);
     builder.brokers.forEach(address -> subscribe(address, true));
@@ -369,13 +350,6 @@ public final class Consumer implements AutoCloseable {
     }
   }
 
-  /** The 16 bytes of a message ID. */
-  private record Id(long head, long tail) {
-    static Id of(Message message) {
-      return new Id(message.idHead, message.idTail);
-    }
-  }
-
   /** A subscribed connection and its in-flight messages. */
   final class Session implements Connection.Handler, Message.Holder {
     private final Connection connection;
@@ -389,9 +363,7 @@ public final class Consumer implements AutoCloseable {
 
     // Guarded by this.
     private final CommandBuffer commands = new CommandBuffer();
-    private Message oldest;
-    private Message newest;
-    private int inFlight;
+    private final InFlightMessages inFlight = new InFlightMessages();
     private volatile boolean hasEnded;
 
     private Session(Connection connection, String address, boolean isTopicOrdered) {
@@ -474,66 +446,13 @@ public final class Consumer implements AutoCloseable {
       long now = System.nanoTime();
       share.received(now);
       synchronized (this) {
-        dropHeld(now);
-        for (Message message : arrived) {
-          message.touchedAt = now;
-          append(message);
-        }
-        inFlight += arrived.size();
+        inFlight.addNew(arrived, now);
       }
       received.add(arrived.size());
       waiting.add(arrived);
       arrived = new ArrayList<>();
       while (!waiting.awaitRoom(TICK_MILLIS) && !connection.isClosed()) {
         send("NOP\n"); // the broker's heartbeats are behind the unread messages
-      }
-    }
-
-    /**
-     * Drops redeliveries of messages that the consumer still holds, which happen because TOUCH only
-     * works up to the broker's max-msg-timeout. Acknowledging the first delivery settles both.
-     */
-    private void dropHeld(long now) {
-      Set<Id> repeated = new HashSet<>();
-      arrived.stream().filter(each -> each.attempts() > 1).map(Id::of).forEach(repeated::add);
-      if (repeated.isEmpty()) {
-        return;
-      }
-      Map<Id, Message> held = new HashMap<>();
-      for (Message each = oldest; each != null; each = each.newer) {
-        if (repeated.contains(Id.of(each))) {
-          held.put(Id.of(each), each);
-        }
-      }
-      for (Message each : held.values()) {
-        remove(each);
-        each.touchedAt = now;
-        append(each);
-      }
-      arrived.removeIf(each -> each.attempts() > 1 && held.containsKey(Id.of(each)));
-    }
-
-    private void append(Message message) {
-      message.older = newest;
-      message.newer = null;
-      if (newest == null) {
-        oldest = message;
-      } else {
-        newest.newer = message;
-      }
-      newest = message;
-    }
-
-    private void remove(Message message) {
-      if (message.older == null) {
-        oldest = message.newer;
-      } else {
-        message.older.newer = message.newer;
-      }
-      if (message.newer == null) {
-        newest = message.older;
-      } else {
-        message.newer.older = message.older;
       }
     }
 
@@ -548,8 +467,7 @@ public final class Consumer implements AutoCloseable {
         return false;
       }
       message.outcome = answer;
-      remove(message);
-      inFlight--;
+      inFlight.remove(message);
       return true;
     }
 
@@ -579,14 +497,14 @@ public final class Consumer implements AutoCloseable {
     @Override
     public void failed(Message message, Throwable thrown, boolean isLogged) {
       if (!isLogged) {
-        logFailure(nameOf(message), thrown);
+        handlers.logFailure(message, thrown);
       }
       Throwable failure = Message.causeOf(thrown);
       int attemptsMax = settings.value(MAX_ATTEMPTS);
       if (failure instanceof NotRetryableException) {
-        Consumer.this.deadLetter(message, String.valueOf(failure.getMessage()), false);
+        handlers.deadLetter(message, String.valueOf(failure.getMessage()), false);
       } else if (attemptsMax > 0 && message.attempts() >= attemptsMax) {
-        Consumer.this.deadLetter(message, failure.toString(), true);
+        handlers.deadLetter(message, failure.toString(), true);
       } else {
         requeue(
             message,
@@ -667,9 +585,7 @@ public final class Consumer implements AutoCloseable {
       if (hasEnded || message.outcome != Message.Outcome.NONE) {
         return false;
       }
-      message.touchedAt = System.nanoTime();
-      remove(message);
-      append(message);
+      inFlight.touch(message, System.nanoTime());
       commands.touch(message.idHead, message.idTail);
       connection.wake();
       return true;
@@ -677,8 +593,10 @@ public final class Consumer implements AutoCloseable {
 
     /** Touches messages that have been in flight for a while, to keep them from timing out. */
     private synchronized void touchOld(long now) {
-      while (touchAfterNanos > 0 && oldest != null && now - oldest.touchedAt > touchAfterNanos) {
-        touch(oldest);
+      while (touchAfterNanos > 0
+          && inFlight.oldest() != null
+          && now - inFlight.oldest().touchedAt > touchAfterNanos) {
+        touch(inFlight.oldest());
       }
     }
 
@@ -690,193 +608,16 @@ public final class Consumer implements AutoCloseable {
     }
 
     private synchronized int inFlight() {
-      return inFlight;
+      return inFlight.size();
     }
 
     private synchronized void over() {
       hasEnded = true;
-      inFlight = 0;
-      oldest = null;
-      newest = null;
+      inFlight.clear();
     }
   }
 
-  // Handlers
-
-  private void handle() {
-    List<Message> taken = new ArrayList<>();
-    boolean isShared =
-        batchHandler == null && executor.isEmpty() && settings.value(HANDLER_THREADS) > 1;
-    while (waiting.take(taken, isShared)) {
-      try {
-        handleAll(taken);
-      } catch (RuntimeException
-          | Error e) { // e.g. out of memory while logging a handler's exception
-        taken.forEach(Message::requeue);
-      }
-    }
-  }
-
-  private void handleAll(List<Message> taken) {
-    if (batchHandler == null && executor.isEmpty()) {
-      taken.forEach(this::handleIfWanted);
-      return;
-    }
-    if (batchHandler == null) {
-      taken.forEach(message -> run(List.of(message), () -> handleIfWanted(message)));
-      return;
-    }
-    taken.removeIf(message -> !isWanted(message));
-    if (hasFailedBatch) { // keep one bad message from failing the batch again
-      taken.stream().filter(message -> message.attempts() > 1).map(List::of).forEach(this::run);
-      taken.removeIf(message -> message.attempts() > 1);
-    }
-    if (!taken.isEmpty()) {
-      run(List.copyOf(taken));
-    }
-  }
-
-  private void run(List<Message> batch) {
-    run(batch, () -> handle(batch));
-  }
-
-  /** Handles messages on this thread, or on the application's executor. */
-  private void run(List<Message> messages, Runnable work) {
-    if (executor.isEmpty()) {
-      work.run();
-      return;
-    }
-    try {
-      executor.get().execute(() -> runOnExecutor(messages, work));
-    } catch (RejectedExecutionException e) {
-      LOG.warn("{}/{}: the executor rejected the task; requeueing", topic, channel, e);
-      messages.forEach(Message::requeue);
-    }
-  }
-
-  private void runOnExecutor(List<Message> messages, Runnable work) {
-    isHandling.set(true);
-    try {
-      if (!isClosed) {
-        work.run();
-      }
-    } catch (RuntimeException | Error e) { // as in handle()
-      messages.forEach(Message::requeue);
-    } finally {
-      isHandling.remove();
-    }
-  }
-
-  /** Skips the message if its connection closed while earlier messages were being handled. */
-  private void handleIfWanted(Message message) {
-    if (isWanted(message)) {
-      handle(message);
-    }
-  }
-
-  private boolean isWanted(Message message) {
-    return !isClosed && !message.isConnectionLost() && !deadLetterIfExhausted(message);
-  }
-
-  /** Dead-letters messages that used up their attempts by timing out. */
-  private boolean deadLetterIfExhausted(Message message) {
-    int attemptsMax = settings.value(MAX_ATTEMPTS);
-    if (attemptsMax == 0 || message.attempts() <= attemptsMax) {
-      return false;
-    }
-    deadLetter(message, "not finished in " + attemptsMax + " deliveries", true);
-    return true;
-  }
-
-  private void deadLetter(Message message, String why, boolean backsOff) {
-    LOG.warn(
-        "{}/{}: dead-lettering message {} after attempt {}",
-        topic,
-        channel,
-        message.id(),
-        message.attempts());
-    try {
-      listener.deadLettered(message);
-    } catch (RuntimeException | Error e) {
-      LOG.warn(
-          "{}/{}: the dead-letter listener threw an exception for message {};" + " requeueing it",
-          topic,
-          channel,
-          message.id(),
-          e);
-      message.requeue();
-      return;
-    }
-    message.deadLetter(why, backsOff);
-  }
-
-  private void handle(Message message) {
-    try {
-      tracing.handle(
-          message,
-          () -> {
-            try {
-              handler.handle(message);
-            } catch (Exception | Error e) {
-              logFailure(nameOf(message), e); // log here, where the trace context is still set
-              throw e;
-            }
-            return null;
-          });
-    } catch (Exception | Error e) {
-      if (e != lastFailure) { // thrown by the tracing code
-        logFailure(nameOf(message), e);
-      }
-      message.failed(e); // even after finishLater(): the handler may not have handed it off
-      return;
-    }
-    if (!message.isFinishedLater()) {
-      message.finish();
-    }
-  }
-
-  private void logFailure(String subject, Throwable failure) {
-    String line = topic + "/" + channel + ": the handler threw an exception for " + subject;
-    if (failure == lastFailure) { // all messages of a batch can fail with the same future
-      LOG.warn("{}: {}, as above", line, failure.toString());
-    } else {
-      LOG.warn(line, failure);
-    }
-    lastFailure = failure;
-  }
-
-  private static String nameOf(Message message) {
-    String trace = Tracing.traceOf(message);
-    String attempt = " (attempt " + message.attempts() + ")";
-    return "message " + message.id() + attempt + (trace.isEmpty() ? "" : " of trace " + trace);
-  }
-
-  private void handle(List<Message> messages) {
-    try {
-      tracing.handle(
-          messages,
-          () -> {
-            try {
-              batchHandler.handle(messages);
-            } catch (Exception | Error e) {
-              String first = nameOf(messages.get(0));
-              int others = messages.size() - 1;
-              logFailure(others == 0 ? first : first + " and " + others + " others", e);
-              throw e;
-            }
-            return null;
-          });
-    } catch (Exception | Error e) {
-      if (messages.size() == 1) {
-        messages.get(0).failed(e);
-      } else {
-        hasFailedBatch = true;
-        messages.forEach(Message::requeue);
-      }
-      return;
-    }
-    messages.stream().filter(message -> !message.isFinishedLater()).forEach(Message::finish);
-  }
+  // Backoff
 
   /** Backs off if many messages fail in a row, and recovers after successes. */
   private void adjust(String failed) {
@@ -918,7 +659,7 @@ public final class Consumer implements AutoCloseable {
 
   /** Like {@link #close()}, but waits at most {@code limit}. */
   public void close(Duration limit) {
-    if (isHandling.get() || handlers.contains(Thread.currentThread())) {
+    if (handlers.isRunningHere()) {
       new Thread(() -> finish(limit), "herald-consumer-close").start();
     } else {
       finish(limit);
@@ -951,7 +692,7 @@ public final class Consumer implements AutoCloseable {
     } finally {
       links.forEach(Link::cut);
       clock.shutdownNow();
-      endHandlers();
+      handlers.close();
       deadLetters.close();
     }
   }
@@ -967,16 +708,6 @@ public final class Consumer implements AutoCloseable {
         return;
       }
       wait(left);
-    }
-  }
-
-  private void endHandlers() {
-    isClosed = true;
-    waiting.close();
-    for (Thread thread : handlers) {
-      if (thread != Thread.currentThread()) {
-        thread.interrupt(); // the close timeout has expired for any running handler
-      }
     }
   }
 

@@ -1,6 +1,8 @@
 package io.herald.client;
 
 import io.herald.protocol.message.Headers;
+import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 
 /** An unconfirmed message of a {@link Producer}, and the future that its sender holds. */
@@ -30,6 +32,21 @@ final class Pending extends CompletableFuture<Producer.PublishResult> {
 
   int bytes() {
     return publication.body().length + headers.length + OVERHEAD_BYTES;
+  }
+
+  boolean isExpired(long now) {
+    return now - deadline > 0;
+  }
+
+  /** Moves the expired messages at the head of a queue, and returns their size in bytes. */
+  static int moveExpired(Queue<Pending> waiting, long now, List<Pending> expired) {
+    int bytes = 0;
+    while (!waiting.isEmpty() && waiting.peek().isExpired(now)) {
+      Pending message = waiting.remove();
+      bytes += message.bytes();
+      expired.add(message);
+    }
+    return bytes;
   }
 
   boolean hasHeaders() {

@@ -2,22 +2,17 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.PartitionUnavailable;
-import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.Printable;
 import java.io.IOException;
-import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -27,7 +22,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
@@ -57,20 +51,12 @@ import org.slf4j.LoggerFactory;
  * <p>Messages with the same partition key are sent and resent in order: while one is unconfirmed,
  * the next goes to the same broker. A command has only one key, so messages with different keys are
  * pipelined as separate commands, which the broker stores together.
- *
- * <pre>
- *   send ──► TopicQueue ─────────► Batch ──written──► unanswered ──OK──► future completes
- *                                    ▲                    │
- *                                    └──── retries ◄──────┘ connection broke
- * </pre>
  */
 @SuppressWarnings("FutureReturnValueIgnored") // the scheduled tasks cannot fail
 public final class Producer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Producer.class);
 
   private static final long DISCONNECT_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-  private static final int WRITE_BYTES = 256 << 10;
 
   /**
    * The number of unconfirmed bytes that fit in the broker's socket buffer. Below this limit, a
@@ -101,12 +87,6 @@ public final class Producer implements AutoCloseable {
           ErrorCode.E_DPUB_FAILED.name(),
           ErrorCode.E_AUTH_FAILED.name());
 
-  /**
-   * How long publishes avoid an unresponsive partition. One publish then probes it, at the cost of
-   * a connection. This repeats a few times until the partition has failed over.
-   */
-  private static final long AVOID_NANOS = TimeUnit.SECONDS.toNanos(3);
-
   /** Errors that may be caused by a single message in a batch. */
   private static final Set<String> PER_MESSAGE_ERRORS =
       Set.of(
@@ -120,9 +100,6 @@ public final class Producer implements AutoCloseable {
   private final long pendingBytesMax;
   private final boolean waitsWhenFull;
   private final long timeoutNanos;
-  private final boolean isIdempotent;
-  private final String keyPrefix =
-      Long.toString(ThreadLocalRandom.current().nextLong() >>> 1, Character.MAX_RADIX) + "-";
   private final Tracing tracing;
   private final Discovery discovery;
   private final Map<Lookup, Map<String, Set<String>>> named = new ConcurrentHashMap<>();
@@ -148,10 +125,9 @@ public final class Producer implements AutoCloseable {
   private final List<Broker> brokers = new ArrayList<>();
   private final List<Broker> connected = new ArrayList<>();
   private final ArrayDeque<Pending> stranded = new ArrayDeque<>(); // no broker is connected
-  private final Map<String, Avoided> avoided = new HashMap<>(); // by topic
+  private final BatchKeys keys;
   private long pendingBytes;
   private long answeredBytes; // of messages whose callbacks have not run
-  private long batches;
   private long accepted; // messages
   private int turn;
   private volatile boolean isClosed; // read without the lock by end()
@@ -163,7 +139,7 @@ public final class Producer implements AutoCloseable {
     pendingBytesMax = settings.value(MAX_PENDING_BYTES);
     waitsWhenFull = settings.value(WAIT_WHEN_FULL);
     timeoutNanos = settings.nanos(PUBLISH_TIMEOUT);
-    isIdempotent = settings.value(IDEMPOTENT);
+    keys = new BatchKeys(settings.value(IDEMPOTENT));
     tracing = Tracing.of(settings);
     callbacks = new Callbacks(settings.value(EXECUTOR), this::addAnswered);
     clock.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
@@ -355,14 +331,7 @@ public final class Producer implements AutoCloseable {
   public void sendQueued() {
     lock.lock();
     try {
-      for (Broker broker : brokers) {
-        for (TopicQueue queue : broker.queues.values()) {
-          queue.release();
-          if (broker.offer(queue)) {
-            broker.wake();
-          }
-        }
-      }
+      brokers.forEach(broker -> broker.outbox.releaseQueued());
     } finally {
       lock.unlock();
     }
@@ -383,7 +352,8 @@ public final class Producer implements AutoCloseable {
       accepted++;
       broker = route(message, message.key == null ? null : newest.put(message.key, message));
       isWrittenHere =
-          broker != null && broker.bytes <= (isAwaited ? LITTLE_BYTES : WRITTEN_AT_ONCE_BYTES);
+          broker != null
+              && broker.outbox.bytes() <= (isAwaited ? LITTLE_BYTES : WRITTEN_AT_ONCE_BYTES);
     } finally {
       lock.unlock();
     }
@@ -452,7 +422,7 @@ public final class Producer implements AutoCloseable {
       if ((isNew || broker.has(topic))
           && (best == null
               || (key.isEmpty()
-                  ? broker.bytes < best.bytes
+                  ? broker.outbox.bytes() < best.outbox.bytes()
                   : broker.weight(key) > best.weight(key)))) {
         best = broker;
       }
@@ -460,7 +430,15 @@ public final class Producer implements AutoCloseable {
     return best;
   }
 
-  private void release(int bytes) {
+  /** Assigns a batch to a connected broker, whose writer the caller must wake. */
+  private Broker reassign(Batch batch) {
+    Broker heir = brokerFor(batch.queue.topic, batch.messages.get(0).publication.partitionKey());
+    batch.messages.forEach(message -> message.broker = heir);
+    heir.outbox.adopt(batch);
+    return heir;
+  }
+
+  private void release(long bytes) {
     pendingBytes -= bytes;
     hasSpace.signalAll();
   }
@@ -536,21 +514,10 @@ public final class Producer implements AutoCloseable {
     broker.start();
   }
 
-  /** An unresponsive partition and the batches that must wait for it. */
-  private record Avoided(PartitionUnavailable partition, long endNanos, List<Batch> waiting) {
-    boolean concerns(Batch batch) {
-      return !batch.key.isEmpty() && partition.concerns(DedupKey.of(batch.key));
-    }
-  }
-
   /** A broker and the messages assigned to it. Its fields are guarded by the lock. */
   final class Broker extends Link implements Connection.Handler {
     private final boolean isFixed;
-    private final Map<String, TopicQueue> queues = new HashMap<>();
-    private final ArrayDeque<TopicQueue> ready = new ArrayDeque<>();
-    private final ArrayDeque<Batch> retries = new ArrayDeque<>();
-    private final ArrayDeque<Batch> unanswered = new ArrayDeque<>();
-    private long bytes;
+    private final Outbox outbox = new Outbox(batchBytesMax, keys, this::wake);
     private boolean wasForOneThread; // refers to the last response
     private int failures;
     private boolean isRejecting; // its messages are reassigned when the connection has closed
@@ -617,7 +584,7 @@ public final class Producer implements AutoCloseable {
     private boolean isIdle() {
       lock.lock();
       try {
-        return bytes == 0;
+        return outbox.bytes() == 0;
       } finally {
         lock.unlock();
       }
@@ -625,23 +592,8 @@ public final class Producer implements AutoCloseable {
 
     /** Returns whether there is something to write now. */
     private boolean add(Pending message) {
-      TopicQueue queue = queue(message.publication.topic());
       message.broker = this;
-      queue.add(message);
-      bytes += message.bytes();
-      return offer(queue);
-    }
-
-    private TopicQueue queue(String topic) {
-      return queues.computeIfAbsent(topic, TopicQueue::new);
-    }
-
-    private boolean offer(TopicQueue queue) {
-      if (!queue.isReady && queue.maySend(batchBytesMax)) {
-        queue.isReady = true;
-        ready.add(queue);
-      }
-      return queue.isReady;
+      return outbox.add(message);
     }
 
     @Override
@@ -672,12 +624,7 @@ public final class Producer implements AutoCloseable {
       try {
         connection = null;
         connected.remove(this);
-        while (!unanswered.isEmpty()) {
-          Batch batch = unanswered.removeLast();
-          batch.keepsKey = true;
-          resent.add(batch.messages.size());
-          retries.addFirst(batch);
-        }
+        resent.add(outbox.retryAll());
         failures++;
         if (failures > 1 || isRejecting) {
           reassignAll(); // the broker is unlikely to be usable soon
@@ -704,17 +651,17 @@ public final class Producer implements AutoCloseable {
       lock.lock();
       try {
         connected.remove(this); // the connection is about to close
-        if (unanswered.isEmpty() || connected.isEmpty()) {
+        Batch batch = outbox.firstUnanswered();
+        if (batch == null || connected.isEmpty()) {
           return;
         }
-        if (unanswered.element().last().key != null) {
+        if (batch.last().key != null) {
           isRejecting = true;
           return;
         }
-        Batch batch = unanswered.remove();
-        leave(batch);
+        outbox.removeFirst();
         resent.add(batch.messages.size());
-        handOn(batch).wake();
+        reassign(batch).wake();
       } finally {
         lock.unlock();
       }
@@ -728,51 +675,23 @@ public final class Producer implements AutoCloseable {
         return false;
       }
       Set<Broker> heirs = new HashSet<>();
-      retries.forEach(batch -> heirs.add(handOn(batch)));
-      retries.clear();
-      List<TopicQueue> left = new ArrayList<>(queues.values());
-      queues.clear();
-      ready.clear();
-      bytes = 0;
-      for (TopicQueue queue : left) {
-        for (Pending message : queue.waiting) {
-          Broker heir = brokerFor(queue.topic, message.publication.partitionKey());
-          heir.add(message);
-          heirs.add(heir);
-        }
+      Outbox.Unsent unsent = outbox.takeAll();
+      unsent.batches().forEach(batch -> heirs.add(reassign(batch)));
+      for (Pending message : unsent.queued()) {
+        Broker heir = brokerFor(message.publication.topic(), message.publication.partitionKey());
+        heir.add(message);
+        heirs.add(heir);
       }
       heirs.forEach(Broker::wake);
       return true;
     }
 
-    private Broker handOn(Batch batch) {
-      Broker heir = brokerFor(batch.queue.topic, batch.messages.get(0).publication.partitionKey());
-      batch.queue = heir.queue(batch.queue.topic);
-      batch.queue.unanswered++;
-      batch.messages.forEach(message -> message.broker = heir);
-      heir.bytes += batch.bytes;
-      heir.retries.add(batch);
-      return heir;
-    }
-
     @Override
     public void fill(CommandBuffer out) {
-      List<Batch> next = new ArrayList<>();
+      List<Batch> next;
       lock.lock();
       try {
-        int size = 0;
-        while (size < WRITE_BYTES && !(retries.isEmpty() && ready.isEmpty())) {
-          Batch batch = retries.isEmpty() ? gather(ready.remove()) : retries.remove();
-          if (isToWait(batch)) {
-            continue;
-          }
-          unanswered.add(batch);
-          next.add(batch);
-          size += batch.bytes;
-        }
-        if (!(retries.isEmpty() && ready.isEmpty())) {
-          wake();
-        }
+        next = outbox.nextWrite();
       } finally {
         lock.unlock();
       }
@@ -782,63 +701,14 @@ public final class Producer implements AutoCloseable {
       next.forEach(batch -> batch.write(out, takesHeaders, takesTimestamps));
     }
 
-    private Batch gather(TopicQueue queue) {
-      Batch batch = queue.nextBatch(batchBytesMax);
-      queue.isReady = false;
-      offer(queue);
-      addOptions(batch);
-      return batch;
-    }
-
-    /** Appends Herald's options after the topic name; nsqd ignores them. */
-    private void addOptions(Batch batch) {
-      Publication first = batch.messages.get(0).publication;
-      boolean isAnywhere = first.partitionKey().isEmpty();
-      String once = first.dedupKey();
-      batch.keepsKey = !once.isEmpty();
-      batch.key = isAnywhere ? once : "";
-      if (once.isEmpty() && isIdempotent) {
-        Avoided avoid = avoided.get(batch.queue.topic);
-        do {
-          once = keyPrefix + batches++;
-          batch.key = isAnywhere ? once : "";
-        } while (avoid != null && avoid.concerns(batch));
-      }
-      batch.options =
-          (isAnywhere ? "" : " key=" + URLEncoder.encode(first.partitionKey(), UTF_8))
-              + (once.isEmpty() ? "" : " once=" + URLEncoder.encode(once, UTF_8));
-    }
-
-    /**
-     * Whether the batch must wait for an unresponsive partition. Other batches avoid that
-     * partition.
-     */
-    private boolean isToWait(Batch batch) {
-      Avoided avoid = avoided.get(batch.queue.topic);
-      if (avoid == null || !avoid.concerns(batch)) {
-        return false;
-      }
-      if (batch.keepsKey) {
-        avoid.waiting.add(batch);
-        leave(batch);
-      } else {
-        addOptions(batch);
-      }
-      return batch.keepsKey;
-    }
-
     /** Avoids an unresponsive partition and retries the rejected batch. */
     private void avoid(PartitionUnavailable partition) {
       lock.lock();
       try {
-        Batch onError = unanswered.poll();
-        if (onError != null) {
-          Avoided next = new Avoided(partition, System.nanoTime() + AVOID_NANOS, new ArrayList<>());
-          Avoided before = avoided.put(onError.queue.topic, next);
-          if (before != null) {
-            next.waiting.addAll(before.waiting);
-          }
-          retries.addFirst(onError);
+        Batch rejected = outbox.firstUnanswered();
+        if (rejected != null) {
+          keys.avoid(rejected.queue.topic, partition, System.nanoTime());
+          outbox.retryFirst();
         }
       } finally {
         lock.unlock();
@@ -867,31 +737,15 @@ public final class Producer implements AutoCloseable {
     private Batch settled() {
       lock.lock();
       try {
-        Batch batch = unanswered.poll();
+        Batch batch = outbox.firstUnanswered();
         if (batch != null) {
           wasForOneThread = batch.messages.size() == 1 && batch.last().isAwaited;
-          drop(batch);
+          release(batch.bytes);
+          outbox.removeFirst();
         }
         return batch;
       } finally {
         lock.unlock();
-      }
-    }
-
-    private void drop(Batch batch) {
-      release(batch.bytes);
-      leave(batch);
-    }
-
-    /** Removes a batch from this broker's counters. */
-    private void leave(Batch batch) {
-      TopicQueue queue = batch.queue;
-      bytes -= batch.bytes;
-      queue.unanswered--;
-      if (queue.waiting.isEmpty() && queue.unanswered == 0) {
-        queues.remove(queue.topic);
-      } else if (offer(queue)) {
-        wake();
       }
     }
 
@@ -915,22 +769,7 @@ public final class Producer implements AutoCloseable {
     private boolean isSplit(String code) {
       lock.lock();
       try {
-        Batch batch = unanswered.peek();
-        if (batch == null || batch.messages.size() == 1 || !PER_MESSAGE_ERRORS.contains(code)) {
-          return false;
-        }
-        unanswered.remove();
-        batch.queue.unanswered--;
-        for (int i = batch.messages.size() - 1; i >= 0; i--) {
-          Pending message = batch.messages.get(i);
-          Batch single = new Batch(batch.queue);
-          single.messages.add(message);
-          addOptions(single);
-          single.bytes = message.bytes();
-          batch.queue.unanswered++;
-          unanswered.addFirst(single);
-        }
-        return true;
+        return PER_MESSAGE_ERRORS.contains(code) && outbox.splitFirst();
       } finally {
         lock.unlock();
       }
@@ -948,7 +787,7 @@ public final class Producer implements AutoCloseable {
     public boolean hasLittleToWrite() {
       lock.lock();
       try {
-        return bytes <= LITTLE_BYTES;
+        return outbox.bytes() <= LITTLE_BYTES;
       } finally {
         lock.unlock();
       }
@@ -958,7 +797,7 @@ public final class Producer implements AutoCloseable {
     public boolean leavesReading() {
       lock.lock();
       try {
-        return wasForOneThread && bytes == 0;
+        return wasForOneThread && outbox.bytes() == 0;
       } finally {
         lock.unlock();
       }
@@ -966,48 +805,16 @@ public final class Producer implements AutoCloseable {
 
     /** Removes expired messages. If one has already been sent, the connection is closed first. */
     private void expire(long now, List<Pending> expired) {
-      Batch first = unanswered.peek();
-      if (first != null && now - first.last().deadline > 0 && connection != null) {
+      Batch first = outbox.firstUnanswered();
+      if (first != null && first.last().isExpired(now) && connection != null) {
         connection.fail(
             new IOException(
                 "no OK within "
                     + GoDuration.format(settings.value(PUBLISH_TIMEOUT))
                     + "; reconnecting"));
       }
-      while (!retries.isEmpty() && now - retries.peek().last().deadline > 0) {
-        Batch batch = retries.remove();
-        expired.addAll(batch.messages);
-        drop(batch);
-      }
-      for (TopicQueue queue : new ArrayList<>(queues.values())) {
-        int gone = removeOld(queue.waiting, now, expired);
-        queue.expired(gone, now);
-        bytes -= gone;
-        if (queue.waiting.isEmpty()) {
-          if (queue.isReady) {
-            queue.isReady = false;
-            ready.remove(queue);
-          }
-          if (queue.unanswered == 0) {
-            queues.remove(queue.topic);
-          }
-        }
-      }
+      outbox.expire(now, expired);
     }
-  }
-
-  /** Removes messages that have waited too long, and returns their size in bytes. */
-  private int removeOld(ArrayDeque<Pending> waiting, long now, List<Pending> expired) {
-    int bytes = 0;
-    while (!waiting.isEmpty() && now - waiting.peek().deadline > 0) {
-      Pending message = waiting.remove();
-      bytes += message.bytes();
-      expired.add(message);
-    }
-    if (bytes > 0) {
-      release(bytes);
-    }
-    return bytes;
   }
 
   private void tick() {
@@ -1016,12 +823,18 @@ public final class Producer implements AutoCloseable {
     List<Pending> expired = new ArrayList<>();
     lock.lock();
     try {
-      removeOld(stranded, now, expired);
+      Pending.moveExpired(stranded, now, expired);
       for (Broker broker : brokers) {
         broker.expire(now, expired);
         broker.check(now);
       }
-      avoided.values().removeIf(each -> isUsableAgain(each, now, expired));
+      keys.expire(now, expired);
+      if (!expired.isEmpty()) {
+        release(expired.stream().mapToLong(Pending::bytes).sum());
+      }
+      if (!connected.isEmpty()) {
+        keys.takeDue(now).forEach(batch -> reassign(batch).wake());
+      }
     } finally {
       lock.unlock();
     }
@@ -1033,23 +846,6 @@ public final class Producer implements AutoCloseable {
                   + GoDuration.format(settings.value(PUBLISH_TIMEOUT))
                   + problems()));
     }
-  }
-
-  /** Whether a partition can be used again; if so, resends the batches that wait for it. */
-  private boolean isUsableAgain(Avoided avoid, long now, List<Pending> expired) {
-    for (Iterator<Batch> it = avoid.waiting.iterator(); it.hasNext(); ) {
-      Batch batch = it.next();
-      if (now - batch.last().deadline > 0) {
-        it.remove();
-        release(batch.bytes);
-        expired.addAll(batch.messages);
-      }
-    }
-    if (now - avoid.endNanos < 0 || connected.isEmpty()) {
-      return false;
-    }
-    avoid.waiting.forEach(batch -> connected.get(0).handOn(batch).wake());
-    return true;
   }
 
   /** The brokers' most recent errors, for use in exception messages. */
@@ -1085,14 +881,8 @@ public final class Producer implements AutoCloseable {
 
   private Duration longestWait() {
     List<Pending> first = new ArrayList<>(stranded.stream().limit(1).toList());
-    for (Broker broker : brokers) {
-      broker.unanswered.stream().limit(1).forEach(batch -> first.add(batch.messages.get(0)));
-      broker.retries.stream().limit(1).forEach(batch -> first.add(batch.messages.get(0)));
-      broker.queues.values().forEach(queue -> queue.waiting.stream().limit(1).forEach(first::add));
-    }
-    avoided
-        .values()
-        .forEach(each -> each.waiting.forEach(batch -> first.add(batch.messages.get(0))));
+    brokers.forEach(broker -> broker.outbox.addOldest(first));
+    keys.held().forEach(batch -> first.add(batch.messages.get(0)));
     if (callbacks.next() instanceof Completion answer) {
       first.add(answer.messages.get(0));
     }
@@ -1163,16 +953,13 @@ public final class Producer implements AutoCloseable {
       left.addAll(stranded);
       stranded.clear();
       for (Broker broker : brokers) {
-        broker.unanswered.forEach(batch -> left.addAll(batch.messages));
-        broker.retries.forEach(batch -> left.addAll(batch.messages));
-        broker.queues.values().forEach(queue -> left.addAll(queue.waiting));
-        broker.unanswered.clear();
-        broker.retries.clear();
-        broker.ready.clear();
-        broker.queues.clear();
+        broker.outbox.retryAll();
+        Outbox.Unsent unsent = broker.outbox.takeAll();
+        unsent.batches().forEach(batch -> left.addAll(batch.messages));
+        left.addAll(unsent.queued());
       }
-      avoided.values().forEach(each -> each.waiting.forEach(batch -> left.addAll(batch.messages)));
-      avoided.clear();
+      keys.held().forEach(batch -> left.addAll(batch.messages));
+      keys.clear();
       pendingBytes = 0;
     } finally {
       lock.unlock();

@@ -94,7 +94,7 @@ final class TopicQueue {
 
   /** Accounts for {@code goneBytes} of messages that were removed because they had expired. */
   void expired(int goneBytes, long now) {
-    if (keyChange != null && now - keyChange.deadline > 0) {
+    if (keyChange != null && keyChange.isExpired(now)) {
       keyChange = null;
     }
     bytes -= goneBytes;
