@@ -68,6 +68,8 @@
     <skipTests>false</skipTests>
     <!-- Tests with this tag run with -Pall only. -->
     <tests.left.out>long</tests.left.out>
+    <!-- Reports totals for each module instead of each test class. -->
+    <tests.brief>true</tests.brief>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
@@ -642,6 +644,13 @@
               </configurationParameters>
             </properties>
             <runOrder>alphabetical</runOrder>
+            <statelessTestsetInfoReporter>
+              <disable>${tests.brief}</disable>
+            </statelessTestsetInfoReporter>
+            <systemPropertyVariables>
+              <!-- See TestOutput in the test kit. -->
+              <herald.test-output>${project.build.directory}/test-output.log</herald.test-output>
+            </systemPropertyVariables>
           </configuration>
         </plugin>
         <plugin>
@@ -696,6 +705,7 @@
       <id>all</id>
       <properties>
         <tests.left.out/>
+        <tests.brief>false</tests.brief>
       </properties>
     </profile>
     <!-- Adds the formatter and Error Prone, which are slower than the compiler; used by make lint and

@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-apps</artifactId>
+  <name>Herald Apps</name>
   <description>The herald command and its entry points.</description>
 
   <dependencies>
@@ -102,6 +103,7 @@
               </includes>
               <systemPropertyVariables>
                 <herald.launcher>${project.basedir}/../herald</herald.launcher>
+                <herald.test-output>${project.build.directory}/launcher-test-output.log</herald.test-output>
               </systemPropertyVariables>
             </configuration>
           </execution>

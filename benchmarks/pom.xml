@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-benchmarks</artifactId>
+  <name>Herald Benchmarks</name>
   <description>Load generators and benchmarks; run manually, never as part of the tests.</description>
 
   <dependencies>

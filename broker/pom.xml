@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-broker</artifactId>
+  <name>Herald Broker</name>
   <description>The equivalent of nsqd: connections, topics, channels, delivery.</description>
 
   <dependencies>

@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-cluster-config</artifactId>
+  <name>Herald Cluster Config</name>
   <description>Settings records, HOCON, environment, nsqd TOML; no actors.</description>
 
   <dependencies>

@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-cluster</artifactId>
+  <name>Herald Cluster</name>
   <description>Leadership, routing, membership and placement.</description>
 
   <dependencies>

@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-console</artifactId>
+  <name>Herald Console</name>
   <description>The web console (4171), and nsqadmin's HTTP API.</description>
 
   <dependencies>
@@ -25,6 +26,11 @@
     <dependency>
       <groupId>org.webjars.npm</groupId>
       <artifactId>uplot</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.herald</groupId>
+      <artifactId>herald-testkit</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>ch.qos.logback</groupId>

@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-http-api</artifactId>
+  <name>Herald HTTP API</name>
   <description>The HTTP endpoints of nsqd (4151) and nsqlookupd (4161).</description>
 
   <dependencies>

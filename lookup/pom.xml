@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-lookup</artifactId>
+  <name>Herald Lookup</name>
   <description>The equivalent of nsqlookupd: the registry over Akka Distributed Data, and its TCP protocol V1.</description>
 
   <dependencies>

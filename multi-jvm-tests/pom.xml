@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-multi-jvm-tests</artifactId>
+  <name>Herald Multi-JVM Tests</name>
   <description>Tests that start real nodes in their own JVMs.</description>
 
   <properties>

@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-persistence</artifactId>
+  <name>Herald Persistence</name>
   <description>Storage formats and stores, including the embedded Akka Persistence journal.</description>
 
   <dependencies>

@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-testkit</artifactId>
+  <name>Herald Test Kit</name>
   <description>Utilities for tests and load generators: a low-level NSQ connection, certificates and polling.</description>
 
   <dependencies>

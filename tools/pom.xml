@@ -11,6 +11,7 @@
   </parent>
 
   <artifactId>herald-tools</artifactId>
+  <name>Herald Tools</name>
   <description>Moves messages between topics, files and other systems; the nsq_* tools.</description>
 
   <dependencies>

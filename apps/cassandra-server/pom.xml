@@ -11,6 +11,7 @@
   <artifactId>herald-cassandra-server</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
+  <name>Herald Cassandra Server</name>
   <description>The jars of an Apache Cassandra server.</description>
 
   <dependencies>
@@ -18,6 +19,13 @@
       <groupId>org.apache.cassandra</groupId>
       <artifactId>cassandra-all</artifactId>
       <version>5.0.9</version>
+      <exclusions>
+        <!-- Profiler file parsers, whose invalid POMs make Maven print errors. -->
+        <exclusion>
+          <groupId>org.perfkit.sjk.parsers</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
   </dependencies>
 

@@ -7,6 +7,7 @@
   <artifactId>herald-benchmark-peers</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
+  <name>Herald Benchmark Peers</name>
 
   <dependencies>
     <dependency>

@@ -12,7 +12,7 @@
   </parent>
 
   <artifactId>herald-flume</artifactId>
-  <name>Herald for Flume</name>
+  <name>Herald Flume Plugin</name>
   <description>A source and a sink for Apache Flume that consume from and publish to Herald and nsqd.</description>
 
   <properties>

@@ -12,7 +12,7 @@
   </parent>
 
   <artifactId>herald-junit</artifactId>
-  <name>Herald for JUnit</name>
+  <name>Herald JUnit Extension</name>
   <description>Runs a broker for application tests.</description>
 
   <properties>

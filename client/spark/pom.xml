@@ -12,7 +12,7 @@
   </parent>
 
   <artifactId>herald-spark</artifactId>
-  <name>Herald for Spark</name>
+  <name>Herald Spark Connector</name>
   <description>Reads and writes Herald topics in Apache Spark 3.5 and 4.</description>
 
   <properties>

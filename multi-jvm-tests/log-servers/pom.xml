@@ -11,6 +11,7 @@
   <artifactId>herald-log-servers</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
+  <name>Herald Test Log Servers</name>
   <description>Apache Kafka, Elasticsearch and Apache Flume for tests.</description>
 
   <dependencies>

@@ -10,6 +10,7 @@
   <artifactId>herald-spark-for-tests</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
+  <name>Herald Test Spark Runtime</name>
   <description>Apache Spark for tests.</description>
 
   <properties>

@@ -10,6 +10,7 @@
   <artifactId>herald-spring-boot-4</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
+  <name>Herald Test Spring Boot Runtime</name>
   <description>Spring Boot 4 for tests.</description>
 
   <dependencies>

@@ -14,9 +14,12 @@
   <groupId>com.example</groupId>
   <artifactId>orders</artifactId>
   <version>1</version>
+  <name>Herald Spring Boot Example</name>
 
   <properties>
     <herald.version>1.0.0</herald.version>
+    <!-- The logs of the tests are in target/surefire-reports. -->
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
   </properties>
 
   <dependencies>
