@@ -1,6 +1,7 @@
 package io.herald.broker;
 
 import akka.Done;
+import io.herald.broker.api.Publisher;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
@@ -11,7 +12,6 @@ import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
-import io.herald.broker.topic.Publisher;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;

@@ -11,13 +11,19 @@ import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.stream.Materializer;
 import akka.stream.javadsl.Source;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.ConnectionMessage.Drain;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
 import io.herald.broker.archive.Tombstones;
 import io.herald.broker.auth.AuthServers;
 import io.herald.broker.connection.ConnectionContext;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
-import io.herald.broker.connection.ConnectionMessage.Drain;
 import io.herald.broker.connection.Connections;
 import io.herald.broker.connection.PolledConsumer;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
@@ -30,6 +36,10 @@ import io.herald.broker.limit.Verdict;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
+import io.herald.broker.partition.KnownChannels;
+import io.herald.broker.partition.TopicContext;
+import io.herald.broker.partition.TopicHeap;
+import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
@@ -44,16 +54,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
-import io.herald.broker.topic.KnownChannels;
-import io.herald.broker.topic.Publisher;
-import io.herald.broker.topic.TopicContext;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.broker.topic.TopicHeap;
-import io.herald.broker.topic.TopicListener;
 import io.herald.broker.topic.Topics;
-import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.routing.RemoteWatch;
@@ -69,6 +70,7 @@ import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -120,7 +122,7 @@ public final class LocalBroker implements Broker {
   private final Shards shards;
   private final DiskReserve reserve;
   private final LoadMeter meter;
-  private final ActorRef<Topics.Command> topics;
+  private final ActorRef<TopicsProtocol.Command> topics;
   private final TopicRequests topicRequests;
   private final Publisher publisher;
   private final Publisher loopPublisher;
@@ -175,7 +177,7 @@ public final class LocalBroker implements Broker {
                 .rebalanceInterval()
                 .dividedBy(2), // so that each round sees fresh data
             System::nanoTime);
-    Behavior<Topics.Command> all =
+    Behavior<TopicsProtocol.Command> all =
         Topics.create(
             shared,
             shards,
@@ -296,8 +298,9 @@ public final class LocalBroker implements Broker {
         .thenApply(
             ids -> {
               TopicHeap.check(ids, Runtime.getRuntime().maxMemory());
-              List<String> stored = ids.stream().filter(Topics::isTopic).toList();
-              topics.tell(new Topics.Stored(stored.stream().map(Topics::topicName).toList()));
+              List<String> stored = ids.stream().filter(TopicState::isTopic).toList();
+              topics.tell(
+                  new TopicsProtocol.Stored(stored.stream().map(TopicState::topicName).toList()));
               recovered = shards.start(() -> Source.from(stored));
               return Done.getInstance();
             });
@@ -305,7 +308,8 @@ public final class LocalBroker implements Broker {
 
   public CompletionStage<List<TopicName>> storedTopics() {
     return persistenceIds()
-        .thenApply(ids -> ids.stream().filter(Topics::isTopic).map(Topics::topicName).toList());
+        .thenApply(
+            ids -> ids.stream().filter(TopicState::isTopic).map(TopicState::topicName).toList());
   }
 
   private CompletionStage<List<String>> persistenceIds() {
@@ -376,7 +380,7 @@ public final class LocalBroker implements Broker {
 
   /** The properties of a topic; fails with a {@link BrokerException} if it does not exist. */
   public CompletionStage<TopicSpec> spec(TopicName topic) {
-    return topicRequests.ask(false, replyTo -> new Topics.FindSpec(topic, replyTo));
+    return topicRequests.ask(false, replyTo -> new TopicsProtocol.FindSpec(topic, replyTo));
   }
 
   /** The indexes of the topic's partitions that run on this node, without the overflow. */
@@ -433,7 +437,8 @@ public final class LocalBroker implements Broker {
             done -> {
               connections.tellAll(Disconnect.INSTANCE);
               authServers.ifPresent(AuthServers::close);
-              return AskPattern.ask(topics, Topics.Drain::new, ASK_TIMEOUT, system.scheduler());
+              return AskPattern.ask(
+                  topics, TopicsProtocol.Drain::new, ASK_TIMEOUT, system.scheduler());
             })
         .thenCompose(done -> shards.stop());
   }
@@ -499,7 +504,7 @@ public final class LocalBroker implements Broker {
         layout,
         () ->
             topicRequests.change(
-                replyTo -> new Topics.Publish(topic, key, partition, layout, replyTo)));
+                replyTo -> new TopicsProtocol.Publish(topic, key, partition, layout, replyTo)));
   }
 
   /** Applies the topic's publish limit. Redriven messages have no publisher, and are exempt. */
@@ -525,19 +530,19 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<Done> createTopic(TopicName topic, int partitions, boolean isOrdered) {
     TopicSpec spec = new TopicSpec(partitions, isOrdered);
-    return topicRequests.change(replyTo -> new Topics.CreateTopic(topic, spec, replyTo));
+    return topicRequests.change(replyTo -> new TopicsProtocol.CreateTopic(topic, spec, replyTo));
   }
 
   @Override
   public CompletionStage<Expanded> expandTopic(
       TopicName topic, int partitions, boolean remapsKeys) {
     return topicRequests.change(
-        replyTo -> new Topics.ExpandTopic(topic, partitions, remapsKeys, replyTo));
+        replyTo -> new TopicsProtocol.ExpandTopic(topic, partitions, remapsKeys, replyTo));
   }
 
   @Override
   public CompletionStage<Done> deleteTopic(TopicName topic) {
-    return topicRequests.change(replyTo -> new Topics.DeleteTopic(topic, replyTo));
+    return topicRequests.change(replyTo -> new TopicsProtocol.DeleteTopic(topic, replyTo));
   }
 
   @Override
@@ -555,7 +560,7 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
     return topicRequests.ask(
-        request.isChange(), replyTo -> new Topics.Ask(topic, request, replyTo));
+        request.isChange(), replyTo -> new TopicsProtocol.Ask(topic, request, replyTo));
   }
 
   @Override

@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.topic.Topics;
@@ -21,7 +22,7 @@ import java.util.function.Supplier;
  */
 final class TopicRequests {
   private final ActorSystem<?> system;
-  private final ActorRef<Topics.Command> topics;
+  private final ActorRef<TopicsProtocol.Command> topics;
   private final Duration queryTimeout;
   private final Duration changeTimeout;
   private final Supplier<Optional<String>> trouble;
@@ -34,7 +35,7 @@ final class TopicRequests {
    */
   TopicRequests(
       ActorSystem<?> system,
-      ActorRef<Topics.Command> topics,
+      ActorRef<TopicsProtocol.Command> topics,
       Duration queryTimeout,
       Duration changeTimeout,
       Supplier<Optional<String>> trouble) {
@@ -46,13 +47,14 @@ final class TopicRequests {
   }
 
   /** Like {@link #ask}, for a publish or a change. */
-  <T> CompletionStage<T> change(Function<ActorRef<StatusReply<T>>, Topics.Command> command) {
+  <T> CompletionStage<T> change(
+      Function<ActorRef<StatusReply<T>>, TopicsProtocol.Command> command) {
     return ask(true, command);
   }
 
   /** Completes with the reply, or fails with a {@link BrokerException}. */
   <T> CompletionStage<T> ask(
-      boolean isChange, Function<ActorRef<StatusReply<T>>, Topics.Command> command) {
+      boolean isChange, Function<ActorRef<StatusReply<T>>, TopicsProtocol.Command> command) {
     Duration timeout = isChange ? changeTimeout : queryTimeout;
     return AskPattern.askWithStatus(topics, command::apply, timeout, system.scheduler())
         .exceptionallyAsync(

@@ -7,9 +7,9 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.topic.Topics;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
@@ -19,8 +19,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class TopicRequestsTest {
-  private static Topics.Command create(ActorRef<StatusReply<Done>> replyTo) {
-    return new Topics.CreateTopic(new TopicName("orders"), TopicSpec.UNSPECIFIED, replyTo);
+  private static TopicsProtocol.Command create(ActorRef<StatusReply<Done>> replyTo) {
+    return new TopicsProtocol.CreateTopic(new TopicName("orders"), TopicSpec.UNSPECIFIED, replyTo);
   }
 
   /** A topic whose creation times out on a slow disk still exists afterward. */
@@ -28,7 +28,7 @@ class TopicRequestsTest {
   void aTimedOutChangeHasAnUnknownOutcomeAndATimedOutQueryCanBeRetried() {
     ActorTestKit kit = ActorTestKit.create();
     try {
-      TestProbe<Topics.Command> silent = kit.createTestProbe();
+      TestProbe<TopicsProtocol.Command> silent = kit.createTestProbe();
       TopicRequests topics =
           new TopicRequests(
               kit.system(),

@@ -6,6 +6,7 @@ import static io.herald.broker.stats.Count.MESSAGE_BYTES;
 
 import akka.Done;
 import io.herald.broker.Broker;
+import io.herald.broker.api.Publisher;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
@@ -24,7 +25,6 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.TopicStats;
-import io.herald.broker.topic.Publisher;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PublishMetadata;

@@ -24,8 +24,6 @@ import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
-import com.tngtech.archunit.library.dependencies.SliceAssignment;
-import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.herald.cluster.placement.LoadBalancer;
 import io.herald.protocol.text.RegexSet;
 import java.io.IOException;
@@ -107,33 +105,20 @@ class ModuleRulesTest {
           .dependOnClassesThat()
           .resideInAPackage(APPS);
 
-  /**
-   * Packages are layered, like modules. Topics, partitions, channels and connections call each
-   * other, so they count as one layer.
-   */
   @ArchTest
-  static final ArchRule PACKAGES_FORM_NO_CIRCLE =
-      slices().assignedFrom(new Layers()).should().beFreeOfCycles();
+  static final ArchRule PACKAGES_FORM_NO_CYCLE =
+      slices().matching("io.herald.(**)").should().beFreeOfCycles();
 
-  private static final class Layers implements SliceAssignment {
-    private static final Set<String> FAMILY =
-        Set.of(
-            "io.herald.broker.topic",
-            "io.herald.broker.partition",
-            "io.herald.broker.channel",
-            "io.herald.broker.connection");
-
-    @Override
-    public SliceIdentifier getIdentifierOf(JavaClass type) {
-      String name = type.getPackageName();
-      return SliceIdentifier.of(FAMILY.contains(name) ? "topics and their connections" : name);
-    }
-
-    @Override
-    public String getDescription() {
-      return "packages";
-    }
-  }
+  /** The others start their children, which orders them: topic, partition, channel. */
+  @ArchTest
+  static final ArchRule CONNECTIONS_REACH_OTHER_ACTORS_ONLY_THROUGH_THE_API =
+      noClasses()
+          .that()
+          .resideInAPackage("io.herald.broker.connection")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage(
+              "io.herald.broker.topic", "io.herald.broker.partition", "io.herald.broker.channel");
 
   @ArchTest
   static final ArchRule NO_CLASS_SLEEPS =

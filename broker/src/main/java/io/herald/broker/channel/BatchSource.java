@@ -1,5 +1,6 @@
 package io.herald.broker.channel;
 
+import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
@@ -102,7 +103,7 @@ final class BatchSource {
   }
 
   /** Makes previously published messages readable to the channel. */
-  long makeReadable(Channel.ReadableTo readable, long foreignCount) {
+  long makeReadable(ChannelProtocol.ReadableTo readable, long foreignCount) {
     deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
     deferred.exclude(ledger.cancelledUnread());
     deferred.exclude(ledger.lost());
@@ -207,7 +208,7 @@ final class BatchSource {
    * Handles a new batch and returns the number of its messages that are for this channel. A channel
    * without consumers does not retain the batch, because there may be thousands of such channels.
    */
-  long tailAdvanced(Channel.TailAdvanced advanced) {
+  long tailAdvanced(ChannelProtocol.TailAdvanced advanced) {
     MessageBatch batch = advanced.batch();
     int foreignCount = foreign.note(batch, name);
     deferred.note(batch, name, NodeClock.millis());

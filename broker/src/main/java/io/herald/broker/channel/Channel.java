@@ -11,12 +11,31 @@ import akka.actor.typed.javadsl.StashBuffer;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.pattern.StatusReply;
 import akka.stream.Materializer;
-import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ChannelProtocol.Ask;
+import io.herald.broker.api.ChannelProtocol.Check;
+import io.herald.broker.api.ChannelProtocol.Close;
+import io.herald.broker.api.ChannelProtocol.CloseIfUnused;
+import io.herald.broker.api.ChannelProtocol.Command;
+import io.herald.broker.api.ChannelProtocol.Configured;
+import io.herald.broker.api.ChannelProtocol.Drain;
+import io.herald.broker.api.ChannelProtocol.Drop;
+import io.herald.broker.api.ChannelProtocol.GetNeeded;
+import io.herald.broker.api.ChannelProtocol.Lost;
+import io.herald.broker.api.ChannelProtocol.Move;
+import io.herald.broker.api.ChannelProtocol.ReadableTo;
+import io.herald.broker.api.ChannelProtocol.Settle;
+import io.herald.broker.api.ChannelProtocol.Subscribe;
+import io.herald.broker.api.ChannelProtocol.TailAdvanced;
+import io.herald.broker.api.ChannelProtocol.Unsubscribe;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.NeededMessages;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Order;
@@ -24,13 +43,10 @@ import io.herald.broker.delivery.Proximity;
 import io.herald.broker.delivery.Seek;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.keeper.EventKeeper;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelAccess;
-import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.FailMessages;
-import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.request.StoredCursor;
 import io.herald.broker.stats.ChannelStats;
@@ -38,22 +54,16 @@ import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
-import io.herald.broker.topic.TopicContext;
-import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.cluster.leadership.Ownership;
-import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.RemoteWatch;
-import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
-import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.timeline.TimelineEntry;
-import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageId;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -76,87 +86,7 @@ import java.util.stream.Collectors;
  * Opening ──cursor loaded──► Channel ──► (closed, moved to another node)
  * </pre>
  */
-public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
-
-  public interface Command {}
-
-  /** Subscribes a connection. The connection gets a reply even if the channel has stopped. */
-  public record Subscribe(int partition, Subscriber consumer) implements Command {}
-
-  /**
-   * Removes a closed connection and requeues its in-flight messages.
-   *
-   * @param isInterrupted whether Herald closed the connection, in which case its messages do not
-   *     count as failed
-   */
-  public record Unsubscribe(long consumer, boolean isInterrupted) implements Command, NodeMessage {}
-
-  /**
-   * Forwards a consumer's FIN, REQ, TOUCH and RDY commands.
-   *
-   * @param writtenBytes message bytes written to its socket since the previous command
-   */
-  public record Settle(long consumer, Settlement settlement, long writtenBytes)
-      implements Command, NodeMessage {}
-
-  /** Announces new messages, which end before {@code tail}. */
-  public record TailAdvanced(MessageBatch batch, long tail) implements Command {}
-
-  /**
-   * Allows the channel to read up to {@code offset}. The log ends at {@code tail}.
-   *
-   * @param deferrals known deferred messages, including those beyond {@code offset}
-   */
-  public record ReadableTo(long offset, long tail, List<DeferredSpan> deferrals)
-      implements Command {}
-
-  public record Ask(ChannelTask task, ReplyTarget replyTo) implements Command {}
-
-  /** Drops all messages below {@code upTo}, because the topic has reached its limit. */
-  public record Drop(long upTo) implements Command {}
-
-  /** Carries all offsets that an operator has declared lost, which the channel skips. */
-  public record Lost(OffsetRanges offsets) implements Command {}
-
-  /** Requests the set of messages that the channel still needs. */
-  public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
-
-  public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
-
-  /** Stops delivery and stores the progress. */
-  public record Drain(ActorRef<Done> replyTo) implements Command {}
-
-  /**
-   * Moves the channel to another node: stores the progress, tells the consumers to resubscribe,
-   * replies and stops.
-   */
-  public record Move(ActorRef<Done> replyTo) implements Command {}
-
-  /**
-   * Checks whether messages between this channel and a consumer on another node were lost.
-   *
-   * @param settlements number of {@link Settle} commands that the consumer has sent
-   */
-  public record Check(long consumer, long settlements, ActorRef<Checked> replyTo)
-      implements Command, NodeMessage {}
-
-  /**
-   * The reply to {@link Check}. It arrives after everything that was sent to the consumer earlier.
-   *
-   * @param told number of messages sent to the consumer
-   * @param isComplete whether the consumer is known and all its settlements have arrived
-   */
-  public record Checked(long told, boolean isComplete) implements NodeMessage {}
-
-  /** Disconnects the consumers and stops, because the channel is being deleted. */
-  public enum Close implements Command {
-    INSTANCE
-  }
-
-  /** Closes the channel if it has no consumer. */
-  public enum CloseIfUnused implements Command {
-    INSTANCE
-  }
+public final class Channel extends AbstractOnMessageBehavior<Command> {
 
   /** Resumes an asynchronous operation in the channel's actor. */
   record Resumed(Runnable next) implements Command {}
@@ -211,7 +141,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
   /** Resumes from the stored cursor. */
   private Channel(ChannelContext parts, Opening opening, CursorState opened) {
     super(parts.actor());
-    TopicContext shared = parts.shared();
+    ChannelServices shared = parts.shared();
     this.parts = parts;
     this.spec = parts.spec();
     this.timers = parts.timers();
@@ -233,7 +163,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
     this.timeline = new TimelineRecorder(parts, ledger, delivery);
     this.isPausedInCursor = opened.paused();
     if (isPausedInCursor && opening.config.channel().paused().isEmpty()) {
-      parts.partition().tell(new TopicPartition.PausedInCursor(spec.name()));
+      parts.partition().tell(new PartitionProtocol.PausedInCursor(spec.name()));
     }
   }
 
@@ -246,12 +176,12 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
    * @param ownership ownership of the partition; writes are valid only while it is held
    */
   public static Behavior<Command> create(
-      TopicContext shared,
+      ChannelServices shared,
       ChannelSpec spec,
       Configured config,
       AtomicLong progress,
       Ownership ownership,
-      ActorRef<TopicPartition.Command> partition) {
+      ActorRef<PartitionProtocol.Command> partition) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
@@ -302,7 +232,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       this.early = early;
       this.spec = parts.spec();
       this.config = config;
-      TopicContext shared = parts.shared();
+      ChannelServices shared = parts.shared();
       this.counted = shared.stats().channelIsLoading();
       this.cursor =
           new ChannelCursor(
@@ -468,7 +398,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
       if (ledger.consumerCount() == 0) {
         return Behaviors.stopped();
       }
-      parts.partition().tell(new TopicPartition.ChannelInUse(spec.name()));
+      parts.partition().tell(new PartitionProtocol.ChannelInUse(spec.name()));
       return this;
     } else if (command instanceof Flushed flushed) {
       return moved(flushed.replyTo());
@@ -660,7 +590,7 @@ public final class Channel extends AbstractOnMessageBehavior<Channel.Command> {
 
   private void closeIfDeserted() {
     if (spec.name().isEphemeral() && ledger.consumerCount() == 0) {
-      parts.partition().tell(new TopicPartition.ChannelDeserted(spec.name()));
+      parts.partition().tell(new PartitionProtocol.ChannelDeserted(spec.name()));
     }
   }
 

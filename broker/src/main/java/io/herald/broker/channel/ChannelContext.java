@@ -3,11 +3,11 @@ package io.herald.broker.channel;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
-import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.topic.TopicContext;
 import io.herald.cluster.leadership.Ownership;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
@@ -23,12 +23,12 @@ import org.slf4j.Logger;
  * @param history reads messages that are no longer in the partition's cache
  */
 record ChannelContext(
-    ActorContext<Channel.Command> actor,
-    TimerScheduler<Channel.Command> timers,
-    TopicContext shared,
+    ActorContext<ChannelProtocol.Command> actor,
+    TimerScheduler<ChannelProtocol.Command> timers,
+    ChannelServices shared,
     ChannelSpec spec,
     Ownership ownership,
-    ActorRef<TopicPartition.Command> partition,
+    ActorRef<PartitionProtocol.Command> partition,
     HistoryReader history) {
 
   Logger log() {
@@ -51,10 +51,10 @@ record ChannelContext(
         stage, (value, failure) -> new Channel.Resumed(() -> next.accept(value, failure)));
   }
 
-  /** Sends {@link TopicPartition.Read}. */
+  /** Sends {@link PartitionProtocol.Read}. */
   void read(long offset, int aheadBytes, Consumer<ReadReply> next) {
     partition.tell(
-        new TopicPartition.Read(
+        new PartitionProtocol.Read(
             offset,
             aheadBytes,
             actor.getSelf(),

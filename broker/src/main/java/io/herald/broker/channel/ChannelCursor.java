@@ -5,6 +5,7 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.pattern.StatusReply;
+import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Seek;
 import io.herald.broker.keeper.EventKeeper;
@@ -38,9 +39,9 @@ import java.util.function.Consumer;
  * back.
  */
 final class ChannelCursor {
-  record Answered(EventKeeper.Reply<CursorState> reply) implements Channel.Command {}
+  record Answered(EventKeeper.Reply<CursorState> reply) implements ChannelProtocol.Command {}
 
-  enum FlushTick implements Channel.Command {
+  enum FlushTick implements ChannelProtocol.Command {
     INSTANCE
   }
 
@@ -55,8 +56,8 @@ final class ChannelCursor {
 
   static final String NOT_OWNER = "this node may no longer own the partition; try again";
 
-  private final ActorContext<Channel.Command> context;
-  private final TimerScheduler<Channel.Command> timers;
+  private final ActorContext<ChannelProtocol.Command> context;
+  private final TimerScheduler<ChannelProtocol.Command> timers;
   private final String persistenceId; // empty for a volatile channel
   private final PersistencePlugins plugins;
   private final Duration interval; // minimum time between flushes
@@ -75,8 +76,8 @@ final class ChannelCursor {
   private boolean isSeeking;
 
   ChannelCursor(
-      ActorContext<Channel.Command> context,
-      TimerScheduler<Channel.Command> timers,
+      ActorContext<ChannelProtocol.Command> context,
+      TimerScheduler<ChannelProtocol.Command> timers,
       String persistenceId,
       PersistencePlugins plugins,
       Duration interval,

@@ -1,5 +1,7 @@
 package io.herald.broker.channel;
 
+import io.herald.broker.api.HeaderFilter;
+import io.herald.broker.api.Subscriber;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.protocol.message.Headers;
 import java.util.HashMap;

@@ -4,6 +4,9 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.request.BrokerException;
@@ -11,9 +14,6 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
-import io.herald.broker.topic.Publisher;
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.broker.topic.Topics;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ClientMemory;
 import io.herald.config.NodeClock;
@@ -249,13 +249,16 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     var keep = new CreateChannel(DeadLetterTopic.REDRIVE, List.of());
     String key = spec.partition().toString();
     return this.<Done>ask(
-            replyTo -> new Topics.CreateTopic(to, TopicSpec.UNSPECIFIED, true, replyTo))
+            replyTo -> new TopicsProtocol.CreateTopic(to, TopicSpec.UNSPECIFIED, true, replyTo))
         .exceptionallyCompose(failure -> CompletableFuture.failedStage(beforeStoring(failure)))
         .thenCompose(
-            done -> this.<PartitionResults>ask(replyTo -> new Topics.Ask(to, keep, replyTo)))
+            done ->
+                this.<PartitionResults>ask(replyTo -> new TopicsProtocol.Ask(to, keep, replyTo)))
         .thenCompose(
             done ->
-                ask(replyTo -> new Topics.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
+                ask(
+                    replyTo ->
+                        new TopicsProtocol.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
   }
 
   /** With a shared store, even a topic that exceeds the budget has an unknown outcome. */
@@ -266,7 +269,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
         : failure;
   }
 
-  private <T> CompletionStage<T> ask(Function<ActorRef<StatusReply<T>>, Topics.Command> message) {
+  private <T> CompletionStage<T> ask(
+      Function<ActorRef<StatusReply<T>>, TopicsProtocol.Command> message) {
     return AskPattern.askWithStatus(
         context.shared().directory().topics(),
         message::apply,

@@ -3,20 +3,23 @@ package io.herald.broker.channel;
 import static io.herald.broker.stats.Count.*;
 
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.ConnectionMessage.Failure;
+import io.herald.broker.api.ConnectionMessage.MoreWaits;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.SettleFailed;
+import io.herald.broker.api.DeliveryMemory;
+import io.herald.broker.api.Subscriber;
 import io.herald.broker.channel.OldestMessage.PublishTimes;
-import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.ConnectionMessage.Failure;
-import io.herald.broker.connection.ConnectionMessage.MoreWaits;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.ConnectionMessage.SettleFailed;
-import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerView.MessageState;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.broker.delivery.RateLimit;
 import io.herald.broker.delivery.Redelivery;
 import io.herald.broker.request.FailMessages;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.LatencyWindow;
@@ -259,11 +262,11 @@ final class Delivery {
   }
 
   /** Returns the counters that a consumer's node compares with its own. */
-  Channel.Checked check(long consumer, long settlementsSent) {
+  ChannelProtocol.Checked check(long consumer, long settlementsSent) {
     Outbox outbox = outboxes.get(consumer);
     return outbox == null
-        ? new Channel.Checked(0, false)
-        : new Channel.Checked(outbox.sentCount, outbox.settlements == settlementsSent);
+        ? new ChannelProtocol.Checked(0, false)
+        : new ChannelProtocol.Checked(outbox.sentCount, outbox.settlements == settlementsSent);
   }
 
   /** Sends a final message to all consumers. */
@@ -279,7 +282,7 @@ final class Delivery {
     memory.release();
   }
 
-  void tailAdvanced(Channel.TailAdvanced advanced) {
+  void tailAdvanced(ChannelProtocol.TailAdvanced advanced) {
     stats.add(MESSAGES, batches.tailAdvanced(advanced));
   }
 
@@ -302,7 +305,7 @@ final class Delivery {
   }
 
   /** Makes more messages readable; {@code foreignCount} of them are for other channels. */
-  void makeReadable(Channel.ReadableTo readable, long foreignCount) {
+  void makeReadable(ChannelProtocol.ReadableTo readable, long foreignCount) {
     stats.add(MESSAGES, batches.makeReadable(readable, foreignCount));
   }
 

@@ -2,6 +2,7 @@ package io.herald.broker.channel;
 
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
+import io.herald.broker.api.Subscriber;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.ChannelLedger.MessageObserver;
 import io.herald.broker.delivery.MemoryPressure;

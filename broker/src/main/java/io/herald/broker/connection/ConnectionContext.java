@@ -1,11 +1,11 @@
 package io.herald.broker.connection;
 
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.auth.AuthServers;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.tls.ServerTls;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.Topics;
 import io.herald.config.BrokerSettings;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.CommandDecoder;
@@ -27,7 +27,7 @@ public record ConnectionContext(
     BrokerSettings settings,
     String version,
     TopicDirectory directory,
-    ActorRef<Topics.Command> topics,
+    ActorRef<TopicsProtocol.Command> topics,
     BrokerStats stats,
     Connections connections,
     boolean requiresTls,

@@ -8,25 +8,26 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.channel.HeaderFilter;
-import io.herald.broker.channel.Subscriber;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.ConnectionMessage.Drain;
+import io.herald.broker.api.ConnectionMessage.MoreWaits;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.HeaderFilter;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.connection.ConnectionMemory.Part;
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
-import io.herald.broker.connection.ConnectionMessage.Drain;
-import io.herald.broker.connection.ConnectionMessage.MoreWaits;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
-import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.BrokerSettings;
 import io.herald.protocol.message.Headers;
@@ -170,12 +171,12 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   /** One partition's channel. */
   private static final class Link {
-    final ActorRef<Channel.Command> channel;
+    final ActorRef<ChannelProtocol.Command> channel;
     int unanswered;
     int inFlight;
     long unreportedBytes; // bytes that the channel still counts as unwritten
 
-    Link(ActorRef<Channel.Command> channel) {
+    Link(ActorRef<ChannelProtocol.Command> channel) {
       this.channel = channel;
     }
   }
@@ -202,7 +203,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       TimerScheduler<Object> timers,
       Connections connections,
       TopicDirectory directory,
-      ActorRef<Topics.Command> topics,
+      ActorRef<TopicsProtocol.Command> topics,
       ReceiveRequest request,
       int partitions,
       long countedBytes,
@@ -222,7 +223,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     connections.add(id, self);
     count();
     topics.tell(
-        new Topics.Subscribe(
+        new TopicsProtocol.Subscribe(
             request.topic(),
             request.channel(),
             new Subscriber(
@@ -259,7 +260,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       BrokerSettings settings,
       Connections connections,
       TopicDirectory directory,
-      ActorRef<Topics.Command> topics,
+      ActorRef<TopicsProtocol.Command> topics,
       ReceiveRequest request,
       int partitions,
       CompletableFuture<List<Received>> answer) {
@@ -298,7 +299,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private Behavior<Object> onStopped() {
     // An HTTP client has no connection to close, so its messages can only time out.
-    links.values().forEach(link -> link.channel.tell(new Channel.Unsubscribe(id, true)));
+    links.values().forEach(link -> link.channel.tell(new ChannelProtocol.Unsubscribe(id, true)));
     connections.remove(id);
     count(0);
     unforeseen.release();
@@ -474,6 +475,6 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     settlement.add(toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY, 0, count);
     long written = hasResponded ? link.unreportedBytes : 0;
     link.unreportedBytes -= written;
-    link.channel.tell(new Channel.Settle(id, settlement, written));
+    link.channel.tell(new ChannelProtocol.Settle(id, settlement, written));
   }
 }

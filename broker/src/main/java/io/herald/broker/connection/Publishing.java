@@ -1,19 +1,20 @@
 package io.herald.broker.connection;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.api.AppendTarget;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.connection.OutboundQueue.Ticket;
 import io.herald.broker.limit.Verdict;
-import io.herald.broker.partition.AppendTarget;
-import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
-import io.herald.broker.topic.Topics;
 import io.herald.config.ClientMemory;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
@@ -65,7 +66,7 @@ final class Publishing {
   private static final int UNAVAILABLE_TICKS_MAX = 25;
 
   private final TopicDirectory directory;
-  private final ActorRef<Topics.Command> topics;
+  private final ActorRef<TopicsProtocol.Command> topics;
   private final ClientMemory memory;
   private final long connection;
   private final ActorRef<ConnectionMessage> self;
@@ -131,7 +132,7 @@ final class Publishing {
   private static final class Route {
     final Destination destination;
     final int keyPartitions; // of the topic, when the destination was chosen
-    ActorRef<TopicPartition.Command> partition;
+    ActorRef<PartitionProtocol.Command> partition;
     int unanswered;
     int toResend; // appends that the partition rejected with TopicGone
     RouteState state = RouteState.IN_USE;
@@ -319,7 +320,7 @@ final class Publishing {
     }
     if (topic == null) {
       heldFor = WaitsFor.TOPIC;
-      topics.tell(new Topics.Open(name, self.narrow()));
+      topics.tell(new TopicsProtocol.Open(name, self.narrow()));
       return null;
     }
     PartitionRef partition = topic.partition(index, connection);
@@ -388,7 +389,7 @@ final class Publishing {
               collector.deferrals(),
               collector.metadata.with(headers),
               collector.target,
-              TopicPartition.Forwarder.NONE,
+              PartitionProtocol.Forwarder.NONE,
               self.narrow());
       Route route =
           routes.computeIfAbsent(collector.destination, destination -> new Route(collector));
@@ -504,7 +505,7 @@ final class Publishing {
 
   private void reopen(Route route) {
     enter(route, RouteState.REOPENING);
-    topics.tell(new Topics.Open(route.destination.topic(), self.narrow()));
+    topics.tell(new TopicsProtocol.Open(route.destination.topic(), self.narrow()));
   }
 
   /**
@@ -645,7 +646,7 @@ final class Publishing {
     final boolean isLow;
     final AppendTarget target;
     final PublishMetadata metadata;
-    final ActorRef<TopicPartition.Command> partition;
+    final ActorRef<PartitionProtocol.Command> partition;
     final Ticket ticket = new Ticket();
     private byte[] array;
     private int[] froms = new int[32];
@@ -663,7 +664,7 @@ final class Publishing {
         boolean isPlain,
         boolean isLow,
         PublishMetadata metadata,
-        ActorRef<TopicPartition.Command> partition) {
+        ActorRef<PartitionProtocol.Command> partition) {
       this.destination = destination;
       this.keyPartitions = topic.keyPartitions();
       this.isPlain = isPlain;

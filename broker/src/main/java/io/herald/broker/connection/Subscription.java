@@ -2,19 +2,20 @@ package io.herald.broker.connection;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.Adapter;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ConnectionMessage.ChannelMessage;
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.ConnectionMessage.Failure;
-import io.herald.broker.connection.ConnectionMessage.MoreWaits;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.ConnectionMessage.SettleFailed;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.Topics;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.ChannelMessage;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.ConnectionMessage.Failure;
+import io.herald.broker.api.ConnectionMessage.MoreWaits;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.SettleFailed;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ClientMemory;
 import io.herald.persistence.topic.TopicSpec;
@@ -25,8 +26,6 @@ import io.herald.protocol.name.TopicName;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 
@@ -99,10 +98,10 @@ public final class Subscription {
     final int partition;
 
     /** Null while the partition moves. */
-    ActorRef<Channel.Command> channel;
+    ActorRef<ChannelProtocol.Command> channel;
 
     /** The previous channel of this partition, which has moved or failed; null if there is none. */
-    ActorRef<Channel.Command> gone;
+    ActorRef<ChannelProtocol.Command> gone;
 
     Settlement settlement = new Settlement();
     boolean isSettling; // whether the settlement has more than a ready count
@@ -113,7 +112,7 @@ public final class Subscription {
     /** The bytes that each pending reply will acknowledge. */
     final Deque<Long> requestedBytes = new ArrayDeque<>(1);
 
-    Link(int partition, ActorRef<Channel.Command> channel) {
+    Link(int partition, ActorRef<ChannelProtocol.Command> channel) {
       this.partition = partition;
       this.channel = channel;
     }
@@ -177,7 +176,7 @@ public final class Subscription {
     return linkCount;
   }
 
-  private void link(int partition, ActorRef<Channel.Command> channel) {
+  private void link(int partition, ActorRef<ChannelProtocol.Command> channel) {
     int slot = TopicSpec.slotOf(partition);
     if (slot >= links.length) {
       links = Arrays.copyOf(links, Math.max(slot + 1, 2 * links.length));
@@ -277,7 +276,7 @@ public final class Subscription {
   /**
    * A channel has moved to another node or failed, possibly before it confirmed the subscription.
    */
-  private void moved(int partition, ActorRef<Channel.Command> channel) {
+  private void moved(int partition, ActorRef<ChannelProtocol.Command> channel) {
     Link link = link(partition);
     if (link == null || (link.channel == null && !channel.equals(link.gone))) {
       refused(partition);
@@ -310,7 +309,9 @@ public final class Subscription {
   }
 
   private void resubscribe(int partition) {
-    context.topics().tell(new Topics.Resubscribe(sub.topic(), sub.channel(), partition, consumer));
+    context
+        .topics()
+        .tell(new TopicsProtocol.Resubscribe(sub.topic(), sub.channel(), partition, consumer));
   }
 
   /**
@@ -328,16 +329,18 @@ public final class Subscription {
     return true;
   }
 
-  /** Requests the subscription; see {@link Topics.Subscribe#reserve}. */
+  /** Requests the subscription; see {@link TopicsProtocol.Subscribe#reserve}. */
   void start(IntPredicate reserve) {
     context
         .topics()
-        .tell(new Topics.Subscribe(sub.topic(), sub.channel(), sub.partition(), consumer, reserve));
+        .tell(
+            new TopicsProtocol.Subscribe(
+                sub.topic(), sub.channel(), sub.partition(), consumer, reserve));
   }
 
   /** The partitions of the topic that the client consumes. */
   int[] partitionsOf(TopicSpec topic) {
-    return Topics.Subscribe.partitionsOf(topic, sub.partition());
+    return TopicsProtocol.Subscribe.partitionsOf(topic, sub.partition());
   }
 
   /** Schedules a retry after a partition has rejected the subscription. */
@@ -503,7 +506,8 @@ public final class Subscription {
   private void sendSettlement(Link link) {
     accountWritten();
     if (link.channel != null) {
-      link.channel.tell(new Channel.Settle(consumer.id(), link.settlement, link.writtenBytes));
+      link.channel.tell(
+          new ChannelProtocol.Settle(consumer.id(), link.settlement, link.writtenBytes));
     }
     link.settlement = new Settlement();
     link.isSettling = false;
@@ -514,93 +518,8 @@ public final class Subscription {
   void ended(boolean isInterrupted) {
     for (Link link : links) {
       if (link != null && link.channel != null) {
-        link.channel.tell(new Channel.Unsubscribe(consumer.id(), isInterrupted));
+        link.channel.tell(new ChannelProtocol.Unsubscribe(consumer.id(), isInterrupted));
       }
-    }
-  }
-
-  /**
-   * The FIN, REQ, TOUCH and RDY commands of one chunk, in order. They are stored in arrays, so that
-   * a thousand FINs become a single message to the channel.
-   */
-  public static final class Settlement {
-    public static final byte FINISH = 0;
-
-    /**
-     * REQ of {@link #offset} with reason {@link #why} and a delay of {@link #argument}
-     * milliseconds, or {@link #NEVER}.
-     */
-    public static final byte REQUEUE = 1;
-
-    /** A special REQ delay that dead-letters the message. */
-    public static final long NEVER = -1;
-
-    public static final byte TOUCH = 2;
-
-    /** RDY {@link #argument}. */
-    public static final byte READY = 3;
-
-    /**
-     * RDY {@link #argument}, which the channel must confirm. Used by connections to several
-     * partitions, and for backpressure.
-     */
-    public static final byte READY_ANSWERED = 4;
-
-    private byte[] kinds = new byte[16];
-    private long[] offsets = new long[16];
-    private long[] arguments;
-    private Map<Integer, String> whys = Map.of();
-    private int size;
-
-    /**
-     * Adds a command; {@code offset} is −1 if the client's message ID is not in Herald's format.
-     */
-    public void add(byte kind, long offset, long argument) {
-      if (size == kinds.length) {
-        kinds = Arrays.copyOf(kinds, 2 * size);
-        offsets = Arrays.copyOf(offsets, 2 * size);
-      }
-      kinds[size] = kind;
-      offsets[size] = offset;
-      if (argument != 0) {
-        if (arguments == null || arguments.length <= size) {
-          arguments =
-              arguments == null ? new long[kinds.length] : Arrays.copyOf(arguments, kinds.length);
-        }
-        arguments[size] = argument;
-      }
-      size++;
-    }
-
-    /** Sets the reason for the last command; empty = none. */
-    public void because(String why) {
-      if (!why.isEmpty()) {
-        whys = whys.isEmpty() ? new HashMap<>() : whys;
-        whys.put(size - 1, why);
-      }
-    }
-
-    public int size() {
-      return size;
-    }
-
-    public byte kind(int n) {
-      return kinds[n];
-    }
-
-    /** The message offset of the {@code n}th command. */
-    public long offset(int n) {
-      return offsets[n];
-    }
-
-    /** The reason for the {@code n}th command; empty if none was given. */
-    public String why(int n) {
-      return whys.getOrDefault(n, "");
-    }
-
-    /** The delay of a REQ in milliseconds or the count of a RDY; otherwise 0. */
-    public long argument(int n) {
-      return arguments == null || n >= arguments.length ? 0 : arguments[n];
     }
   }
 }

@@ -1,9 +1,9 @@
 package io.herald.broker.partition;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.delivery.DedupWindow;
-import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.NodeClock;
 import io.herald.persistence.partition.KeyLog;

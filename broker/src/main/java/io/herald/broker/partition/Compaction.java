@@ -4,13 +4,13 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import io.herald.broker.channel.NeededMessages;
+import io.herald.broker.api.NeededMessages;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.partition.SegmentPlanner.Compact;
 import io.herald.broker.partition.SegmentPlanner.Needs;
 import io.herald.broker.partition.SegmentPlanner.Usage;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.topic.TopicContext;
 import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
 import io.herald.persistence.partition.ManifestEvent.SegmentsCarriedOver;
 import io.herald.persistence.partition.PartitionId;
@@ -51,7 +51,7 @@ import java.util.stream.Collectors;
 final class Compaction {
   private static final int EVENTS_PER_WRITE = 100;
 
-  private final ActorContext<TopicPartition.Command> context;
+  private final ActorContext<PartitionProtocol.Command> context;
   private final TopicContext shared;
   private final PartitionId id;
   private final PartitionLog log;

@@ -6,6 +6,7 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.DiskPressure.Reclaimable;
 import io.herald.broker.partition.DiskPressure.Step;
 import io.herald.broker.partition.TopicPartition.DiskLow;
@@ -56,7 +57,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
    * Frees space for a partition that cannot write. The partition receives {@link
    * TopicPartition.DiskChecked} afterwards, whether or not any space was freed.
    */
-  record FreeSpace(ActorRef<TopicPartition.Command> partition) implements Command {}
+  record FreeSpace(ActorRef<PartitionProtocol.Command> partition) implements Command {}
 
   /**
    * The result of a partition's plan.
@@ -69,7 +70,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
    */
   record Report(
       int round,
-      ActorRef<TopicPartition.Command> partition,
+      ActorRef<PartitionProtocol.Command> partition,
       long messageBytes,
       long diskBytes,
       boolean isUploading,
@@ -77,7 +78,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       List<Reclaimable> reclaimable)
       implements Command {}
 
-  private record Attempt(ActorRef<TopicPartition.Command> partition, Step step) {}
+  private record Attempt(ActorRef<PartitionProtocol.Command> partition, Step step) {}
 
   private record Candidate(Attempt attempt, Reclaimable space) {}
 
@@ -138,8 +139,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private final TimerScheduler<Command> timers;
   private final DiskReserve reserve;
   private final DiskStats stats;
-  private final Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions;
-  private final Set<ActorRef<TopicPartition.Command>> waiting = new HashSet<>();
+  private final Supplier<Collection<ActorRef<PartitionProtocol.Command>>> partitions;
+  private final Set<ActorRef<PartitionProtocol.Command>> waiting = new HashSet<>();
   private final Queue<Candidate> candidates = new PriorityQueue<>(LOWEST_PRESSURE_FIRST);
   private final Set<Attempt> fruitless = new HashSet<>(); // since the keeper was last idle
   private Step step = Step.LOW; // of this round
@@ -160,7 +161,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       TimerScheduler<Command> timers,
       DiskReserve reserve,
       DiskStats stats,
-      Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions) {
+      Supplier<Collection<ActorRef<PartitionProtocol.Command>>> partitions) {
     super(context);
     context.setLoggerName(DiskKeeper.class);
     this.timers = timers;
@@ -173,7 +174,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   public static Behavior<Command> create(
       DiskReserve reserve,
       DiskStats stats,
-      Supplier<Collection<ActorRef<TopicPartition.Command>>> partitions) {
+      Supplier<Collection<ActorRef<PartitionProtocol.Command>>> partitions) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
@@ -284,7 +285,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     finish();
   }
 
-  private void report(DiskPressure pressure, Collection<ActorRef<TopicPartition.Command>> to) {
+  private void report(DiskPressure pressure, Collection<ActorRef<PartitionProtocol.Command>> to) {
     step = pressure.step();
     phase = step == Step.LOW ? Phase.ASKING : Phase.FREEING;
     round++;
@@ -348,7 +349,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
    * Reports the lowest pressure of a step that restores the reserve, to the partitions it affects.
    */
   private void raisePressure(Step next) {
-    Set<ActorRef<TopicPartition.Command>> affected = new HashSet<>();
+    Set<ActorRef<PartitionProtocol.Command>> affected = new HashSet<>();
     long missing = reserve.missingBytes();
     long untilMillis = 0;
     long left = missing;

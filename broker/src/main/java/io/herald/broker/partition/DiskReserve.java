@@ -1,6 +1,7 @@
 package io.herald.broker.partition;
 
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
@@ -104,7 +105,7 @@ public final class DiskReserve {
    * Whether a consumer's progress depends on an append, and a batch of this size that starts with
    * it fits, if need be in the reserve.
    */
-  boolean hasRoomForProgress(TopicPartition.Append append, long bytes) {
+  boolean hasRoomForProgress(PartitionProtocol.Append append, long bytes) {
     return append.isInternal()
         && disk.absence().isEmpty()
         && lowest(append.isRedriven() ? Level::redriveBytes : Level::deadLetterBytes) >= bytes;
@@ -172,7 +173,7 @@ public final class DiskReserve {
    * Like {@link #free}, on behalf of a partition, which receives {@link TopicPartition.DiskChecked}
    * afterwards.
    */
-  void freeFor(ActorRef<TopicPartition.Command> partition) {
+  void freeFor(ActorRef<PartitionProtocol.Command> partition) {
     keeper.tell(new DiskKeeper.FreeSpace(partition));
   }
 

@@ -2,9 +2,9 @@ package io.herald.broker.partition;
 
 import akka.Done;
 import akka.actor.typed.javadsl.ActorContext;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreErrorLog;
-import io.herald.broker.topic.TopicContext;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -39,7 +39,7 @@ final class LogCleaner {
 
   private static final Duration PURGE_AGAIN_AFTER = Duration.ofSeconds(1);
 
-  private final ActorContext<TopicPartition.Command> context;
+  private final ActorContext<PartitionProtocol.Command> context;
   private final TopicContext shared;
   private final PartitionId id;
   private final KeptState<ManifestEvent, ManifestState> manifest;

@@ -16,6 +16,7 @@ import akka.persistence.typed.javadsl.EventHandler;
 import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.partition.SegmentState;
@@ -49,7 +50,7 @@ final class LogSegment
 
   private final ActorContext<Write> context;
   private final PersistencePlugins plugins;
-  private final ActorRef<TopicPartition.Command> partition;
+  private final ActorRef<PartitionProtocol.Command> partition;
   private boolean isRecovered;
   private boolean hasFailed;
 
@@ -57,7 +58,7 @@ final class LogSegment
       ActorContext<Write> context,
       String persistenceId,
       PersistencePlugins plugins,
-      ActorRef<TopicPartition.Command> partition) {
+      ActorRef<PartitionProtocol.Command> partition) {
     super(PersistenceId.ofUniqueId(persistenceId), WAIT_FOR_STOP);
     this.context = context;
     this.plugins = plugins;
@@ -67,7 +68,7 @@ final class LogSegment
   static Behavior<Write> create(
       String persistenceId,
       PersistencePlugins plugins,
-      ActorRef<TopicPartition.Command> partition) {
+      ActorRef<PartitionProtocol.Command> partition) {
     Behavior<Write> segment =
         Behaviors.setup(context -> new LogSegment(context, persistenceId, plugins, partition));
     // The built-in Akka supervisor ignores other failures, such as a rejected event.

@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import io.herald.broker.channel.NeededMessages;
+import io.herald.broker.api.NeededMessages;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.partition.SegmentPlanner.Usage;

@@ -1,9 +1,11 @@
 package io.herald.broker.partition;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.partition.TopicPartition.Append;
-import io.herald.broker.partition.TopicPartition.Forwarder;
+import io.herald.broker.api.AppendTarget;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -56,7 +58,7 @@ final class OverflowDedup {
     void store(Append append);
 
     /** The topic's overflow; null if it is not available now. */
-    ActorRef<TopicPartition.Command> overflow();
+    ActorRef<PartitionProtocol.Command> overflow();
 
     /** Arranges a call of {@link OverflowDedup#proceed}. */
     void retrySoon();
@@ -159,7 +161,7 @@ final class OverflowDedup {
   }
 
   private boolean sendToOverflow(Attempt attempt) {
-    ActorRef<TopicPartition.Command> overflow = partition.overflow();
+    ActorRef<PartitionProtocol.Command> overflow = partition.overflow();
     if (overflow == null) {
       return false;
     }

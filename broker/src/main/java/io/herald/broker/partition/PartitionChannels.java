@@ -6,11 +6,16 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.Countdown;
+import io.herald.broker.api.NeededMessages;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.api.TopicOutline;
+import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.channel.ChannelSpec;
-import io.herald.broker.channel.NeededMessages;
-import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.request.AskPaused;
 import io.herald.broker.request.AskPaused.Paused;
 import io.herald.broker.request.BrokerException;
@@ -26,8 +31,6 @@ import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.TopicStats;
-import io.herald.broker.topic.Topic;
-import io.herald.broker.topic.TopicContext;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.config.ChannelSettings;
@@ -70,12 +73,12 @@ final class PartitionChannels {
   private static final Duration NEEDED_LIMIT = Duration.ofSeconds(10);
   private static final Duration PAUSED_QUERY_TIMEOUT = Duration.ofSeconds(2);
 
-  private final ActorContext<TopicPartition.Command> context;
+  private final ActorContext<PartitionProtocol.Command> context;
   private final TopicContext shared;
   private final PartitionId id;
   private final PartitionLog log;
   private final Ownership ownership;
-  private final ActorRef<Topic.Command> topic;
+  private final ActorRef<TopicProtocol.Command> topic;
   private final TopicStats stats;
   private final LongSupplier registryVersion;
   private final Set<ChannelName> wanted;
@@ -91,7 +94,10 @@ final class PartitionChannels {
   private long checkedRegistryVersion = -1;
 
   PartitionChannels(
-      PartitionLog log, Ownership ownership, ActorRef<Topic.Command> topic, TopicOutline outline) {
+      PartitionLog log,
+      Ownership ownership,
+      ActorRef<TopicProtocol.Command> topic,
+      TopicOutline outline) {
     this.context = log.context;
     this.shared = log.shared;
     this.id = log.id;
@@ -204,7 +210,10 @@ final class PartitionChannels {
       }
       CompletionStage<NeededMessages> more =
           AskPattern.ask(
-              channel.actor, Channel.GetNeeded::new, NEEDED_LIMIT, context.getSystem().scheduler());
+              channel.actor,
+              ChannelProtocol.GetNeeded::new,
+              NEEDED_LIMIT,
+              context.getSystem().scheduler());
       needed = needed.thenCombine(more, NeededMessages::and);
     }
     return needed;
@@ -223,7 +232,7 @@ final class PartitionChannels {
       shared.listener().published(id.topic(), this::names);
     }
     if (!isHeld()) {
-      Channel.TailAdvanced advanced = new Channel.TailAdvanced(batch, log.tail());
+      ChannelProtocol.TailAdvanced advanced = new ChannelProtocol.TailAdvanced(batch, log.tail());
       channels.values().forEach(channel -> channel.tell(advanced));
     }
   }
@@ -304,7 +313,7 @@ final class PartitionChannels {
    * If that partition is unavailable, it has lost the channel and its pause.
    */
   private void inheritPause(ChannelName name, Runnable next) {
-    ActorRef<TopicPartition.Command> self = context.getSelf();
+    ActorRef<PartitionProtocol.Command> self = context.getSelf();
     Consumer<StatusReply<PartitionResults>> inherit =
         reply -> {
           if (reply.isSuccess() && reply.getValue().as(Paused.class).get(0).isPaused()) {
@@ -317,7 +326,7 @@ final class PartitionChannels {
             Countdown.one(
                 reply -> self.tell(new TopicPartition.Resumed(() -> inherit.accept(reply)))));
     topic.tell(
-        new Topic.Ask(
+        new TopicProtocol.Ask(
             new AskPaused(name),
             context.spawnAnonymous(ReplyCollector.create(false, PAUSED_QUERY_TIMEOUT, answered))));
   }
@@ -367,7 +376,7 @@ final class PartitionChannels {
     PartitionChannel channel = new PartitionChannel(startOffset);
     channel.unused.used(log.restores().lastMillis()); // it may have been used after the backup
     channels.put(name, channel);
-    ActorRef<Channel.Command> actor =
+    ActorRef<ChannelProtocol.Command> actor =
         context.spawnAnonymous(
             Channel.create(
                 shared,
@@ -384,10 +393,10 @@ final class PartitionChannels {
     stats.channel(name).orderBy(orderBy(name));
     actor.tell(readable());
     if (log.manifest().droppedTo() > 0) {
-      actor.tell(new Channel.Drop(log.manifest().droppedTo()));
+      actor.tell(new ChannelProtocol.Drop(log.manifest().droppedTo()));
     }
     if (!log.lost().isEmpty()) {
-      actor.tell(new Channel.Lost(log.lost()));
+      actor.tell(new ChannelProtocol.Lost(log.lost()));
     }
     shared.listener().channelOpened(id.topic(), name);
   }
@@ -401,8 +410,9 @@ final class PartitionChannels {
     return ChannelSettings.of(config.of(name).byName()).effectiveOrderBy(isOrdered);
   }
 
-  private Channel.Configured configured(ChannelName name) {
-    return new Channel.Configured(TopicSettings.of(config.topic().byName()), settings(name));
+  private ChannelProtocol.Configured configured(ChannelName name) {
+    return new ChannelProtocol.Configured(
+        TopicSettings.of(config.topic().byName()), settings(name));
   }
 
   private ChannelSettings settings(ChannelName name) {
@@ -425,7 +435,8 @@ final class PartitionChannels {
       return;
     }
     if (awaitsDeletion) { // the consumer would get its OK and then be disconnected
-      topic.tell(new Topic.ChannelsGone(id.index())); // the first notification may have been lost
+      topic.tell(
+          new TopicProtocol.ChannelsGone(id.index())); // the first notification may have been lost
       refuse(consumer, "to deleted topic/channel");
       return;
     }
@@ -449,7 +460,7 @@ final class PartitionChannels {
         () -> {
           channel.unused.used(NodeClock.millis());
           if (channel.hasActor()) {
-            channel.tell(new Channel.Subscribe(id.index(), consumer));
+            channel.tell(new ChannelProtocol.Subscribe(id.index(), consumer));
           } else {
             refuse(consumer, "the partition is moving");
           }
@@ -539,13 +550,13 @@ final class PartitionChannels {
   private void close(ChannelName name, PartitionChannel channel, Consumer<StatusReply<Done>> done) {
     channel.closing(() -> done.accept(StatusReply.ack()));
     if (isVolatile(name)) {
-      channel.tell(Channel.Close.INSTANCE);
+      channel.tell(ChannelProtocol.Close.INSTANCE);
       return;
     }
     log.persist(
         List.of(new ManifestEvent.ChannelClosed(name, revision)),
-        () -> channel.tell(Channel.Close.INSTANCE),
-        () -> channel.tell(Channel.Close.INSTANCE)); // the topic has stored the deletion
+        () -> channel.tell(ChannelProtocol.Close.INSTANCE),
+        () -> channel.tell(ChannelProtocol.Close.INSTANCE)); // the topic has stored the deletion
   }
 
   /** Called when the channel's actor has stopped, so that its data can be deleted. */
@@ -587,7 +598,7 @@ final class PartitionChannels {
     channel.settled();
     if (channels.isEmpty()) {
       awaitsDeletion = id.topic().isEphemeral();
-      topic.tell(new Topic.ChannelsGone(id.index()));
+      topic.tell(new TopicProtocol.ChannelsGone(id.index()));
     }
   }
 
@@ -596,7 +607,7 @@ final class PartitionChannels {
     PartitionChannel channel = channels.get(name);
     if (channel != null && channel.isRunning()) {
       channel.closing(() -> {});
-      channel.tell(Channel.CloseIfUnused.INSTANCE);
+      channel.tell(ChannelProtocol.CloseIfUnused.INSTANCE);
     }
   }
 
@@ -741,7 +752,7 @@ final class PartitionChannels {
 
   /** Sends a request to the topic. If the request is lost, the next housekeeping run retries it. */
   private void askTopic(TopicRequest request) {
-    topic.tell(new Topic.Ask(request, context.getSystem().ignoreRef()));
+    topic.tell(new TopicProtocol.Ask(request, context.getSystem().ignoreRef()));
   }
 
   private void holdFrom(long offset, Runnable stored) {
@@ -768,8 +779,8 @@ final class PartitionChannels {
     channels.values().forEach(channel -> channel.tell(readable()));
   }
 
-  private Channel.ReadableTo readable() {
-    return new Channel.ReadableTo(releasedTo(), log.tail(), log.deferrals());
+  private ChannelProtocol.ReadableTo readable() {
+    return new ChannelProtocol.ReadableTo(releasedTo(), log.tail(), log.deferrals());
   }
 
   /** Drops all held messages; completes when that is stored. */
@@ -785,7 +796,7 @@ final class PartitionChannels {
 
   /** Makes the channels skip the offsets that the manifest lists as lost. */
   void skipLost() {
-    channels.values().forEach(channel -> channel.tell(new Channel.Lost(log.lost())));
+    channels.values().forEach(channel -> channel.tell(new ChannelProtocol.Lost(log.lost())));
   }
 
   /** Drops all messages below {@code upTo}, because the topic is full. */
@@ -797,7 +808,7 @@ final class PartitionChannels {
           .getLog()
           .warn("partition {} is full: dropped {} messages that no channel had received", id, gone);
     }
-    channels.values().forEach(channel -> channel.tell(new Channel.Drop(upTo)));
+    channels.values().forEach(channel -> channel.tell(new ChannelProtocol.Drop(upTo)));
   }
 
   /**
@@ -808,14 +819,14 @@ final class PartitionChannels {
     for (PartitionChannel channel : channels.values()) {
       if (channel.isRunning() && !isEnding) {
         channel.phase = PartitionChannel.Phase.OPENING;
-        channel.tell(new Channel.Move(context.getSystem().ignoreRef()));
+        channel.tell(new ChannelProtocol.Move(context.getSystem().ignoreRef()));
       }
     }
   }
 
   void stopAll() {
     isEnding = true;
-    channels.values().forEach(channel -> channel.tell(Channel.Close.INSTANCE));
+    channels.values().forEach(channel -> channel.tell(ChannelProtocol.Close.INSTANCE));
   }
 
   /** Replies to all callers that are waiting for a channel, because the partition is stopping. */
@@ -837,16 +848,16 @@ final class PartitionChannels {
    */
   void move(ActorRef<Done> replyTo) {
     isEnding = true;
-    tellRunning(replyTo, Channel.Move::new);
+    tellRunning(replyTo, ChannelProtocol.Move::new);
   }
 
   /** Replies when all channels have stored their progress. */
   void drain(ActorRef<Done> replyTo) {
-    tellRunning(replyTo, Channel.Drain::new);
+    tellRunning(replyTo, ChannelProtocol.Drain::new);
   }
 
   private void tellRunning(
-      ActorRef<Done> replyTo, Function<ActorRef<Done>, Channel.Command> command) {
+      ActorRef<Done> replyTo, Function<ActorRef<Done>, ChannelProtocol.Command> command) {
     List<PartitionChannel> running =
         channels.values().stream().filter(PartitionChannel::isRunning).toList();
     ActorRef<Done> counter = context.spawnAnonymous(Countdown.create(running.size(), replyTo));
@@ -876,7 +887,7 @@ final class PartitionChannels {
     private final List<Runnable> waiting = new ArrayList<>();
     private final List<Runnable> closers = new ArrayList<>();
     private Phase phase = Phase.OPENING;
-    private ActorRef<Channel.Command> actor;
+    private ActorRef<ChannelProtocol.Command> actor;
     private int seeks;
     private long seekingTo = Long.MAX_VALUE;
 
@@ -900,7 +911,7 @@ final class PartitionChannels {
       seekingTo = seeks == 0 ? Long.MAX_VALUE : seekingTo;
     }
 
-    void running(ActorRef<Channel.Command> channel) {
+    void running(ActorRef<ChannelProtocol.Command> channel) {
       actor = channel;
       phase = Phase.RUNNING;
     }
@@ -936,7 +947,7 @@ final class PartitionChannels {
       return phase == Phase.CLOSING;
     }
 
-    void tell(Channel.Command command) {
+    void tell(ChannelProtocol.Command command) {
       if (actor != null) {
         actor.tell(command);
       }

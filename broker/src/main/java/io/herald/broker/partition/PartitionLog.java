@@ -4,6 +4,7 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.archive.Tombstones;
 import io.herald.broker.channel.DeferredAhead;
 import io.herald.broker.delivery.DedupWindow;
@@ -21,7 +22,6 @@ import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
 import io.herald.broker.partition.TopicPartition.SegmentWritten;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.topic.TopicContext;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
@@ -96,7 +96,7 @@ final class PartitionLog {
 
   private static final LogLimit TOO_LARGE_LOG = new LogLimit(Duration.ofSeconds(10));
 
-  final ActorContext<TopicPartition.Command> context; // shared by the partition's components
+  final ActorContext<PartitionProtocol.Command> context; // shared by the partition's components
   final TopicContext shared;
   final PartitionId id;
   final Ownership ownership;
@@ -154,7 +154,7 @@ final class PartitionLog {
   private long lastWrittenMillis = NodeClock.monotonicMillis();
 
   PartitionLog(
-      ActorContext<TopicPartition.Command> context,
+      ActorContext<PartitionProtocol.Command> context,
       TopicContext shared,
       PartitionId id,
       Ownership ownership,
@@ -540,7 +540,7 @@ final class PartitionLog {
   }
 
   /** Why the store rejects this append, or null. */
-  String refusal(TopicPartition.Append append) {
+  String refusal(PartitionProtocol.Append append) {
     if (isUnavailable()) {
       return UNREADABLE;
     }
@@ -550,7 +550,7 @@ final class PartitionLog {
   }
 
   /** Why the store can never accept this append, or null. A large append is a separate event. */
-  private String sizeRefusal(TopicPartition.Append append) {
+  private String sizeRefusal(PartitionProtocol.Append append) {
     if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
       return null;
     }
@@ -595,7 +595,7 @@ final class PartitionLog {
     if (stored.isDone() && !stored.isCompletedExceptionally()) {
       return after;
     }
-    ActorRef<TopicPartition.Command> self = context.getSelf();
+    ActorRef<PartitionProtocol.Command> self = context.getSelf();
     var unused =
         stored.whenComplete(
             (done, failure) ->

@@ -13,11 +13,31 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.pattern.StatusReply;
 import akka.stream.Materializer;
+import io.herald.broker.api.AppendTarget;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.Countdown;
+import io.herald.broker.api.PartitionProtocol.Agree;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Appends;
+import io.herald.broker.api.PartitionProtocol.Ask;
+import io.herald.broker.api.PartitionProtocol.ChannelDeserted;
+import io.herald.broker.api.PartitionProtocol.ChannelInUse;
+import io.herald.broker.api.PartitionProtocol.Command;
+import io.herald.broker.api.PartitionProtocol.Delete;
+import io.herald.broker.api.PartitionProtocol.Drain;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
+import io.herald.broker.api.PartitionProtocol.HandOff;
+import io.herald.broker.api.PartitionProtocol.PausedInCursor;
+import io.herald.broker.api.PartitionProtocol.Read;
+import io.herald.broker.api.PartitionProtocol.Subscribe;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicOutline;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.ArchiveAudit;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.channel.Channel;
-import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
@@ -31,18 +51,11 @@ import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionOffset;
-import io.herald.broker.request.PartitionReply;
-import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.MessageTimes;
-import io.herald.broker.topic.Topic;
-import io.herald.broker.topic.TopicContext;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
-import io.herald.cluster.node.NodeMessage;
 import io.herald.config.NodeClock;
 import io.herald.config.OrderBy;
 import io.herald.persistence.cursor.OffsetRanges;
@@ -54,8 +67,6 @@ import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
-import io.herald.protocol.message.MessageBatch.Deferrals;
-import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.List;
@@ -64,163 +75,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Function;
 
 /**
  * One partition of a topic. It accepts messages, stores them, and passes them to its channels.
  * While a batch is being written, it collects further messages, so batches grow under load. It
  * works with connections (which append), {@link PartitionLog} (which stores), {@link Channel}
- * (which delivers) and {@link Topic}, its parent.
+ * (which delivers) and {@code Topic}, its parent.
  *
  * <p>The manifest and the segments survive a restart; everything else is rebuilt from them.
  */
-public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartition.Command> {
-
-  public interface Command {}
-
-  /**
-   * Stores messages atomically.
-   *
-   * @param token identifies this append in the reply
-   * @param frames complete frames without ID and timestamp; must not be modified afterwards
-   * @param count number of messages, at least 1
-   * @param bodyBytes total size of the message bodies
-   * @param deferrals by position, starting at 0, with delays in milliseconds instead of due times,
-   *     which are calculated from the clock of the partition's node
-   * @param metadata publisher, deduplication key and audience
-   * @param target {@link AppendTarget#DIRECT}, unless it has a deduplication key and the topic has
-   *     an overflow
-   * @param forwarder the partition that passes it on to the overflow, or {@link Forwarder#NONE}
-   */
-  public record Append(
-      long token,
-      byte[] frames,
-      int count,
-      int bodyBytes,
-      Deferrals deferrals,
-      PublishMetadata metadata,
-      AppendTarget target,
-      Forwarder forwarder,
-      ActorRef<AppendReply> replyTo)
-      implements Command {
-
-    /** An append for the partition that receives it. */
-    public Append(
-        long token,
-        byte[] frames,
-        int count,
-        int bodyBytes,
-        Deferrals deferrals,
-        PublishMetadata metadata,
-        ActorRef<AppendReply> replyTo) {
-      this(
-          token,
-          frames,
-          count,
-          bodyBytes,
-          deferrals,
-          metadata,
-          AppendTarget.DIRECT,
-          Forwarder.NONE,
-          replyTo);
-    }
-
-    /**
-     * Whether the broker itself moves these messages between topics, as dead letters or by a
-     * redrive. Their source cannot be deleted before that, so they may use the disk reserve.
-     */
-    boolean isInternal() {
-      return metadata.publisher().isEmpty();
-    }
-
-    /**
-     * Whether the messages return from a dead-letter topic. They may exceed the size limit, because
-     * a full topic may itself be waiting for room in that dead-letter topic.
-     */
-    boolean isRedriven() {
-      return metadata.audience().isPresent();
-    }
-
-    /** Approximate memory usage. */
-    public int sizeBytes() {
-      return frames.length + metadata.headers().sizeBytes();
-    }
-
-    /**
-     * Replies that the publisher may retry on another partition, or on a new topic with the same
-     * name.
-     */
-    public void redirect() {
-      replyTo.tell(new AppendReply.TopicGone(token));
-    }
-
-    /** Replies that the append was not stored. */
-    public void refuse(String reason) {
-      replyTo.tell(new AppendReply.Rejected(token, reason));
-    }
-
-    /** Replies that the outcome of the append is unknown. */
-    public void failWithUnknownOutcome(String reason) {
-      replyTo.tell(new AppendReply.Unconfirmed(token, reason));
-    }
-
-    /** A copy of this append with a different reply recipient. */
-    public Append withReplyTo(long otherToken, ActorRef<AppendReply> other) {
-      return forwardedBy(forwarder, otherToken, other);
-    }
-
-    Append forwardedBy(Forwarder sender, long otherToken, ActorRef<AppendReply> other) {
-      return new Append(
-          otherToken, frames, count, bodyBytes, deferrals, metadata, target, sender, other);
-    }
-  }
-
-  /**
-   * The leader of a partition that sends an append to the overflow.
-   *
-   * @param epoch see {@link Ownership#epoch}
-   */
-  public record Forwarder(int partition, long epoch) {
-    public static final Forwarder NONE = new Forwarder(-1, 0);
-  }
-
-  /** Appends that another node sends in one message. All have the same {@code replyTo}. */
-  public record Appends(List<Append> appends) implements Command, NodeMessage {}
-
-  /**
-   * Requests the batch that contains {@code offset}.
-   *
-   * @param aheadBytes maximum size of the following batches to include, if they are in memory
-   * @param wrap converts the reply to a channel command
-   */
-  public record Read(
-      long offset,
-      int aheadBytes,
-      ActorRef<Channel.Command> replyTo,
-      Function<ReadReply, Channel.Command> wrap)
-      implements Command {}
-
-  public record Subscribe(ChannelName channel, int partition, Subscriber consumer)
-      implements Command, NodeMessage {}
-
-  /**
-   * Sends a request to the partition or one of its channels.
-   *
-   * @param revision of the topic when it sent the request, which may arrive after later ones
-   */
-  public record Ask(PartitionRequest request, long revision, ActorRef<PartitionReply> replyTo)
-      implements Command, NodeMessage {}
-
-  /** Carries the current state of the topic, which the partition applies. */
-  public record Agree(TopicOutline outline) implements Command, NodeMessage {}
-
-  public record Delete(ActorRef<Done> replyTo) implements Command, NodeMessage {}
-
-  /** Completes the current write and stops, because another node is becoming the owner. */
-  public record HandOff(ActorRef<Done> replyTo) implements Command {}
-
-  /** Stops delivery and lets the channels store their progress. */
-  public record Drain(ActorRef<Done> replyTo) implements Command {}
+public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
   /** A disk is filling up. The partition replies with a {@link DiskKeeper.Report}. */
   record DiskLow(int round, DiskPressure pressure, ActorRef<DiskKeeper.Command> replyTo)
@@ -232,15 +96,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   enum DiskChecked implements Command {
     INSTANCE
   }
-
-  /** An ephemeral channel has lost its last consumer. */
-  public record ChannelDeserted(ChannelName channel) implements Command {}
-
-  /** An ephemeral channel that was about to be closed has a consumer again. */
-  public record ChannelInUse(ChannelName channel) implements Command {}
-
-  /** A channel is paused by its cursor, which an earlier release wrote. */
-  public record PausedInCursor(ChannelName channel) implements Command {}
 
   /** A channel has stopped as requested. */
   record ChannelStopped(ChannelName channel) implements Command {}
@@ -326,7 +181,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
   private final boolean isEphemeral;
   private final Ownership ownership;
   private final TopicDirectory directory;
-  private final ActorRef<Topic.Command> topic;
+  private final ActorRef<TopicProtocol.Command> topic;
   private OverflowDedup overflowDedup; // null until an append needs it
   private boolean isReady;
   private boolean isCollecting;
@@ -343,7 +198,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       PartitionId id,
       TopicOutline outline,
       Ownership ownership,
-      ActorRef<Topic.Command> topic) {
+      ActorRef<TopicProtocol.Command> topic) {
     super(context);
     context.setLoggerName(TopicPartition.class);
     this.timers = timers;
@@ -387,7 +242,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
       PartitionId id,
       TopicOutline outline,
       Ownership ownership,
-      ActorRef<Topic.Command> topic) {
+      ActorRef<TopicProtocol.Command> topic) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
@@ -644,7 +499,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         stats.set(INHERITED, stats.total(MESSAGES) - stats.value(MESSAGES));
       }
       directory.runs(getContext().getSelf(), phase != Phase.DELETING);
-      channels.start(() -> topic.tell(new Topic.PartitionReady(id.index())));
+      channels.start(() -> topic.tell(new TopicProtocol.PartitionReady(id.index())));
       if (phase == Phase.ACTIVE) {
         lifecycle.start();
       }
@@ -712,7 +567,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
    */
   private void rejectIfUnreadable(String reason) {
     if (!isReady) {
-      topic.tell(new Topic.PartitionUnreadable(reason));
+      topic.tell(new TopicProtocol.PartitionUnreadable(reason));
     }
     if (log.isUnavailable()) {
       reject(PartitionLog.UNREADABLE);
@@ -840,7 +695,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
      * request. A change that a later revision of the topic has overtaken could undo that revision.
      * Requests overtake each other only while the topic or the partition starts or moves.
      */
-    void handle(TopicPartition.Ask ask) {
+    void handle(Ask ask) {
       ReplyTarget replyTo = new ReplyTarget(id.index(), ask.replyTo());
       if (phase == Phase.DELETING) {
         replyTo.refuse(BrokerException.noTopic());
@@ -963,7 +818,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
         replyTo.refuse(ending != null ? ending : BrokerException.noChannel());
       } else {
         channel.afterwards(
-            () -> ask(task, replyTo), () -> channel.tell(new Channel.Ask(task, replyTo)));
+            () -> ask(task, replyTo), () -> channel.tell(new ChannelProtocol.Ask(task, replyTo)));
       }
     }
 
@@ -1023,7 +878,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<TopicPartiti
 
     /** Forwards one message and then runs an action in the partition's actor. */
     private <M> ActorRef<M> andThen(ActorRef<M> receiver, Runnable next) {
-      ActorRef<TopicPartition.Command> self = getContext().getSelf();
+      ActorRef<Command> self = getContext().getSelf();
       return getContext()
           .spawnAnonymous(
               Countdown.one(

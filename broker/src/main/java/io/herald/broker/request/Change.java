@@ -2,7 +2,6 @@ package io.herald.broker.request;
 
 import akka.Done;
 import akka.pattern.StatusReply;
-import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.config.ChannelSettings;
 import io.herald.persistence.topic.SettingValues;

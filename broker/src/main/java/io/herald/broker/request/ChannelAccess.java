@@ -2,7 +2,6 @@ package io.herald.broker.request;
 
 import akka.Done;
 import akka.pattern.StatusReply;
-import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Seek;
 import io.herald.broker.stats.ClientStats;

@@ -1,6 +1,5 @@
 package io.herald.broker.request;
 
-import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.Change.SettleMessages.Settled;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;

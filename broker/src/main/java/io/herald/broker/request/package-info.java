@@ -2,7 +2,7 @@
  * Requests to the partitions and channels of a topic, on any node, and their replies.
  *
  * <pre>
- *   Broker.ask ─► Topics.Ask ─► Topic.Ask ─► TopicPartition.Ask ─► (Channel.Ask)
+ *   Broker.ask ─► TopicsProtocol.Ask ─► TopicProtocol.Ask ─► PartitionProtocol.Ask ─► (ChannelProtocol.Ask)
  *        ▲           │              │                │                  │
  *        │           ▼              │ Expected       │ Answered, Refused│
  *        └──── ReplyCollector ◄────┴────────────────┴──────────────────┘

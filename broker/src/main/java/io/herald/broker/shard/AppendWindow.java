@@ -1,8 +1,8 @@
 package io.herald.broker.shard;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol.Append;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Iterator;

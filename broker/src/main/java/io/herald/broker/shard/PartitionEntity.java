@@ -12,11 +12,12 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.StashBuffer;
-import io.herald.broker.partition.Countdown;
+import io.herald.broker.api.Countdown;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.UndeliveredResponder;
+import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.topic.Topic;
-import io.herald.broker.topic.TopicContext;
-import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
@@ -57,7 +58,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
    *
    * @param incarnation the topic's incarnation; the command is rejected in any other
    */
-  public record Forward(long incarnation, TopicPartition.Command command)
+  public record Forward(long incarnation, PartitionProtocol.Command command)
       implements Command, NodeMessage {}
 
   /** Stops the partition so that it can move to another node. */
@@ -65,9 +66,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     INSTANCE
   }
 
-  private record FromPartition(Topic.Command message) implements Command {}
+  private record FromPartition(TopicProtocol.Command message) implements Command {}
 
-  private record FromTopic(Topic.Description description) implements Command {}
+  private record FromTopic(TopicProtocol.Description description) implements Command {}
 
   private enum AskAgain implements Command {
     INSTANCE
@@ -99,12 +100,12 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private final int index;
   private final Ownership ownership;
   private final Shards shards;
-  private final ActorRef<Topic.Description> descriptions;
+  private final ActorRef<TopicProtocol.Description> descriptions;
   private final StashBuffer<Command> early;
   private final List<ActorRef<Done>> deleters =
       new ArrayList<>(); // deletion is retried until it succeeds
-  private ActorRef<TopicPartition.Command> partition;
-  private Topic.Described described; // null while ASKING
+  private ActorRef<PartitionProtocol.Command> partition;
+  private TopicProtocol.Described described; // null while ASKING
   private Phase phase = Phase.ASKING;
 
   private PartitionEntity(
@@ -123,7 +124,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     this.index = index;
     this.ownership = ownership;
     this.shards = shards;
-    this.descriptions = context.messageAdapter(Topic.Description.class, FromTopic::new);
+    this.descriptions = context.messageAdapter(TopicProtocol.Description.class, FromTopic::new);
     describe();
   }
 
@@ -185,8 +186,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   /** The topic may have been deleted, or even re-created, since its first reply. */
-  private Behavior<Command> onDescription(Topic.Description description) {
-    if (!(description instanceof Topic.Described answer)) {
+  private Behavior<Command> onDescription(TopicProtocol.Description description) {
+    if (!(description instanceof TopicProtocol.Described answer)) {
       return endWithTopic();
     }
     if (phase == Phase.ASKING) {
@@ -234,18 +235,18 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   private void describe() {
-    shards.tell(topic, new Topic.Describe(index, descriptions));
+    shards.tell(topic, new TopicProtocol.Describe(index, descriptions));
     getContext().scheduleOnce(ASK_AGAIN, getContext().getSelf(), AskAgain.INSTANCE);
   }
 
-  private void start(Topic.Described answer) {
+  private void start(TopicProtocol.Described answer) {
     phase = Phase.STARTING;
     described = answer;
     if (answer.isLive()) {
       shards.starting(topic);
     }
-    ActorRef<Topic.Command> fromPartition =
-        getContext().messageAdapter(Topic.Command.class, FromPartition::new);
+    ActorRef<TopicProtocol.Command> fromPartition =
+        getContext().messageAdapter(TopicProtocol.Command.class, FromPartition::new);
     partition =
         getContext()
             .spawn(
@@ -261,11 +262,11 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     getContext().watch(partition);
   }
 
-  private Behavior<Command> onPartition(Topic.Command message) {
-    if (message instanceof Topic.PartitionUnreadable) {
+  private Behavior<Command> onPartition(TopicProtocol.Command message) {
+    if (message instanceof TopicProtocol.PartitionUnreadable) {
       return this; // gateways detect that the partition is unresponsive
     }
-    if (!(message instanceof Topic.PartitionReady)) {
+    if (!(message instanceof TopicProtocol.PartitionReady)) {
       shards.tell(topic, message);
       return this;
     }
@@ -294,19 +295,19 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
    */
   private boolean isCurrent(long incarnation) {
     if (incarnation != described.incarnation()) {
-      shards.tell(topic, new Topic.Describe(index, descriptions));
+      shards.tell(topic, new TopicProtocol.Describe(index, descriptions));
     }
     return incarnation == described.incarnation();
   }
 
-  private void forward(TopicPartition.Command command, boolean isCurrent) {
-    if (command instanceof TopicPartition.Delete delete) {
+  private void forward(PartitionProtocol.Command command, boolean isCurrent) {
+    if (command instanceof PartitionProtocol.Delete delete) {
       if (!isCurrent) {
         delete.replyTo().tell(Done.getInstance());
       } else {
         deleters.add(delete.replyTo());
         if (deleters.size() == 1) {
-          partition.tell(new TopicPartition.Delete(whenDone(IsDeleted.INSTANCE)));
+          partition.tell(new PartitionProtocol.Delete(whenDone(IsDeleted.INSTANCE)));
         }
       }
     } else if (isCurrent) {
@@ -329,7 +330,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     if (!isReady()) {
       return Behaviors.stopped();
     }
-    partition.tell(new TopicPartition.HandOff(whenDone(HasLeft.INSTANCE)));
+    partition.tell(new PartitionProtocol.HandOff(whenDone(HasLeft.INSTANCE)));
     return this;
   }
 }

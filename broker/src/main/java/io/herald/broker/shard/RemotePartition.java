@@ -10,21 +10,21 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
-import io.herald.broker.connection.ConnectionMessage.MoreWaits;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.ConnectionMessage.SettleFailed;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
-import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.partition.TopicPartition.Append;
-import io.herald.broker.partition.TopicPartition.Subscribe;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.ConnectionMessage.MoreWaits;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.SettleFailed;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Subscribe;
+import io.herald.broker.api.Subscriber;
 import io.herald.cluster.node.NodeActors;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,48 +38,48 @@ import java.util.function.BooleanSupplier;
  *
  * <p>Stops soon after its {@link TopicGateway} has dropped the partition, and persists nothing.
  */
-public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartition.Command> {
+public final class RemotePartition extends AbstractOnMessageBehavior<PartitionProtocol.Command> {
   private static final Duration DEADLINE_CHECK = Duration.ofMillis(250);
 
   /** Unless a single append is larger; far below the frame size of the transport. */
   private static final int BATCH_BYTES_MAX = 256 << 10;
 
   /** The partition has stopped, has been replaced, or cannot be reached. */
-  enum Gone implements TopicPartition.Command {
+  enum Gone implements PartitionProtocol.Command {
     INSTANCE
   }
 
-  private record Answered(AppendReply reply) implements TopicPartition.Command {}
+  private record Answered(AppendReply reply) implements PartitionProtocol.Command {}
 
   /** The grace period for late replies from a stopped partition has expired. */
-  private enum LateRepliesExpired implements TopicPartition.Command {
+  private enum LateRepliesExpired implements PartitionProtocol.Command {
     INSTANCE
   }
 
-  private enum AppendTick implements TopicPartition.Command {
+  private enum AppendTick implements PartitionProtocol.Command {
     INSTANCE
   }
 
   /** Follows the appends that were in the mailbox when a batch began. */
-  private enum SendBatch implements TopicPartition.Command {
+  private enum SendBatch implements PartitionProtocol.Command {
     INSTANCE
   }
 
   private final int index;
-  private final ActorRef<TopicPartition.Command> partition;
+  private final ActorRef<PartitionProtocol.Command> partition;
   private final BooleanSupplier isDeleted;
   private final RemoteSettings settings;
   private final AppendWindow appends;
-  private final TimerScheduler<TopicPartition.Command> timers;
+  private final TimerScheduler<PartitionProtocol.Command> timers;
   private final List<Append> batch = new ArrayList<>();
   private long batchBytes;
   private boolean isGone;
 
   private RemotePartition(
-      ActorContext<TopicPartition.Command> context,
-      TimerScheduler<TopicPartition.Command> timers,
+      ActorContext<PartitionProtocol.Command> context,
+      TimerScheduler<PartitionProtocol.Command> timers,
       int index,
-      ActorRef<TopicPartition.Command> partition,
+      ActorRef<PartitionProtocol.Command> partition,
       BooleanSupplier isDeleted) {
     super(context);
     this.isDeleted = isDeleted;
@@ -93,8 +93,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   /** Creates the proxy; {@code isDeleted} is thread-safe, and says whether the topic is gone. */
-  static Behavior<TopicPartition.Command> create(
-      int index, ActorRef<TopicPartition.Command> partition, BooleanSupplier isDeleted) {
+  static Behavior<PartitionProtocol.Command> create(
+      int index, ActorRef<PartitionProtocol.Command> partition, BooleanSupplier isDeleted) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
@@ -106,7 +106,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
    * no longer uses the topic.
    */
   @Override
-  public Behavior<TopicPartition.Command> onSignal(Signal signal) {
+  public Behavior<PartitionProtocol.Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
       appends.partitionGone(
           isDeleted.getAsBoolean(),
@@ -118,7 +118,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   @Override
-  public Behavior<TopicPartition.Command> onMessage(TopicPartition.Command command) {
+  public Behavior<PartitionProtocol.Command> onMessage(PartitionProtocol.Command command) {
     if (command instanceof Append append) {
       onAppend(append);
     } else if (command == SendBatch.INSTANCE) {
@@ -168,7 +168,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
 
   private void sendBatch() {
     if (!batch.isEmpty()) {
-      partition.tell(new TopicPartition.Appends(List.copyOf(batch)));
+      partition.tell(new PartitionProtocol.Appends(List.copyOf(batch)));
       batch.clear();
       batchBytes = 0;
     }
@@ -184,11 +184,11 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
   }
 
   /**
-   * Waits for late replies. {@link io.herald.broker.topic.UndeliveredResponder} replies to commands
+   * Waits for late replies. {@link io.herald.broker.api.UndeliveredResponder} replies to commands
    * that reach the other node after the partition has stopped, and those replies may arrive after
    * the termination notice.
    */
-  private Behavior<TopicPartition.Command> onPartitionGone() {
+  private Behavior<PartitionProtocol.Command> onPartitionGone() {
     isGone = true;
     timers.cancel(AppendTick.INSTANCE);
     endSubscriptions();
@@ -230,11 +230,11 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     }
 
     private final int index;
-    private final ActorRef<TopicPartition.Command> partition;
+    private final ActorRef<PartitionProtocol.Command> partition;
     private final Subscribe subscription;
     private final ActorRef<ConnectionMessage> connection;
     private final long id;
-    private ActorRef<Channel.Command> channel; // null until subscribed
+    private ActorRef<ChannelProtocol.Command> channel; // null until subscribed
     private long settlements;
     private long received; // messages from the channel
     private boolean hasEnded; // the connection has been notified
@@ -244,7 +244,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
         TimerScheduler<Object> timers,
         Duration checkInterval,
         int index,
-        ActorRef<TopicPartition.Command> partition,
+        ActorRef<PartitionProtocol.Command> partition,
         Subscribe subscribe) {
       super(context);
       context.setLoggerName(RemoteConsumer.class);
@@ -264,7 +264,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
     static Behavior<Object> create(
         Duration checkInterval,
         int index,
-        ActorRef<TopicPartition.Command> partition,
+        ActorRef<PartitionProtocol.Command> partition,
         Subscribe subscribe) {
       return Behaviors.setup(
           context ->
@@ -293,11 +293,11 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
 
     @Override
     public Behavior<Object> onMessage(Object message) {
-      if (message instanceof Channel.Command command) {
+      if (message instanceof ChannelProtocol.Command command) {
         return onCommand(command);
       } else if (message instanceof ConnectionMessage fromChannel) {
         return onChannelMessage(fromChannel);
-      } else if (message instanceof Channel.Checked checked) {
+      } else if (message instanceof ChannelProtocol.Checked checked) {
         boolean isComplete = checked.isComplete() && checked.told() == received;
         return isComplete ? this : Behaviors.stopped();
       } else if (message == Tick.INSTANCE) {
@@ -307,14 +307,14 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       throw new AssertionError("unhandled " + message);
     }
 
-    private Behavior<Object> onCommand(Channel.Command command) {
-      if (command instanceof Channel.Settle) {
+    private Behavior<Object> onCommand(ChannelProtocol.Command command) {
+      if (command instanceof ChannelProtocol.Settle) {
         settlements++;
       }
       if (channel != null) {
         channel.tell(command);
       }
-      return command instanceof Channel.Unsubscribe ? ended() : this;
+      return command instanceof ChannelProtocol.Unsubscribe ? ended() : this;
     }
 
     private Behavior<Object> onChannelMessage(ConnectionMessage message) {
@@ -355,7 +355,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<TopicPartit
       if (channel == null) {
         partition.tell(subscription);
       } else {
-        channel.tell(new Channel.Check(id, settlements, getContext().getSelf().narrow()));
+        channel.tell(new ChannelProtocol.Check(id, settlements, getContext().getSelf().narrow()));
       }
     }
   }

@@ -3,10 +3,10 @@ package io.herald.broker.shard;
 import akka.actor.Address;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
-import io.herald.broker.partition.TopicOutline;
-import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicOutline;
+import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.request.OrderingRules;
-import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.Topic.Host;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.topic.TopicState;
@@ -16,16 +16,16 @@ import java.util.Map;
 
 /** Runs the partitions of a topic on any node of the cluster. */
 final class ShardedHost implements Host {
-  private final ActorContext<Topic.Command> context;
+  private final ActorContext<TopicProtocol.Command> context;
   private final TopicName name;
   private final Shards shards;
 
   /** The latest gateway of each node that has used the topic. */
-  private final Map<Address, ActorRef<Topic.Notice>> users = new HashMap<>();
+  private final Map<Address, ActorRef<TopicProtocol.Notice>> users = new HashMap<>();
 
   private long incarnation;
 
-  ShardedHost(ActorContext<Topic.Command> context, TopicName name, Shards shards) {
+  ShardedHost(ActorContext<TopicProtocol.Command> context, TopicName name, Shards shards) {
     this.context = context;
     this.name = name;
     this.shards = shards;
@@ -51,24 +51,24 @@ final class ShardedHost implements Host {
 
   @Override
   public void agree(TopicState state) {
-    TopicPartition.Command agree = new TopicPartition.Agree(TopicOutline.of(state));
+    PartitionProtocol.Command agree = new PartitionProtocol.Agree(TopicOutline.of(state));
     for (int index : state.spec().indexes()) {
       tell(index, agree);
     }
   }
 
   @Override
-  public void forward(Topic.Command command) {
+  public void forward(TopicProtocol.Command command) {
     shards.tell(name, command);
   }
 
   @Override
-  public void tell(int partition, TopicPartition.Command command) {
+  public void tell(int partition, PartitionProtocol.Command command) {
     shards.tell(name, partition, new PartitionEntity.Forward(incarnation, command));
   }
 
   @Override
-  public void attached(ActorRef<Topic.Notice> user, TopicState state) {
+  public void attached(ActorRef<TopicProtocol.Notice> user, TopicState state) {
     users.put(user.path().address(), user);
     if (state.isLive()) {
       user.tell(attachedTo(state));
@@ -80,8 +80,8 @@ final class ShardedHost implements Host {
     users.values().forEach(user -> user.tell(attachedTo(state)));
   }
 
-  private Topic.Attached attachedTo(TopicState state) {
-    return new Topic.Attached(
+  private TopicProtocol.Attached attachedTo(TopicState state) {
+    return new TopicProtocol.Attached(
         state.incarnation(),
         state.revision(),
         state.spec(),
@@ -92,12 +92,12 @@ final class ShardedHost implements Host {
 
   @Override
   public void refused(String reason) {
-    users.values().forEach(user -> user.tell(new Topic.Refused(reason)));
+    users.values().forEach(user -> user.tell(new TopicProtocol.Refused(reason)));
   }
 
   @Override
   public void notCreated(String reason) {
-    users.values().forEach(user -> user.tell(new Topic.NotCreated(reason)));
+    users.values().forEach(user -> user.tell(new TopicProtocol.NotCreated(reason)));
   }
 
   /** Does nothing, because gateways detect that the topic is unresponsive. */
@@ -107,12 +107,12 @@ final class ShardedHost implements Host {
   /** Called when an ephemeral topic has lost its last channel. */
   @Override
   public void deserted() {
-    context.getSelf().tell(new Topic.Delete(incarnation));
+    context.getSelf().tell(new TopicProtocol.Delete(incarnation));
   }
 
   @Override
   public void closed(TopicState state) {
     shards.passivate(TopicOrPartition.of(name));
-    users.values().forEach(user -> user.tell(Topic.Gone.INSTANCE));
+    users.values().forEach(user -> user.tell(TopicProtocol.Gone.INSTANCE));
   }
 }

@@ -6,14 +6,16 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.Props;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.api.UndeliveredResponder;
+import io.herald.broker.partition.TopicContext;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.broker.topic.LocalHost;
 import io.herald.broker.topic.Topic;
-import io.herald.broker.topic.TopicContext;
 import io.herald.broker.topic.Topics;
-import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.SoleLeader;
@@ -91,7 +93,7 @@ public final class Shards implements Topics.Router {
         isShared()
             ? TopicLoader.repeating(this::wake, WAKE_AGAIN)
             : (context, topic, done) ->
-                shared.directory().topics().tell(new Topics.Load(topic, done));
+                shared.directory().topics().tell(new TopicsProtocol.Load(topic, done));
     ActorRef<TopicLoader.Command> loader =
         NodeActors.start(
             system,
@@ -133,15 +135,18 @@ public final class Shards implements Topics.Router {
   }
 
   @Override
-  public Optional<Behavior<Topic.Command>> open(
-      TopicName name, boolean mayCreate, TopicSpec newSpec, ActorRef<Topics.Command> users) {
+  public Optional<Behavior<TopicProtocol.Command>> open(
+      TopicName name,
+      boolean mayCreate,
+      TopicSpec newSpec,
+      ActorRef<TopicsProtocol.Command> users) {
     if (!isShared()) {
       // Even a stored topic may have to be created: a crash can leave its log empty.
-      tell(name, new Topic.Attach(true, newSpec, system.ignoreRef()));
+      tell(name, new TopicProtocol.Attach(true, newSpec, system.ignoreRef()));
     } else if (isStarted) {
       return Optional.of(TopicGateway.create(name, mayCreate, newSpec, this, users));
     } else {
-      users.tell(new Topics.NotCreated(name, startingReason()));
+      users.tell(new TopicsProtocol.NotCreated(name, startingReason()));
     }
     return Optional.empty();
   }
@@ -203,12 +208,12 @@ public final class Shards implements Topics.Router {
    * is in the topic's shard, whereas the others may have no leader.
    */
   private void wake(TopicName topic, ActorRef<PartitionReply> replyTo) {
-    tell(topic, Topic.Wake.INSTANCE);
-    tell(topic, new Topic.Ask(new AwaitPartition(0), replyTo));
+    tell(topic, TopicProtocol.Wake.INSTANCE);
+    tell(topic, new TopicProtocol.Ask(new AwaitPartition(0), replyTo));
   }
 
   /** Sends a command to a topic on any node, and starts it if necessary. */
-  void tell(TopicName topic, Topic.Command command) {
+  void tell(TopicName topic, TopicProtocol.Command command) {
     if (command instanceof NodeMessage message) {
       host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic), message, 0));
     } // otherwise it concerned only the topic's previous actor
@@ -277,20 +282,23 @@ public final class Shards implements Topics.Router {
 
     @Override
     public Object stopCommand(TopicOrPartition key) {
-      return key.isTopic() ? Topic.Leave.INSTANCE : PartitionEntity.Leave.INSTANCE;
+      return key.isTopic() ? TopicProtocol.Leave.INSTANCE : PartitionEntity.Leave.INSTANCE;
     }
 
     @Override
     public void failed(TopicOrPartition key) {
       if (!isShared()) { // gateways watch their topic and partitions
-        shared.directory().topics().tell(new Topics.Failed(new TopicName(key.topic())));
+        shared.directory().topics().tell(new TopicsProtocol.Failed(new TopicName(key.topic())));
       }
     }
 
     @Override
     public void reject(TopicOrPartition key, NodeMessage command, String reason) {
       if (!isShared()) { // there is no gateway that would attach again
-        shared.directory().topics().tell(new Topics.NotCreated(new TopicName(key.topic()), reason));
+        shared
+            .directory()
+            .topics()
+            .tell(new TopicsProtocol.NotCreated(new TopicName(key.topic()), reason));
       }
       UndeliveredResponder.reject(
           command instanceof PartitionEntity.Forward forward ? forward.command() : command, reason);

@@ -1,13 +1,13 @@
 package io.herald.broker.shard;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.Subscription.Settlement;
-import io.herald.broker.partition.AppendTarget;
-import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.partition.TopicPartition.Forwarder;
+import io.herald.broker.api.AppendTarget;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.broker.wire.WireReader;
 import io.herald.broker.wire.WireWriter;
@@ -77,7 +77,7 @@ final class StreamLayouts {
   private static final List<Layout<?>> ALL =
       List.of(
           new Layout<>(
-              TopicPartition.Appends.class,
+              PartitionProtocol.Appends.class,
               "partition.Appends:1",
               (batch, out) -> {
                 out.ref(batch.appends().get(0).replyTo());
@@ -85,7 +85,7 @@ final class StreamLayouts {
               },
               in -> {
                 ActorRef<AppendReply> replyTo = in.ref();
-                return new TopicPartition.Appends(list(in, () -> append(in, replyTo)));
+                return new PartitionProtocol.Appends(list(in, () -> append(in, replyTo)));
               }),
           new Layout<>(
               AppendReply.AllAppended.class,
@@ -95,7 +95,7 @@ final class StreamLayouts {
           new Layout<>(
               Deliver.class, "connection.Deliver:1", StreamLayouts::write, StreamLayouts::deliver),
           new Layout<>(
-              Channel.Settle.class,
+              ChannelProtocol.Settle.class,
               "channel.Settle:1",
               (settle, out) -> {
                 out.unsigned(settle.consumer());
@@ -139,7 +139,7 @@ final class StreamLayouts {
     return new AppendReply.Appended(in.unsigned(), in.unsigned(), in.flag());
   }
 
-  private static void write(TopicPartition.Append append, WireWriter out) {
+  private static void write(PartitionProtocol.Append append, WireWriter out) {
     out.unsigned(append.token());
     out.unsigned(append.count());
     PackedMessages.writeDeferrals(append.deferrals(), 0, out);
@@ -147,7 +147,7 @@ final class StreamLayouts {
     out.newFrames(append.frames(), append.count());
   }
 
-  private static TopicPartition.Append append(WireReader in, ActorRef<AppendReply> replyTo) {
+  private static PartitionProtocol.Append append(WireReader in, ActorRef<AppendReply> replyTo) {
     long token = in.unsigned();
     int count = in.unsignedInt();
     if (count == 0) {
@@ -172,7 +172,7 @@ final class StreamLayouts {
             ? Forwarder.NONE
             : new Forwarder(in.unsignedInt(), in.unsigned());
     int bodyBytes = frames.length - count * MessageFrame.HEADER_BYTES;
-    return new TopicPartition.Append(
+    return new PartitionProtocol.Append(
         token,
         frames,
         count,
@@ -184,7 +184,7 @@ final class StreamLayouts {
         replyTo);
   }
 
-  private static void writeParts(TopicPartition.Append append, WireWriter out) {
+  private static void writeParts(PartitionProtocol.Append append, WireWriter out) {
     PublishMetadata metadata = append.metadata();
     boolean isForwarded = !append.forwarder().equals(Forwarder.NONE);
     out.text(metadata.publisher());
@@ -294,10 +294,10 @@ final class StreamLayouts {
     return new Deliver(partition, slices);
   }
 
-  private static Channel.Settle settle(WireReader in) {
+  private static ChannelProtocol.Settle settle(WireReader in) {
     long consumer = in.unsigned();
     long writtenBytes = in.unsigned();
-    return new Channel.Settle(consumer, settlement(in), writtenBytes);
+    return new ChannelProtocol.Settle(consumer, settlement(in), writtenBytes);
   }
 
   /** Delta-encodes the offsets, so that a FIN usually needs only two bytes. */

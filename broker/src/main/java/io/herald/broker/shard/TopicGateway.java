@@ -10,13 +10,14 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.StashBuffer;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.topic.Topic;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.Topics;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
@@ -52,14 +53,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
 final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   /** The location of a ready partition; the reply to {@link PartitionEntity.Locate}. */
-  record Located(int index, ActorRef<TopicPartition.Command> partition) implements NodeMessage {}
+  record Located(int index, ActorRef<PartitionProtocol.Command> partition) implements NodeMessage {}
 
   /** The leader of a shard with this topic or one of its partitions has changed. */
   record LeaderChanged(int shard) {}
 
-  private record TopicEnded(ActorRef<Topic.Command> topic) {}
+  private record TopicEnded(ActorRef<TopicProtocol.Command> topic) {}
 
-  private record PartitionEnded(int index, ActorRef<TopicPartition.Command> partition) {}
+  private record PartitionEnded(int index, ActorRef<PartitionProtocol.Command> partition) {}
 
   /** Repeats requests sooner than {@link Check}, because an actor that is stopping loses them. */
   private record Retry(int retries) {}
@@ -70,7 +71,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
    * @param actor the partition itself, on any node
    * @param local what this node's clients use: the same actor, or its {@link RemotePartition}
    */
-  private record Route(ActorRef<TopicPartition.Command> actor, PartitionRef local) {}
+  private record Route(ActorRef<PartitionProtocol.Command> actor, PartitionRef local) {}
 
   private enum Check {
     INSTANCE
@@ -116,10 +117,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   private final TopicName name;
   private final Shards shards;
-  private final ActorRef<Topics.Command> topics;
+  private final ActorRef<TopicsProtocol.Command> topics;
   private final TopicSpec newSpec;
   private final StashBuffer<Object> early;
-  private final Set<Topic.Subscribe> unlocated = new LinkedHashSet<>();
+  private final Set<TopicProtocol.Subscribe> unlocated = new LinkedHashSet<>();
   private final AtomicBoolean isDeleted = new AtomicBoolean(); // read by the proxies
   private Phase phase = Phase.ATTACHING;
   private boolean mayCreate; // if false, a missing topic is treated as deleted
@@ -127,8 +128,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private boolean isChecking;
   private int shutChecks;
   private long incarnation;
-  private ActorRef<Topic.Command> topic; // null while no topic actor is watched
-  private Topic.Attached latest; // null until the topic has responded
+  private ActorRef<TopicProtocol.Command> topic; // null while no topic actor is watched
+  private TopicProtocol.Attached latest; // null until the topic has responded
   private final Map<Integer, Route> partitions = new TreeMap<>(); // by index; null = not located
   private boolean isRetrying;
 
@@ -139,7 +140,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       boolean mayCreate,
       TopicSpec newSpec,
       Shards shards,
-      ActorRef<Topics.Command> topics) {
+      ActorRef<TopicsProtocol.Command> topics) {
     super(context);
     context.setLoggerName(TopicGateway.class);
     this.early = early;
@@ -153,12 +154,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     retrySoon(0);
   }
 
-  static Behavior<Topic.Command> create(
+  static Behavior<TopicProtocol.Command> create(
       TopicName name,
       boolean mayCreate,
       TopicSpec newSpec,
       Shards shards,
-      ActorRef<Topics.Command> topics) {
+      ActorRef<TopicsProtocol.Command> topics) {
     return Behaviors.<Object>setup(
             context ->
                 Behaviors.withStash(
@@ -170,15 +171,15 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   @Override
   public Behavior<Object> onMessage(Object message) {
-    if (message instanceof Topic.Attached attached) {
+    if (message instanceof TopicProtocol.Attached attached) {
       return onAttached(attached);
-    } else if (message instanceof Topic.Refused refused) {
+    } else if (message instanceof TopicProtocol.Refused refused) {
       mayCreate = false; // the client that wanted to create it was rejected
-      topics.tell(new Topics.OpenRefused(name, refused.reason()));
-    } else if (message instanceof Topic.NotCreated refused) {
-      topics.tell(new Topics.NotCreated(name, refused.reason()));
+      topics.tell(new TopicsProtocol.OpenRefused(name, refused.reason()));
+    } else if (message instanceof TopicProtocol.NotCreated refused) {
+      topics.tell(new TopicsProtocol.NotCreated(name, refused.reason()));
       return Behaviors.stopped();
-    } else if (message == Topic.Gone.INSTANCE) {
+    } else if (message == TopicProtocol.Gone.INSTANCE) {
       return closed();
     } else if (message instanceof Located located) {
       onLocated(located);
@@ -195,7 +196,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     } else if (message == Check.INSTANCE) {
       isChecking = false;
       check();
-    } else if (message instanceof Topic.Command command) {
+    } else if (message instanceof TopicProtocol.Command command) {
       return onCommand(command);
     } else {
       throw new AssertionError("unhandled " + message);
@@ -205,7 +206,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   private Behavior<Object> closed() {
     isDeleted.set(true);
-    topics.tell(new Topics.Closed(name));
+    topics.tell(new TopicsProtocol.Closed(name));
     return Behaviors.stopped();
   }
 
@@ -214,14 +215,14 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   public Behavior<Object> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
       shards.unfollow(getContext().getSelf());
-      for (Topic.Subscribe each : unlocated) {
+      for (TopicProtocol.Subscribe each : unlocated) {
         each.consumer()
             .connection()
             .tell(new SubscribeFailed(each.partition(), "to deleted topic/channel", true));
       }
       early.forEach(
           command -> {
-            if (command instanceof Topic.Asked asked) {
+            if (command instanceof TopicProtocol.Asked asked) {
               asked.refuse(BrokerException.noTopic());
             }
           });
@@ -233,7 +234,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private void check() {
     request();
     if (topic != null && isDeleting) {
-      topic.tell(new Topic.Delete(incarnation));
+      topic.tell(new TopicProtocol.Delete(incarnation));
     }
     shutChecks = phase == Phase.OPEN ? 0 : shutChecks + 1;
     if (shutChecks == SHUT_CHECKS_QUIET) {
@@ -241,9 +242,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
     if (shutChecks >= SHUT_CHECKS_MAX) {
       shutChecks = 0;
-      topics.tell(new Topics.OpenRefused(name, "no partition of the topic is reachable"));
+      topics.tell(new TopicsProtocol.OpenRefused(name, "no partition of the topic is reachable"));
     } else if (shutChecks >= SHUT_CHECKS_MAX_WITHOUT_STORE) {
-      shards.storeTrouble().ifPresent(reason -> topics.tell(new Topics.OpenRefused(name, reason)));
+      shards
+          .storeTrouble()
+          .ifPresent(reason -> topics.tell(new TopicsProtocol.OpenRefused(name, reason)));
     }
     if (isDeleting || isIncomplete()) {
       scheduleCheck();
@@ -297,7 +300,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private void attach() {
-    shards.tell(name, new Topic.Attach(mayCreate, newSpec, getContext().getSelf().narrow()));
+    shards.tell(
+        name, new TopicProtocol.Attach(mayCreate, newSpec, getContext().getSelf().narrow()));
   }
 
   private void locate(int index) {
@@ -305,7 +309,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
         name, index, new PartitionEntity.Locate(incarnation, getContext().getSelf().narrow()));
   }
 
-  private Behavior<Object> onAttached(Topic.Attached attached) {
+  private Behavior<Object> onAttached(TopicProtocol.Attached attached) {
     if (phase != Phase.ATTACHING && attached.incarnation() != incarnation) {
       return closed(); // it was deleted and re-created
     }
@@ -318,7 +322,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return begin(attached);
   }
 
-  private Behavior<Object> begin(Topic.Attached attached) {
+  private Behavior<Object> begin(TopicProtocol.Attached attached) {
     if (attached.spec().indexes().length > partitions.size()) {
       latest = attached;
       for (int index : attached.spec().indexes()) {
@@ -343,11 +347,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     if (!partitions.containsKey(index) || partitions.get(index) != null) {
       return;
     }
-    ActorRef<TopicPartition.Command> actor = located.partition();
+    ActorRef<PartitionProtocol.Command> actor = located.partition();
     partitions.put(index, new Route(actor, reference(index, actor)));
     RemoteWatch.watchWith(getContext(), actor, new PartitionEnded(index, actor));
     publish();
-    for (Topic.Subscribe waiting : List.copyOf(unlocated)) {
+    for (TopicProtocol.Subscribe waiting : List.copyOf(unlocated)) {
       if (waiting.partition() == index) {
         unlocated.remove(waiting);
         subscribe(waiting);
@@ -355,11 +359,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  private PartitionRef reference(int index, ActorRef<TopicPartition.Command> actor) {
+  private PartitionRef reference(int index, ActorRef<PartitionProtocol.Command> actor) {
     if (RemoteWatch.isLocal(actor)) {
       return new PartitionRef(index, actor, true);
     }
-    ActorRef<TopicPartition.Command> proxy =
+    ActorRef<PartitionProtocol.Command> proxy =
         getContext()
             .spawnAnonymous(
                 RemotePartition.create(index, actor, isDeleted::get),
@@ -387,7 +391,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  private void onTopicEnded(ActorRef<Topic.Command> ended) {
+  private void onTopicEnded(ActorRef<TopicProtocol.Command> ended) {
     if (ended.equals(topic)) {
       topic = null;
       attach();
@@ -396,7 +400,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  private void onPartitionEnded(int index, ActorRef<TopicPartition.Command> ended) {
+  private void onPartitionEnded(int index, ActorRef<PartitionProtocol.Command> ended) {
     Route route = partitions.get(index);
     if (route != null && route.actor().equals(ended)) {
       partitions.put(index, null);
@@ -417,7 +421,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     if (known.stream().anyMatch(each -> !each.isOverflow())) {
       phase = Phase.OPEN;
       topics.tell(
-          new Topics.Opened(
+          new TopicsProtocol.Opened(
               new OpenTopic(
                   name,
                   latest.spec(),
@@ -427,42 +431,42 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
               getContext().getSelf().narrow()));
     } else if (phase == Phase.OPEN) {
       phase = Phase.SHUT;
-      topics.tell(new Topics.Unavailable(name));
+      topics.tell(new TopicsProtocol.Unavailable(name));
     }
   }
 
-  private Behavior<Object> onCommand(Topic.Command command) {
-    if (command instanceof Topic.Drain drain) {
+  private Behavior<Object> onCommand(TopicProtocol.Command command) {
+    if (command instanceof TopicProtocol.Drain drain) {
       drain.replyTo().tell(Done.getInstance()); // this node no longer uses the topic
       return Behaviors.stopped();
     }
-    if (command instanceof Topic.Delete) {
+    if (command instanceof TopicProtocol.Delete) {
       isDeleting = true;
       scheduleCheck();
     }
     if (phase == Phase.ATTACHING) {
       stash(command);
-    } else if (command instanceof Topic.Subscribe subscribe) {
+    } else if (command instanceof TopicProtocol.Subscribe subscribe) {
       subscribe(subscribe);
-    } else if (command instanceof Topic.Delete) {
-      shards.tell(name, new Topic.Delete(incarnation));
+    } else if (command instanceof TopicProtocol.Delete) {
+      shards.tell(name, new TopicProtocol.Delete(incarnation));
     } else {
       shards.tell(name, command);
     }
     return this;
   }
 
-  private void stash(Topic.Command command) {
+  private void stash(TopicProtocol.Command command) {
     if (!early.isFull()) {
       early.stash(command);
-    } else if (command instanceof Topic.Asked asked) {
+    } else if (command instanceof TopicProtocol.Asked asked) {
       asked.refuse(
           new BrokerException(Reason.NOT_AVAILABLE, "topic " + name + " has not responded yet"));
     }
   }
 
   /** Subscribes a connection now, or as soon as the partition is located. */
-  private void subscribe(Topic.Subscribe subscribe) {
+  private void subscribe(TopicProtocol.Subscribe subscribe) {
     int index = subscribe.partition();
     if (partitions.get(index) == null) {
       unlocated.add(subscribe);
@@ -471,7 +475,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
           .get(index)
           .local()
           .actor()
-          .tell(new TopicPartition.Subscribe(subscribe.channel(), index, subscribe.consumer()));
+          .tell(new PartitionProtocol.Subscribe(subscribe.channel(), index, subscribe.consumer()));
     }
   }
 }

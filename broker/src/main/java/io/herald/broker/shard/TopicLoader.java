@@ -10,13 +10,13 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import akka.pattern.StatusReply;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.stream.javadsl.Sink;
-import io.herald.broker.partition.Countdown;
+import io.herald.broker.api.Countdown;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.ReplyCollector;
-import io.herald.broker.topic.Topics;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.HashSet;
@@ -190,7 +190,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
         .pipeToSelf(
             store
                 .currentPersistenceIds()
-                .filter(id -> Topics.isTopic(id) || PartitionId.isManifest(id))
+                .filter(id -> TopicState.isTopic(id) || PartitionId.isManifest(id))
                 .map(TopicOrPartition::of)
                 .runWith(Sink.seq(), getContext().getSystem()),
             (topics, failure) -> failure == null ? new Found(topics) : new NotRead(failure));

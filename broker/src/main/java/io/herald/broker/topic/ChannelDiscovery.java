@@ -7,7 +7,9 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.pattern.StatusReply;
-import io.herald.broker.partition.Countdown;
+import io.herald.broker.api.Countdown;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.partition.KnownChannels;
 import io.herald.broker.request.Change.AdoptChannels;
 import io.herald.broker.request.Change.ConfigChange;
 import io.herald.broker.request.PartitionResults;
@@ -68,7 +70,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
 
   private final TimerScheduler<Command> timers;
   private final TopicName name;
-  private final ActorRef<Topic.Command> topic;
+  private final ActorRef<TopicProtocol.Command> topic;
   private final KnownChannels known;
   private final long startedNanos = System.nanoTime();
   private final Set<ChannelName> deleted = new HashSet<>();
@@ -84,7 +86,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
       ActorContext<Command> context,
       TimerScheduler<Command> timers,
       TopicName name,
-      ActorRef<Topic.Command> topic,
+      ActorRef<TopicProtocol.Command> topic,
       KnownChannels known,
       Listing adopted) {
     super(context);
@@ -104,7 +106,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
    */
   static Behavior<Command> create(
       TopicName name,
-      ActorRef<Topic.Command> topic,
+      ActorRef<TopicProtocol.Command> topic,
       KnownChannels known,
       Optional<Listing> first,
       Set<ChannelName> existing) {
@@ -263,7 +265,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
                         next.accept(
                             reply.isError() ? Optional.of(reply.getError()) : Optional.empty())));
     topic.tell(
-        new Topic.Ask(
+        new TopicProtocol.Ask(
             change,
             getContext().spawnAnonymous(ReplyCollector.create(true, CHANGE_TIMEOUT, answered))));
   }

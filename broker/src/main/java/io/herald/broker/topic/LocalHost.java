@@ -3,11 +3,17 @@ package io.herald.broker.topic;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
-import io.herald.broker.partition.TopicOutline;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicOutline;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.api.UndeliveredResponder;
+import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.topic.Topic.Host;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.partition.PartitionId;
@@ -19,10 +25,10 @@ import java.util.TreeMap;
 
 /** Runs all partitions of a topic on this node, as children of the topic. */
 public final class LocalHost implements Host {
-  private final ActorContext<Topic.Command> context;
+  private final ActorContext<TopicProtocol.Command> context;
   private final TopicContext shared;
   private final TopicName name;
-  private final ActorRef<Topics.Command> topics;
+  private final ActorRef<TopicsProtocol.Command> topics;
   private final Runnable passivate;
   private final Map<Integer, PartitionRef> partitions = new TreeMap<>(); // by index
 
@@ -33,7 +39,7 @@ public final class LocalHost implements Host {
    *     topic starts a new one
    */
   public LocalHost(
-      ActorContext<Topic.Command> context,
+      ActorContext<TopicProtocol.Command> context,
       TopicContext shared,
       TopicName name,
       Runnable passivate) {
@@ -51,7 +57,7 @@ public final class LocalHost implements Host {
 
   /** Rejects the command, because the topic has failed or the node is stopping. */
   @Override
-  public void forward(Topic.Command command) {
+  public void forward(TopicProtocol.Command command) {
     UndeliveredResponder.failed(command);
   }
 
@@ -62,7 +68,7 @@ public final class LocalHost implements Host {
       if (partitions.containsKey(index)) {
         continue;
       }
-      ActorRef<TopicPartition.Command> partition =
+      ActorRef<PartitionProtocol.Command> partition =
           context.spawn(
               TopicPartition.create(
                   shared,
@@ -80,8 +86,8 @@ public final class LocalHost implements Host {
   }
 
   @Override
-  public void tell(int partition, TopicPartition.Command command) {
-    if (command instanceof TopicPartition.Delete) {
+  public void tell(int partition, PartitionProtocol.Command command) {
+    if (command instanceof PartitionProtocol.Delete) {
       context.unwatch(partitions.get(partition).actor());
     }
     partitions.get(partition).actor().tell(command);
@@ -97,28 +103,28 @@ public final class LocalHost implements Host {
             OrderingRules.ordersByKey(state),
             TopicSettings.of(state.config().topic().byName()),
             List.copyOf(partitions.values()));
-    topics.tell(new Topics.Opened(topic, context.getSelf()));
+    topics.tell(new TopicsProtocol.Opened(topic, context.getSelf()));
   }
 
   @Override
   public void refused(String reason) {
-    topics.tell(new Topics.OpenRefused(name, reason));
+    topics.tell(new TopicsProtocol.OpenRefused(name, reason));
   }
 
   @Override
   public void notCreated(String reason) {
     passivate.run();
-    topics.tell(new Topics.NotCreated(name, reason));
+    topics.tell(new TopicsProtocol.NotCreated(name, reason));
   }
 
   @Override
   public void unreadable(String reason) {
-    topics.tell(new Topics.Unreadable(name, reason));
+    topics.tell(new TopicsProtocol.Unreadable(name, reason));
   }
 
   @Override
   public void deserted() {
-    topics.tell(new Topics.DeleteTopic(name, context.getSystem().ignoreRef()));
+    topics.tell(new TopicsProtocol.DeleteTopic(name, context.getSystem().ignoreRef()));
   }
 
   @Override
@@ -126,6 +132,6 @@ public final class LocalHost implements Host {
     passivate.run();
     shared.stats().remove(name);
     shared.listener().topicDeleted(name);
-    topics.tell(new Topics.Closed(name));
+    topics.tell(new TopicsProtocol.Closed(name));
   }
 }

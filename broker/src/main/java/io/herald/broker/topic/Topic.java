@@ -11,11 +11,31 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.StashBuffer;
 import akka.pattern.StatusReply;
-import io.herald.broker.channel.Subscriber;
+import io.herald.broker.api.Countdown;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicOutline;
+import io.herald.broker.api.TopicProtocol.Ask;
+import io.herald.broker.api.TopicProtocol.Asked;
+import io.herald.broker.api.TopicProtocol.Attach;
+import io.herald.broker.api.TopicProtocol.ChannelsGone;
+import io.herald.broker.api.TopicProtocol.Command;
+import io.herald.broker.api.TopicProtocol.Delete;
+import io.herald.broker.api.TopicProtocol.Describe;
+import io.herald.broker.api.TopicProtocol.Described;
+import io.herald.broker.api.TopicProtocol.Drain;
+import io.herald.broker.api.TopicProtocol.Expand;
+import io.herald.broker.api.TopicProtocol.Gone;
+import io.herald.broker.api.TopicProtocol.Leave;
+import io.herald.broker.api.TopicProtocol.NotDescribed;
+import io.herald.broker.api.TopicProtocol.Notice;
+import io.herald.broker.api.TopicProtocol.PartitionReady;
+import io.herald.broker.api.TopicProtocol.PartitionUnreadable;
+import io.herald.broker.api.TopicProtocol.Subscribe;
+import io.herald.broker.api.TopicProtocol.Wake;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
-import io.herald.broker.partition.Countdown;
-import io.herald.broker.partition.TopicOutline;
+import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -31,7 +51,6 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
-import io.herald.cluster.node.NodeMessage;
 import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.lookup.announce.Listing;
@@ -71,126 +90,7 @@ import java.util.function.Function;
  * partitions are its children and {@link Topics} is its only user. In a cluster with a shared
  * store, partitions and users can be on any node.
  */
-public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
-
-  public sealed interface Command {}
-
-  /** A command whose sender expects a reply. */
-  public sealed interface Asked extends Command {
-    void refuse(BrokerException reason);
-  }
-
-  /** Sends a request to the topic and its partitions, which reply directly. */
-  public record Ask(TopicRequest request, ActorRef<PartitionReply> replyTo)
-      implements Asked, NodeMessage {
-    @Override
-    public void refuse(BrokerException reason) {
-      replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));
-    }
-  }
-
-  /**
-   * Adds partitions, up to a total of {@code partitions}.
-   *
-   * @param remapsKeys whether keys are spread over all partitions even if that can reorder them
-   */
-  public record Expand(int partitions, boolean remapsKeys, ActorRef<StatusReply<Expanded>> replyTo)
-      implements Asked, NodeMessage {
-    @Override
-    public void refuse(BrokerException reason) {
-      replyTo.tell(StatusReply.error(reason));
-    }
-  }
-
-  /** Subscribes a connection to an existing channel in one partition. */
-  public record Subscribe(ChannelName channel, int partition, Subscriber consumer)
-      implements Command {}
-
-  /**
-   * Deletes the topic with all its data; its users are notified afterwards.
-   *
-   * @param incarnation the one to delete, so that a late duplicate spares a re-created topic; 0 for
-   *     the current one
-   */
-  public record Delete(long incarnation) implements Command, NodeMessage {}
-
-  /** Lets all channels store their progress; replies once they have done so. */
-  public record Drain(ActorRef<Done> replyTo) implements Command {}
-
-  /** A partition is ready for publishes. */
-  public record PartitionReady(int partition) implements Command {}
-
-  /** A partition that is starting cannot be read. Resent until {@link PartitionReady} is sent. */
-  public record PartitionUnreadable(String reason) implements Command {}
-
-  /** A partition's last channel was removed. */
-  public record ChannelsGone(int partition) implements Command, NodeMessage {}
-
-  /** A node starts to use the topic and receives {@link Notice}s from now on. */
-  public record Attach(boolean create, TopicSpec spec, ActorRef<Notice> user)
-      implements Command, NodeMessage {}
-
-  /** A partition that is starting on some node requests a description of the topic. */
-  public record Describe(int partition, ActorRef<Description> replyTo)
-      implements Command, NodeMessage {}
-
-  /** Ensures that the topic's partitions are running on some node. */
-  public enum Wake implements Command, NodeMessage {
-    INSTANCE
-  }
-
-  /** Stops the actor, because this node no longer leads the topic's shard or is stopping. */
-  public enum Leave implements Command {
-    INSTANCE
-  }
-
-  /** Messages to the nodes that use the topic. */
-  public sealed interface Notice extends NodeMessage {}
-
-  /**
-   * The topic can be used.
-   *
-   * @param incarnation distinguishes the topic from earlier ones of the same name
-   * @param revision orders the notices of one incarnation; see {@link TopicState#revision}
-   * @param ordersByKey see {@link OrderingRules#ordersByKey}
-   * @param settings the settings of the topic itself
-   * @param topic the actor, to be watched
-   */
-  public record Attached(
-      long incarnation,
-      long revision,
-      TopicSpec spec,
-      boolean ordersByKey,
-      SettingValues settings,
-      ActorRef<Command> topic)
-      implements Notice {}
-
-  /** The topic is temporarily unavailable. */
-  public record Refused(String reason) implements Notice {}
-
-  /** The topic does not exist, and there is no memory for it. */
-  public record NotCreated(String reason) implements Notice {}
-
-  /** The topic does not exist, or has been deleted. */
-  public enum Gone implements Notice {
-    INSTANCE
-  }
-
-  /** The reply to {@link Describe}. */
-  public sealed interface Description extends NodeMessage {}
-
-  /**
-   * The description of the topic.
-   *
-   * @param isLive false if the topic is being deleted, together with the partition
-   */
-  public record Described(long incarnation, TopicOutline outline, boolean isLive)
-      implements Description {}
-
-  /** The topic does not exist, or the partition has been removed. */
-  public enum NotDescribed implements Description {
-    INSTANCE
-  }
+public final class Topic extends AbstractOnMessageBehavior<Command> {
 
   private record Kept(EventKeeper.Reply<TopicState> reply) implements Command {}
 
@@ -216,8 +116,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     DELETING,
     GONE
   }
-
-  static final String PERSISTENCE_ID_PREFIX = "topic|";
 
   /** Maximum number of commands stashed until the topic is open; the rest are rejected. */
   private static final int STASH_MAX = 10_000;
@@ -254,7 +152,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     /** Forwards a late command to the next actor of this topic. */
     void forward(Command command);
 
-    void tell(int partition, TopicPartition.Command command);
+    void tell(int partition, PartitionProtocol.Command command);
 
     /** A node starts to use the topic; it is notified when the topic is open. */
     default void attached(ActorRef<Notice> user, TopicState state) {}
@@ -316,7 +214,11 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
         name.isEphemeral()
             ? EventKeeper.ephemeral(TopicState.NONE, TopicState::apply, replies)
             : EventKeeper.durable(
-                persistenceId(name), shared.plugins(), TopicState.NONE, TopicState::apply, replies);
+                TopicState.persistenceId(name),
+                shared.plugins(),
+                TopicState.NONE,
+                TopicState::apply,
+                replies);
     this.kept =
         new KeptState<>(
             context.spawn(keeper, "keeper", DispatcherSelector.sameAsParent()), ownership);
@@ -338,10 +240,6 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
             Behaviors.withStash(
                 STASH_MAX,
                 early -> new Topic(context, early, shared, name, ownership, host.apply(context))));
-  }
-
-  private static String persistenceId(TopicName name) {
-    return PERSISTENCE_ID_PREFIX + name;
   }
 
   /** Forwards waiting commands to the topic's next actor, or rejects them. */
@@ -444,7 +342,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     } else if (command instanceof Subscribe subscribe) {
       host.tell(
           subscribe.partition(),
-          new TopicPartition.Subscribe(
+          new PartitionProtocol.Subscribe(
               subscribe.channel(), subscribe.partition(), subscribe.consumer()));
     } else if (command instanceof Expand expand) {
       onExpand(expand);
@@ -736,7 +634,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
             : new PartitionReply.Expected(only, only + 1, isStored);
     ask.replyTo().tell(expected);
     for (int index : expected.partitions().toArray()) {
-      host.tell(index, new TopicPartition.Ask(request, kept.state().revision(), ask.replyTo()));
+      host.tell(index, new PartitionProtocol.Ask(request, kept.state().revision(), ask.replyTo()));
     }
   }
 
@@ -825,7 +723,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     int count = indexes().length;
     ActorRef<Done> counter = getContext().spawnAnonymous(Countdown.create(count, drain.replyTo()));
     for (int index : indexes()) {
-      host.tell(index, new TopicPartition.Drain(counter));
+      host.tell(index, new PartitionProtocol.Drain(counter));
     }
   }
 
@@ -897,7 +795,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
     }
     for (int index : indexes()) {
       if (!deleted.get(index)) {
-        host.tell(index, new TopicPartition.Delete(whenDeleted(index)));
+        host.tell(index, new PartitionProtocol.Delete(whenDeleted(index)));
       }
     }
     if (!host.isLocal()) {
@@ -926,7 +824,7 @@ public final class Topic extends AbstractOnMessageBehavior<Topic.Command> {
           .pipeToSelf(
               name.isEphemeral()
                   ? CompletableFuture.completedFuture(Done.getInstance())
-                  : shared.purge().purge(persistenceId(name)),
+                  : shared.purge().purge(TopicState.persistenceId(name)),
               (done, failure) -> new Purged());
     }
   }

@@ -1,6 +1,7 @@
 package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.TopicProtocol;
 import io.herald.persistence.topic.TopicSpec;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +24,8 @@ final class TopicEntry {
 
   private record Waiting(Runnable onOpen, Consumer<String> onRefused, Runnable onClosed) {}
 
-  private ActorRef<Topic.Command> actor; // without a gateway, unknown until the topic is open
+  private ActorRef<TopicProtocol.Command>
+      actor; // without a gateway, unknown until the topic is open
   private List<Waiting> waiting = new ArrayList<>();
   private Phase phase = Phase.OPENING;
   private TopicSpec spec = TopicSpec.UNSPECIFIED;
@@ -31,11 +33,11 @@ final class TopicEntry {
   /** Why the topic currently cannot be opened, or null. */
   private String unreadable;
 
-  TopicEntry(ActorRef<Topic.Command> actor) {
+  TopicEntry(ActorRef<TopicProtocol.Command> actor) {
     this.actor = actor;
   }
 
-  boolean isRunBy(ActorRef<Topic.Command> topic) {
+  boolean isRunBy(ActorRef<TopicProtocol.Command> topic) {
     return actor.equals(topic);
   }
 
@@ -47,7 +49,7 @@ final class TopicEntry {
     return phase == Phase.CLOSING;
   }
 
-  void tell(Topic.Command command) {
+  void tell(TopicProtocol.Command command) {
     actor.tell(command);
   }
 
@@ -66,7 +68,7 @@ final class TopicEntry {
    * Serves the waiting callers. Callers queued after one that deletes the topic wait for the
    * deletion to complete.
    */
-  void opened(ActorRef<Topic.Command> current) {
+  void opened(ActorRef<TopicProtocol.Command> current) {
     actor = current;
     if (phase == Phase.OPENING) {
       phase = Phase.OPEN;

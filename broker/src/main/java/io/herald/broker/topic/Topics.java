@@ -7,29 +7,47 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.StatusReply;
-import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.connection.ConnectionMessage.OpenFailed;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.connection.ConnectionMessage.TopicOpened;
-import io.herald.broker.partition.Countdown;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.OpenFailed;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.ConnectionMessage.TopicOpened;
+import io.herald.broker.api.Countdown;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.TopicsProtocol.Ask;
+import io.herald.broker.api.TopicsProtocol.Closed;
+import io.herald.broker.api.TopicsProtocol.Command;
+import io.herald.broker.api.TopicsProtocol.CreateTopic;
+import io.herald.broker.api.TopicsProtocol.DeleteTopic;
+import io.herald.broker.api.TopicsProtocol.Drain;
+import io.herald.broker.api.TopicsProtocol.ExpandTopic;
+import io.herald.broker.api.TopicsProtocol.Failed;
+import io.herald.broker.api.TopicsProtocol.FindSpec;
+import io.herald.broker.api.TopicsProtocol.Load;
+import io.herald.broker.api.TopicsProtocol.NotCreated;
+import io.herald.broker.api.TopicsProtocol.Open;
+import io.herald.broker.api.TopicsProtocol.OpenRefused;
+import io.herald.broker.api.TopicsProtocol.Opened;
+import io.herald.broker.api.TopicsProtocol.Publish;
+import io.herald.broker.api.TopicsProtocol.Resubscribe;
+import io.herald.broker.api.TopicsProtocol.Stored;
+import io.herald.broker.api.TopicsProtocol.Subscribe;
+import io.herald.broker.api.TopicsProtocol.Unavailable;
+import io.herald.broker.api.TopicsProtocol.Unreadable;
+import io.herald.broker.partition.TopicContext;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionResults;
-import io.herald.broker.request.Published;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.ReplyCollector.Retry;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
 import io.herald.persistence.topic.TopicSpec;
-import io.herald.protocol.command.ClientCommand;
-import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -40,122 +58,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.IntPredicate;
 
 /**
  * Requests topics from a {@link Router} when they are first used on this node. While a topic is
  * being deleted, commands for its name wait until the name is available again. Publishes to an open
  * topic do not pass through this actor; see {@link TopicDirectory}.
  */
-public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
-
-  public sealed interface Command {}
-
-  /** Opens a topic for publishing, creating it if necessary. */
-  public record Open(TopicName topic, ActorRef<ConnectionMessage.Message> replyTo)
-      implements Command {}
-
-  /**
-   * Publishes for a caller without an NSQ connection; creates the topic if necessary.
-   *
-   * @param key messages with the same key go to the same partition; if empty, see {@link
-   *     io.herald.broker.Broker#publish}
-   * @param partition takes precedence over the key, unless it is {@link PartitionChoice#ANY} or
-   *     does not exist
-   */
-  public record Publish(
-      TopicName topic,
-      String key,
-      int partition,
-      Publisher.Layout layout,
-      ActorRef<StatusReply<Published>> replyTo)
-      implements Command {}
-
-  /**
-   * Subscribes a connection; creates the topic and channel if necessary.
-   *
-   * @param partition the only partition to consume, or {@link ClientCommand#NO_PARTITION} for all
-   * @param reserve reserves the consumer's memory for a number of partitions, which the sender
-   *     cannot know while the topic is opening or growing; false rejects the subscription. Must be
-   *     thread-safe
-   */
-  public record Subscribe(
-      TopicName topic,
-      ChannelName channel,
-      int partition,
-      Subscriber consumer,
-      IntPredicate reserve)
-      implements Command {
-    /** Subscribes to all partitions. */
-    public Subscribe(
-        TopicName topic, ChannelName channel, Subscriber consumer, IntPredicate reserve) {
-      this(topic, channel, ClientCommand.NO_PARTITION, consumer, reserve);
-    }
-
-    /**
-     * The partitions that a consumer gets. One that names partition 0 gets the overflow too,
-     * because clients that subscribe to each partition do not know of it.
-     *
-     * @param named the partition that it names, or {@link ClientCommand#NO_PARTITION}
-     */
-    public static int[] partitionsOf(TopicSpec topic, int named) {
-      if (named == ClientCommand.NO_PARTITION) {
-        return topic.indexes();
-      }
-      return named == 0 && topic.hasOverflow()
-          ? new int[] {0, MessageId.OVERFLOW_PARTITION}
-          : new int[] {named};
-    }
-
-    private boolean isForAll() {
-      return partition == ClientCommand.NO_PARTITION;
-    }
-  }
-
-  /**
-   * Asks for the properties of an existing topic. During a failover, the reply has the last known
-   * ones.
-   */
-  public record FindSpec(TopicName topic, ActorRef<StatusReply<TopicSpec>> replyTo)
-      implements Command {}
-
-  /** Resubscribes a connection to one partition after its channel in that partition has stopped. */
-  public record Resubscribe(
-      TopicName topic, ChannelName channel, int partition, Subscriber consumer)
-      implements Command {}
-
-  /**
-   * Creates a topic unless it exists.
-   *
-   * @param spec its properties; if they specify an ordered topic, an existing topic must be ordered
-   *     as well
-   * @param isForDeadLetters whether a channel needs the topic to make progress, so that it may use
-   *     the disk reserve
-   */
-  public record CreateTopic(
-      TopicName topic,
-      TopicSpec spec,
-      boolean isForDeadLetters,
-      ActorRef<StatusReply<Done>> replyTo)
-      implements Command {
-    /** Creates a topic for a client. */
-    public CreateTopic(TopicName topic, TopicSpec spec, ActorRef<StatusReply<Done>> replyTo) {
-      this(topic, spec, false, replyTo);
-    }
-  }
-
-  public record DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo)
-      implements Command {}
-
-  /** Adds partitions to an existing topic, up to this total; see {@link Topic.Expand}. */
-  public record ExpandTopic(
-      TopicName topic, int partitions, boolean remapsKeys, ActorRef<StatusReply<Expanded>> replyTo)
-      implements Command {}
-
-  /** Sends a request to an existing topic and its partitions. */
-  public record Ask(
-      TopicName topic, TopicRequest request, ActorRef<StatusReply<PartitionResults>> replyTo)
-      implements Command {}
+public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   private record AskAgain(TopicName topic, TopicRequest request, ActorRef<PartitionReply> replyTo)
       implements Command {}
@@ -166,44 +75,8 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
 
   private record OpenChannelAgain(ChannelOpened failed) implements Command {}
 
-  /** Registers the topics of the embedded store at startup; no others exist. */
-  public record Stored(List<TopicName> topics) implements Command {}
-
-  /**
-   * Opens a stored topic, and waits until its channels have loaded the state that /stats reports.
-   *
-   * @param done runs on any thread, even if the topic or a channel cannot be read
-   */
-  public record Load(TopicName topic, Runnable done) implements Command {}
-
-  /** Stops opening and creating topics; replies once all channels have stored their progress. */
-  public record Drain(ActorRef<Done> replyTo) implements Command {}
-
-  /** A topic is available; {@code actor} is the topic itself or its gateway. */
-  public record Opened(OpenTopic topic, ActorRef<Topic.Command> actor) implements Command {}
-
-  /** A topic is temporarily unavailable. */
-  public record Unavailable(TopicName topic) implements Command {}
-
-  /** A topic could not be opened. */
-  public record OpenRefused(TopicName topic, String reason) implements Command {}
-
-  /** There is no memory for a new topic, or the node is starting. The topic's actor has stopped. */
-  public record NotCreated(TopicName topic, String reason) implements Command {}
-
-  /**
-   * A topic cannot be read from this node's disk; requests for it are rejected until it is {@link
-   * Opened}.
-   */
-  public record Unreadable(TopicName topic, String reason) implements Command {}
-
-  /** A topic has been deleted with all its data. */
-  public record Closed(TopicName topic) implements Command {}
-
-  /** A topic without a gateway has failed. It restarts, and is then {@link Opened} or closed. */
-  public record Failed(TopicName topic) implements Command {}
-
-  private record GatewayEnded(TopicName topic, ActorRef<Topic.Command> actor) implements Command {}
+  private record GatewayEnded(TopicName topic, ActorRef<TopicProtocol.Command> actor)
+      implements Command {}
 
   /** Connects this node to topics, which are started and stopped by the leader of their shard. */
   @FunctionalInterface
@@ -216,7 +89,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
      * @return the gateway that represents the topic on this node, which the caller must spawn;
      *     empty if the request is rejected, and with the embedded store, which needs none
      */
-    Optional<Behavior<Topic.Command>> open(
+    Optional<Behavior<TopicProtocol.Command>> open(
         TopicName name, boolean mayCreate, TopicSpec newSpec, ActorRef<Command> topics);
   }
 
@@ -274,15 +147,6 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     this.isShared = isShared;
     this.defaultPartitions = defaultPartitions;
     this.connections = connections;
-  }
-
-  /** Whether a persistence ID belongs to a topic. */
-  public static boolean isTopic(String persistenceId) {
-    return persistenceId.startsWith(Topic.PERSISTENCE_ID_PREFIX);
-  }
-
-  public static TopicName topicName(String persistenceId) {
-    return new TopicName(persistenceId.substring(Topic.PERSISTENCE_ID_PREFIX.length()));
   }
 
   /**
@@ -345,13 +209,13 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     } else if (command instanceof ExpandTopic expand) {
       toTopic(
           expand.topic(),
-          new Topic.Expand(expand.partitions(), expand.remapsKeys(), expand.replyTo()));
+          new TopicProtocol.Expand(expand.partitions(), expand.remapsKeys(), expand.replyTo()));
     } else if (command instanceof Ask ask) {
-      toTopic(ask.topic(), new Topic.Ask(ask.request(), collector(ask)));
+      toTopic(ask.topic(), new TopicProtocol.Ask(ask.request(), collector(ask)));
     } else if (command instanceof FindSpec find) {
       onFindSpec(find);
     } else if (command instanceof AskAgain again) {
-      toTopic(again.topic(), new Topic.Ask(again.request(), again.replyTo()));
+      toTopic(again.topic(), new TopicProtocol.Ask(again.request(), again.replyTo()));
     } else if (command instanceof ChannelOpened opened) {
       onChannelOpened(opened);
     } else if (command instanceof Stored stored) {
@@ -455,8 +319,10 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
             .orElse(getContext().getSystem().deadLetters()));
   }
 
-  private ActorRef<Topic.Command> spawn(TopicName name, Behavior<Topic.Command> gateway) {
-    ActorRef<Topic.Command> actor = getContext().spawnAnonymous(gateway, shared.propsOf(name));
+  private ActorRef<TopicProtocol.Command> spawn(
+      TopicName name, Behavior<TopicProtocol.Command> gateway) {
+    ActorRef<TopicProtocol.Command> actor =
+        getContext().spawnAnonymous(gateway, shared.propsOf(name));
     getContext().watchWith(actor, new GatewayEnded(name, actor));
     return actor;
   }
@@ -570,7 +436,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
                 Countdown.one(reply -> next.accept(reply.isError() ? reply.getError() : null)));
     toTopic(
         topic,
-        new Topic.Ask(
+        new TopicProtocol.Ask(
             request,
             getContext()
                 .spawnAnonymous(ReplyCollector.create(request.isChange(), timeout, answered))));
@@ -623,7 +489,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
       subscribe(subscribe, opened.attemptsLeft());
     } else if (hasPartition(subscribe) && hasMemory(subscribe)) {
       for (int index : Subscribe.partitionsOf(entry.spec(), subscribe.partition())) {
-        entry.tell(new Topic.Subscribe(subscribe.channel(), index, subscribe.consumer()));
+        entry.tell(new TopicProtocol.Subscribe(subscribe.channel(), index, subscribe.consumer()));
       }
     }
   }
@@ -637,7 +503,9 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     whenOpen(
         again.topic(),
         entry,
-        () -> entry.tell(new Topic.Subscribe(again.channel(), again.partition(), again.consumer())),
+        () ->
+            entry.tell(
+                new TopicProtocol.Subscribe(again.channel(), again.partition(), again.consumer())),
         reason ->
             again.consumer().connection().tell(new SubscribeFailed(again.partition(), reason)),
         () -> onResubscribe(again));
@@ -688,7 +556,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     }
   }
 
-  private void onOpened(OpenTopic topic, ActorRef<Topic.Command> actor) {
+  private void onOpened(OpenTopic topic, ActorRef<TopicProtocol.Command> actor) {
     TopicEntry entry = entries.get(topic.name());
     if (entry == null || entry.isClosing()) {
       return;
@@ -710,7 +578,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
           entry.closing(
               reason -> replyTo.tell(StatusReply.error(BrokerException.unknown(reason))),
               () -> replyTo.tell(StatusReply.ack()));
-          entry.tell(new Topic.Delete(0));
+          entry.tell(new TopicProtocol.Delete(0));
         },
         reason -> replyTo.tell(StatusReply.error(BrokerException.notStored(reason))),
         () -> replyTo.tell(StatusReply.error(BrokerException.noTopic())));
@@ -768,7 +636,7 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
         .spawnAnonymous(ReplyCollector.create(isChange, timeout, again, ask.replyTo()));
   }
 
-  private void toTopic(TopicName name, Topic.Asked command) {
+  private void toTopic(TopicName name, TopicProtocol.Asked command) {
     useExisting(
         name,
         entry -> entry.tell(command),
@@ -806,11 +674,11 @@ public final class Topics extends AbstractOnMessageBehavior<Topics.Command> {
     List<TopicEntry> open = entries.values().stream().filter(TopicEntry::isOpen).toList();
     ActorRef<Done> counter =
         getContext().spawnAnonymous(Countdown.create(open.size(), drain.replyTo()));
-    open.forEach(entry -> entry.tell(new Topic.Drain(counter)));
+    open.forEach(entry -> entry.tell(new TopicProtocol.Drain(counter)));
     // Gateways would keep requesting partitions that are no longer hosted on any node.
     ActorRef<Done> ignored = getContext().getSystem().ignoreRef();
     entries.values().stream()
         .filter(entry -> !entry.isOpen())
-        .forEach(entry -> entry.tell(new Topic.Drain(ignored)));
+        .forEach(entry -> entry.tell(new TopicProtocol.Drain(ignored)));
   }
 }

@@ -6,10 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
@@ -41,15 +42,15 @@ class BatchSourceTest {
   @Test
   void aCaughtUpConsumerGetsNewMessagesWithoutARead() {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
-      ActorRef<Channel.Command> channel =
-          channel(world, world.kit.<TopicPartition.Command>createTestProbe());
-      channel.tell(new Channel.ReadableTo(0, 0, List.of()));
+      ActorRef<ChannelProtocol.Command> channel =
+          channel(world, world.kit.<PartitionProtocol.Command>createTestProbe());
+      channel.tell(new ChannelProtocol.ReadableTo(0, 0, List.of()));
       TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
-      channel.tell(new Channel.Subscribe(0, consumer.consumer()));
+      channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
       consumer.ready(1);
       for (int n = 0; n < 5; n++) {
-        channel.tell(new Channel.TailAdvanced(batch(n, "message " + n), n + 1));
+        channel.tell(new ChannelProtocol.TailAdvanced(batch(n, "message " + n), n + 1));
         assertThat(consumer.consume(1)).containsExactly("message " + n);
       }
     }
@@ -59,30 +60,30 @@ class BatchSourceTest {
   @Test
   void aChannelWithoutConsumersKeepsNoMessagesInMemory() {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
-      TestProbe<TopicPartition.Command> partition = world.kit.createTestProbe();
-      ActorRef<Channel.Command> channel = channel(world, partition);
-      channel.tell(new Channel.ReadableTo(0, 0, List.of()));
-      channel.tell(new Channel.TailAdvanced(batch(0, "message"), 1));
+      TestProbe<PartitionProtocol.Command> partition = world.kit.createTestProbe();
+      ActorRef<ChannelProtocol.Command> channel = channel(world, partition);
+      channel.tell(new ChannelProtocol.ReadableTo(0, 0, List.of()));
+      channel.tell(new ChannelProtocol.TailAdvanced(batch(0, "message"), 1));
       TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
-      channel.tell(new Channel.Subscribe(0, consumer.consumer()));
+      channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
       consumer.ready(1);
       partition.fishForMessage(
           Duration.ofSeconds(10),
           message ->
-              message instanceof TopicPartition.Read
+              message instanceof PartitionProtocol.Read
                   ? FishingOutcomes.complete()
                   : FishingOutcomes.continueAndIgnore());
     }
   }
 
-  private static ActorRef<Channel.Command> channel(
-      PartitionWorld world, TestProbe<TopicPartition.Command> partition) {
+  private static ActorRef<ChannelProtocol.Command> channel(
+      PartitionWorld world, TestProbe<PartitionProtocol.Command> partition) {
     return world.kit.spawn(
         Channel.create(
             world.shared,
             new ChannelSpec(world.id, new ChannelName("billing"), 0, 0, true, false, Restores.NONE),
-            new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
+            new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
             new AtomicLong(),
             SoleLeader.INSTANCE,
             partition.ref()));

@@ -14,6 +14,7 @@ import akka.persistence.testkit.ProcessingSuccess;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Proximity;
@@ -66,21 +67,21 @@ class ChannelCursorTest {
   }
 
   /** Runs a task in the actor that owns the cursor. */
-  private record Run(Consumer<Life> task) implements Channel.Command {}
+  private record Run(Consumer<Life> task) implements ChannelProtocol.Command {}
 
   /** One incarnation of a cursor and its ledger, running in an actor as they do in a channel. */
   private final class Life {
     final TestProbe<CursorState> opened = KIT.createTestProbe();
     final TestProbe<Object> answers = KIT.createTestProbe();
     final AtomicLong progress = new AtomicLong();
-    final ActorRef<Channel.Command> actor;
+    final ActorRef<ChannelProtocol.Command> actor;
     private ChannelCursor cursor;
     private ChannelLedger ledger;
 
     Life(long startOffset, long tail, Ownership ownership) {
       actor =
           KIT.spawn(
-              Behaviors.<Channel.Command>setup(
+              Behaviors.<ChannelProtocol.Command>setup(
                   context ->
                       Behaviors.withTimers(
                           timers -> {
@@ -103,7 +104,7 @@ class ChannelCursorTest {
                           })));
     }
 
-    private void on(Channel.Command command) {
+    private void on(ChannelProtocol.Command command) {
       if (command instanceof ChannelCursor.Answered answered) {
         CursorState state = cursor.answered(answered);
         if (state != null) {

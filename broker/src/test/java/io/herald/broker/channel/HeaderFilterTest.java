@@ -2,8 +2,10 @@ package io.herald.broker.channel;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.channel.HeaderFilter.Condition;
-import io.herald.broker.channel.HeaderFilter.Kind;
+import io.herald.broker.api.HeaderFilter;
+import io.herald.broker.api.HeaderFilter.Condition;
+import io.herald.broker.api.HeaderFilter.Kind;
+import io.herald.broker.api.Subscriber;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.protocol.message.Headers;

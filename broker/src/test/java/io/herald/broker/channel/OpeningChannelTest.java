@@ -6,12 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.PartitionReply;
@@ -37,7 +38,7 @@ class OpeningChannelTest {
   @TempDir private Path directory;
   private PartitionWorld world;
   private TestProbe<PartitionReply> replyTo;
-  private ActorRef<Channel.Command> channel;
+  private ActorRef<ChannelProtocol.Command> channel;
 
   /** A request that a channel replies to only when it is open. */
   private record Request(ChannelName channel) implements ChannelTask {
@@ -56,10 +57,10 @@ class OpeningChannelTest {
             Channel.create(
                 world.shared,
                 new ChannelSpec(world.id, NAME, 0, 0, false, false, Restores.NONE),
-                new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
+                new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                 new AtomicLong(),
                 SoleLeader.INSTANCE,
-                world.kit.<TopicPartition.Command>createTestProbe().ref()));
+                world.kit.<PartitionProtocol.Command>createTestProbe().ref()));
   }
 
   @AfterEach
@@ -69,7 +70,7 @@ class OpeningChannelTest {
 
   private void ask(int count) {
     for (int n = 0; n < count; n++) {
-      channel.tell(new Channel.Ask(new Request(NAME), new ReplyTarget(0, replyTo.ref())));
+      channel.tell(new ChannelProtocol.Ask(new Request(NAME), new ReplyTarget(0, replyTo.ref())));
     }
   }
 
@@ -83,7 +84,7 @@ class OpeningChannelTest {
 
   private void drain() {
     TestProbe<Done> drained = world.kit.createTestProbe();
-    channel.tell(new Channel.Drain(drained.ref()));
+    channel.tell(new ChannelProtocol.Drain(drained.ref()));
     drained.expectMessage(TIMEOUT, Done.getInstance());
   }
 
@@ -94,18 +95,18 @@ class OpeningChannelTest {
     ask(1);
     expectRefusals(1, "channel c is starting and has too many requests");
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
-    channel.tell(new Channel.Subscribe(0, consumer.consumer()));
+    channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
     consumer.connection.expectMessage(TIMEOUT, Disconnect.INSTANCE);
-    channel.tell(Channel.Close.INSTANCE);
+    channel.tell(ChannelProtocol.Close.INSTANCE);
     expectRefusals(WAITING_MAX, "channel c stopped before it finished opening");
   }
 
   @Test
   void aChannelThatOpensWhileItsNodeIsStoppingAcceptsNoConsumers() {
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
-    channel.tell(new Channel.Subscribe(0, consumer.consumer()));
+    channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
     drain();
-    channel.tell(new Channel.ReadableTo(0, 0, List.of()));
+    channel.tell(new ChannelProtocol.ReadableTo(0, 0, List.of()));
     consumer.connection.expectMessage(TIMEOUT, new SubscribeFailed(0, "exiting"));
   }
 }

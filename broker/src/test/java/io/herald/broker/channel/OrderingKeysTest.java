@@ -3,7 +3,7 @@ package io.herald.broker.channel;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.topic.Publisher;
+import io.herald.broker.api.Publisher;
 import io.herald.config.OrderBy;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;

@@ -16,10 +16,11 @@ import akka.persistence.testkit.WriteEvents;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
@@ -86,10 +87,10 @@ class TimelineRecorderTest {
     world.close();
   }
 
-  private List<TimelineEntry> timeline(ActorRef<Channel.Command> channel, long offset) {
+  private List<TimelineEntry> timeline(ActorRef<ChannelProtocol.Command> channel, long offset) {
     TestProbe<List<TimelineEntry>> timeline = kit.createTestProbe();
     ReplyTarget asker = new ReplyTarget(0, kit.<PartitionReply>createTestProbe().ref());
-    channel.tell(new Channel.Ask(new ReadTimeline(NAME, offset, timeline.ref()), asker));
+    channel.tell(new ChannelProtocol.Ask(new ReadTimeline(NAME, offset, timeline.ref()), asker));
     return timeline.receiveMessage(TIMEOUT);
   }
 
@@ -138,7 +139,7 @@ class TimelineRecorderTest {
     TestConsumer.Received message = consumer.next();
     consumer.finish(message);
     TestProbe<Done> drained = kit.createTestProbe();
-    consumer.channel().tell(new Channel.Drain(drained.ref()));
+    consumer.channel().tell(new ChannelProtocol.Drain(drained.ref()));
     assertThat(timeline(consumer.channel(), message.offset()))
         .as("the drain has begun")
         .isNotEmpty();
@@ -162,23 +163,23 @@ class TimelineRecorderTest {
   @Test
   void aTimelineThatCannotBeReadIsEmptyAndTheChannelContinues() {
     journal.failNextNReads(world.id.timelinePersistenceId(NAME, 0), 100);
-    ActorRef<Channel.Command> channel =
+    ActorRef<ChannelProtocol.Command> channel =
         kit.spawn(
             Channel.create(
                 world.shared,
                 new ChannelSpec(world.id, NAME, 0, 0, false, false, Restores.NONE),
-                new Channel.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
+                new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                 new AtomicLong(),
                 SoleLeader.INSTANCE,
-                kit.<TopicPartition.Command>createTestProbe().ref()));
-    channel.tell(new Channel.ReadableTo(0, 0, List.of()));
+                kit.<PartitionProtocol.Command>createTestProbe().ref()));
+    channel.tell(new ChannelProtocol.ReadableTo(0, 0, List.of()));
 
     long before = HeapBudget.CHANNELS.bytes();
     assertThat(timeline(channel, 0)).isEmpty();
     assertThat(HeapBudget.CHANNELS.bytes()).as("the keeper is charged").isGreaterThan(before);
 
     TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
-    channel.tell(new Channel.Subscribe(0, consumer.consumer()));
+    channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
     consumer.expectSubscribed();
   }
 }

@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import com.sun.net.httpserver.HttpHandler;
+import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.auth.AuthServers;
 import io.herald.broker.auth.TestAuthServer;
-import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Settings;

@@ -6,8 +6,8 @@ import static io.herald.broker.connection.SessionFixture.pub;
 import static io.herald.broker.connection.SessionFixture.withBody;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.partition.TopicPartition.Append;
-import io.herald.broker.topic.Topics;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.TopicsProtocol;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
@@ -83,7 +83,7 @@ class AuthenticationRenewalTest extends AuthFixture {
     assertThat(consumer.session.wantsInput()).isFalse();
     consumer.topics.expectNoMessage();
     consumer.hear();
-    consumer.topics.expectMessageClass(Topics.Subscribe.class, SessionFixture.TIMEOUT);
+    consumer.topics.expectMessageClass(TopicsProtocol.Subscribe.class, SessionFixture.TIMEOUT);
     assertThat(server.requests()).hasSize(4);
   }
 

@@ -9,10 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpHandler;
-import io.herald.broker.connection.ConnectionMessage.Drain;
-import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.api.ConnectionMessage.Drain;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.stats.ClientAuth;
-import io.herald.broker.topic.Topics;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -117,8 +117,8 @@ class AuthenticationTest extends AuthFixture {
     isRefused(client, "E_UNAUTHORIZED AUTH failed for SUB on \"orders\" \"other\"");
     SessionFixture allowed = authed();
     allowed.send("SUB orders ch\n");
-    Topics.Subscribe subscribe =
-        allowed.topics.expectMessageClass(Topics.Subscribe.class, SessionFixture.TIMEOUT);
+    TopicsProtocol.Subscribe subscribe =
+        allowed.topics.expectMessageClass(TopicsProtocol.Subscribe.class, SessionFixture.TIMEOUT);
     assertThat(subscribe.channel().value()).isEqualTo("ch");
   }
 

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Appended;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.request.Settlement;
 import io.herald.config.ClientMemory;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -31,7 +31,7 @@ class BacklogMemoryTest {
   private static ActorTestKit kit;
 
   private final SessionFixture client = new SessionFixture(kit, Optional.empty()).open("orders");
-  private final TestProbe<Channel.Command> channel = kit.createTestProbe();
+  private final TestProbe<ChannelProtocol.Command> channel = kit.createTestProbe();
 
   @BeforeAll
   static void startKit() {
@@ -60,7 +60,8 @@ class BacklogMemoryTest {
    * Acts as the channel for one settlement and returns its number of FIN, REQ and TOUCH commands.
    */
   private int executeSettlement() {
-    Settlement next = channel.expectMessageClass(Channel.Settle.class, TIMEOUT).settlement();
+    Settlement next =
+        channel.expectMessageClass(ChannelProtocol.Settle.class, TIMEOUT).settlement();
     int commands = 0;
     for (int n = 0; n < next.size(); n++) {
       if (next.kind(n) == Settlement.READY_ANSWERED) {

@@ -10,8 +10,8 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.herald.broker.connection.ConnectionMessage.TopicExpanded;
-import io.herald.broker.topic.Topics;
+import io.herald.broker.api.ConnectionMessage.TopicExpanded;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.config.HeapBudget;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
@@ -106,7 +106,7 @@ class ConnectionSessionTest {
     SessionFixture client = beginningWith("  V2");
     client.send("SUB orders ch\n");
     var subscribe =
-        client.topics.expectMessageClass(Topics.Subscribe.class, SessionFixture.TIMEOUT);
+        client.topics.expectMessageClass(TopicsProtocol.Subscribe.class, SessionFixture.TIMEOUT);
     assertThat(subscribe.reserve().test(2)).isTrue();
     assertThat(subscribe.reserve().test(HUGE.partitions())).isFalse();
     client.session.received(new TopicExpanded(new TopicName("orders"), HUGE));

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.broker.channel.HeaderFilter;
-import io.herald.broker.channel.HeaderFilter.Condition;
-import io.herald.broker.channel.HeaderFilter.Kind;
+import io.herald.broker.api.HeaderFilter;
+import io.herald.broker.api.HeaderFilter.Condition;
+import io.herald.broker.api.HeaderFilter.Kind;
 import io.herald.broker.connection.NegotiatedSettings.Features;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.config.BrokerSettings;

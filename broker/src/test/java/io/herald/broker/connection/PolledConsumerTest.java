@@ -6,17 +6,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.Topics;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ClientMemory;
 import io.herald.config.Settings;
@@ -44,7 +44,7 @@ class PolledConsumerTest {
   }
 
   private ActorRef<Object> spawn() {
-    TestProbe<Topics.Command> topics = kit.createTestProbe();
+    TestProbe<TopicsProtocol.Command> topics = kit.createTestProbe();
     var client = new ClientStats("test:1", ClientIdentity.unknown("test"), Instant.EPOCH);
     var request =
         new ReceiveRequest(
@@ -77,7 +77,7 @@ class PolledConsumerTest {
   @Test
   void messagesAreChargedUntilTheResponseIsBuilt() {
     ActorRef<Object> consumer = spawn();
-    TestProbe<Channel.Command> channel = kit.createTestProbe();
+    TestProbe<ChannelProtocol.Command> channel = kit.createTestProbe();
     byte[] frame = ByteBuffer.allocate(1 << 20).putInt((1 << 20) - Integer.BYTES).array();
     consumer.tell(new Subscribed(0, channel.ref()));
     consumer.tell(new Deliver(0, List.of(new FrameSlice(frame, 0, frame.length, 1))));
@@ -90,7 +90,7 @@ class PolledConsumerTest {
     responded.complete(null);
     long written = 0;
     while (written == 0) {
-      written = channel.expectMessageClass(Channel.Settle.class, TIMEOUT).writtenBytes();
+      written = channel.expectMessageClass(ChannelProtocol.Settle.class, TIMEOUT).writtenBytes();
     }
     assertThat(written).isEqualTo(frame.length);
     assertThat(memory.bytes()).isLessThan(frame.length);
@@ -99,7 +99,8 @@ class PolledConsumerTest {
   @Test
   void aRequestStopsWaitingForAPartitionThatHasMoved() {
     ActorRef<Object> consumer = spawn();
-    ActorRef<Channel.Command> channel = kit.<Channel.Command>createTestProbe().ref();
+    ActorRef<ChannelProtocol.Command> channel =
+        kit.<ChannelProtocol.Command>createTestProbe().ref();
     consumer.tell(new Subscribed(0, channel));
     consumer.tell(new ChannelMoved(0, channel));
     assertThat(answer).succeedsWithin(TIMEOUT).isEqualTo(List.of());

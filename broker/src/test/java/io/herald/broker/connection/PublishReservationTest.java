@@ -5,8 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import io.herald.broker.connection.ConnectionMessage.TopicOpened;
-import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.TopicOpened;
+import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.command.ClientCommand.Publish.Kind;

@@ -10,16 +10,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.testkit.typed.javadsl.TestProbe;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.TopicGone;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Unconfirmed;
-import io.herald.broker.connection.ConnectionMessage.OpenFailed;
-import io.herald.broker.connection.ConnectionMessage.TopicOpened;
-import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.partition.TopicPartition.Append;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
-import io.herald.broker.topic.Topics;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Appended;
+import io.herald.broker.api.ConnectionMessage.AppendReply.TopicGone;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Unconfirmed;
+import io.herald.broker.api.ConnectionMessage.OpenFailed;
+import io.herald.broker.api.ConnectionMessage.TopicOpened;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
@@ -50,7 +51,7 @@ class PublishingTest {
 
   private static ActorTestKit kit;
   private SessionFixture client;
-  private TestProbe<TopicPartition.Command> next;
+  private TestProbe<PartitionProtocol.Command> next;
 
   @BeforeAll
   static void startKit() {
@@ -77,7 +78,7 @@ class PublishingTest {
     client.session.received(reply);
   }
 
-  private Append appendAt(TestProbe<TopicPartition.Command> partition) {
+  private Append appendAt(TestProbe<PartitionProtocol.Command> partition) {
     return partition.expectMessageClass(Append.class, TIMEOUT);
   }
 
@@ -121,12 +122,12 @@ class PublishingTest {
     Append third = client.append();
     move();
     says(new TopicGone(third.token()));
-    client.topics.expectMessageClass(Topics.Open.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Open.class, TIMEOUT);
     says(new TopicOpened(ORDERS));
     says(new Appended(first.token(), 0, false));
     next.expectNoMessage(); // the second may still succeed or fail
     says(new TopicGone(second.token()));
-    client.topics.expectMessageClass(Topics.Open.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Open.class, TIMEOUT);
     client.send(pub("orders", "4"));
     says(new TopicOpened(ORDERS));
     assertThat(appendAt(next)).isSameAs(second);
@@ -146,7 +147,7 @@ class PublishingTest {
     for (int turn = 0; turn < 3; turn++) {
       assertThat(client.session.needsTick()).isFalse();
       says(new TopicGone(append.token()));
-      client.topics.expectMessageClass(Topics.Open.class, TIMEOUT);
+      client.topics.expectMessageClass(TopicsProtocol.Open.class, TIMEOUT);
       says(new TopicOpened(ORDERS));
       client.partition.expectNoMessage();
       assertThat(client.session.needsTick()).isTrue();
@@ -361,10 +362,10 @@ class PublishingTest {
     assertThat(client.append().count()).as("1 and 3").isEqualTo(2);
     Append odd = appendAt(next);
     assertThat(odd.count()).as("2 and 4").isEqualTo(2);
-    TestProbe<TopicPartition.Command> later = kit.createTestProbe();
+    TestProbe<PartitionProtocol.Command> later = kit.createTestProbe();
     client.openPlain("orders", 2, zero, new PartitionRef(1, later.ref(), false));
     says(new TopicGone(odd.token()));
-    client.topics.expectMessageClass(Topics.Open.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Open.class, TIMEOUT);
     says(new TopicOpened(ORDERS));
     assertThat(appendAt(later)).isSameAs(odd);
   }
@@ -472,7 +473,7 @@ class PublishingTest {
     long seed = Long.getLong("herald.model.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     List<Integer> stored = new ArrayList<>();
-    TestInbox<TopicPartition.Command> current = TestInbox.create("first");
+    TestInbox<PartitionProtocol.Command> current = TestInbox.create("first");
     client.open("orders", current.getRef());
     int sent = 0;
     int oks = 0;
@@ -486,7 +487,7 @@ class PublishingTest {
       } else if (choice < 9) {
         answer(current, random.nextInt(4), stored);
       } else {
-        TestInbox<TopicPartition.Command> to =
+        TestInbox<PartitionProtocol.Command> to =
             TestInbox.create("at" + steps); // its name is its identity
         boolean isKnownAtOnce = random.nextBoolean();
         if (isKnownAtOnce) {
@@ -508,7 +509,7 @@ class PublishingTest {
   }
 
   private void answer(
-      TestInbox<TopicPartition.Command> partition, int count, List<Integer> stored) {
+      TestInbox<PartitionProtocol.Command> partition, int count, List<Integer> stored) {
     for (int n = 0; n < count && partition.hasMessages(); n++) {
       Append append = (Append) partition.receiveMessage();
       stored.add(Integer.valueOf(body(append)));
@@ -516,7 +517,7 @@ class PublishingTest {
     }
   }
 
-  private void turnAway(TestInbox<TopicPartition.Command> partition, boolean isFoundAtOnce) {
+  private void turnAway(TestInbox<PartitionProtocol.Command> partition, boolean isFoundAtOnce) {
     while (partition.hasMessages()) {
       says(new TopicGone(((Append) partition.receiveMessage()).token()));
       if (isFoundAtOnce) {

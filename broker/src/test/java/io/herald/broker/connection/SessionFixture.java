@@ -5,18 +5,19 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Appended;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.auth.AuthServers;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
 import io.herald.broker.limit.PublishTraffic;
-import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.broker.topic.TopicFixtures;
-import io.herald.broker.topic.Topics;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
@@ -42,8 +43,8 @@ final class SessionFixture {
 
   final ConnectionSession session;
   final ClientStats stats;
-  final TestProbe<Topics.Command> topics;
-  final TestProbe<TopicPartition.Command> partition;
+  final TestProbe<TopicsProtocol.Command> topics;
+  final TestProbe<PartitionProtocol.Command> partition;
   final ClientMemory memory = new ClientMemory(1 << 20);
   long millis; // the clock of the publish limits
   final PublishTraffic traffic =
@@ -89,7 +90,7 @@ final class SessionFixture {
   }
 
   /** Sets the location of the topic's partition. */
-  void open(String name, ActorRef<TopicPartition.Command> where) {
+  void open(String name, ActorRef<PartitionProtocol.Command> where) {
     TopicFixtures.open(directory, new TopicName(name), where);
   }
 

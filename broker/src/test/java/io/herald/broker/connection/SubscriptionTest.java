@@ -8,18 +8,18 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.javadsl.Adapter;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.channel.Channel.Settle;
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
-import io.herald.broker.connection.ConnectionMessage.Drain;
-import io.herald.broker.connection.ConnectionMessage.MoreWaits;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
-import io.herald.broker.connection.Subscription.Settlement;
-import io.herald.broker.topic.Topics;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ChannelProtocol.Settle;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.ConnectionMessage.Drain;
+import io.herald.broker.api.ConnectionMessage.MoreWaits;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
@@ -40,7 +40,7 @@ class SubscriptionTest {
   private static final int BIG = 200_000; // more than half of UNWRITTEN_BYTES_MAX
 
   private static ActorTestKit kit;
-  private final List<TestProbe<Channel.Command>> channels = new ArrayList<>();
+  private final List<TestProbe<ChannelProtocol.Command>> channels = new ArrayList<>();
   private SessionFixture client;
 
   @BeforeAll
@@ -60,7 +60,7 @@ class SubscriptionTest {
 
   private void subscribe(int partitions) {
     client.send("SUB orders ch\n");
-    client.topics.expectMessageClass(Topics.Subscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Subscribe.class, TIMEOUT);
     for (int partition = 0; partition < partitions; partition++) {
       channels.add(kit.createTestProbe());
       client.session.received(new Subscribed(partition, channels.get(partition).ref()));
@@ -225,7 +225,7 @@ class SubscriptionTest {
   @Test
   void theFirstPartitionConfirmsSubAndOthersJoin() {
     client.send("SUB orders ch\n");
-    TestProbe<Channel.Command> late = kit.createTestProbe();
+    TestProbe<ChannelProtocol.Command> late = kit.createTestProbe();
     client.session.received(new Subscribed(5, late.ref()));
     assertThat(client.frames()).containsExactly("OK");
     client.session.received(new SubscribeFailed("exiting"));
@@ -262,7 +262,8 @@ class SubscriptionTest {
     deliver(1, 8, 1);
     assertThat(writeAll()).isEqualTo(1);
     client.session.received(new ChannelMoved(1, channels.get(1).ref()));
-    Topics.Resubscribe again = client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    TopicsProtocol.Resubscribe again =
+        client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     assertThat(again.partition()).isEqualTo(1);
     assertThat(again.topic().value()).isEqualTo("orders");
     assertThat(again.channel().value()).isEqualTo("ch");
@@ -273,7 +274,7 @@ class SubscriptionTest {
     deliver(1, 9, 1); // from the old channel
     assertThat(client.frames()).isEmpty();
 
-    TestProbe<Channel.Command> next = kit.createTestProbe();
+    TestProbe<ChannelProtocol.Command> next = kit.createTestProbe();
     client.session.received(new Subscribed(1, next.ref()));
     client.send("FIN " + id(1, 10) + "\n");
     List<String> commands = new ArrayList<>();
@@ -293,7 +294,7 @@ class SubscriptionTest {
   void aRemoteChannelThatStopsIsTreatedAsAMove() {
     subscribe(1);
     client.session.terminated(Adapter.toClassic(channels.get(0).ref()));
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     client.session.received(new ChannelMoved(0, channels.get(0).ref())); // a duplicate
     client.topics.expectNoMessage();
     assertThat(client.session.isClosing()).isFalse();
@@ -303,10 +304,10 @@ class SubscriptionTest {
   void aSubscriptionRejectedAfterAMoveIsRetried() {
     subscribe(1);
     client.session.received(new ChannelMoved(0, channels.get(0).ref()));
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     client.session.received(new SubscribeFailed("exiting"));
     turns(10);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
   }
 
   @Test
@@ -321,9 +322,9 @@ class SubscriptionTest {
   void aSubscriptionWithoutAReplyAfterAMoveIsRetried() {
     subscribe(1);
     client.session.received(new ChannelMoved(0, channels.get(0).ref()));
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     turns(100);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     client.session.received(new Subscribed(0, channels.get(0).ref()));
     assertThat(client.session.needsTick()).isFalse();
   }
@@ -333,22 +334,24 @@ class SubscriptionTest {
     subscribe(1);
     client.session.received(new SubscribeFailed(3, "the partition is moving"));
     turns(10);
-    assertThat(client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT).partition())
+    assertThat(
+            client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT).partition())
         .isEqualTo(3);
   }
 
   @Test
   void aPartitionThatMovesWhileSubscribingIsRetried() {
     client.send("SUB orders ch\n");
-    client.topics.expectMessageClass(Topics.Subscribe.class, TIMEOUT);
-    TestProbe<Channel.Command> moving = kit.createTestProbe();
+    client.topics.expectMessageClass(TopicsProtocol.Subscribe.class, TIMEOUT);
+    TestProbe<ChannelProtocol.Command> moving = kit.createTestProbe();
     client.session.received(new ChannelMoved(0, moving.ref()));
     turns(10);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     client.session.received(new ChannelMoved(0, moving.ref())); // still there
     turns(10);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
-    client.session.received(new Subscribed(0, kit.<Channel.Command>createTestProbe().ref()));
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
+    client.session.received(
+        new Subscribed(0, kit.<ChannelProtocol.Command>createTestProbe().ref()));
     assertThat(client.frames()).containsExactly("OK");
   }
 
@@ -357,10 +360,10 @@ class SubscriptionTest {
   void aChannelThatHasMovedIsRetriedSoon() {
     subscribe(1);
     client.session.received(new ChannelMoved(0, channels.get(0).ref()));
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     client.session.received(new SubscribeFailed(0, "the partition is being moved or deleted"));
     turns(1);
-    client.topics.expectMessageClass(Topics.Resubscribe.class, TIMEOUT);
+    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
   }
 
   private void turns(int count) {
@@ -411,11 +414,12 @@ class SubscriptionTest {
   }
 
   private void expectUnsubscribes(boolean isInterrupted) {
-    for (TestProbe<Channel.Command> channel : channels) {
+    for (TestProbe<ChannelProtocol.Command> channel : channels) {
       channel.fishForMessage(
           TIMEOUT,
           message ->
-              message instanceof Channel.Unsubscribe left && left.isInterrupted() == isInterrupted
+              message instanceof ChannelProtocol.Unsubscribe left
+                      && left.isInterrupted() == isInterrupted
                   ? FishingOutcomes.complete()
                   : FishingOutcomes.continueAndIgnore());
     }

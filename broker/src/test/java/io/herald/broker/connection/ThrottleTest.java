@@ -6,10 +6,10 @@ import static io.herald.broker.connection.SessionFixture.withBody;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import io.herald.broker.connection.ConnectionMessage.Drain;
-import io.herald.broker.connection.ConnectionMessage.TopicOpened;
+import io.herald.broker.api.ConnectionMessage.Drain;
+import io.herald.broker.api.ConnectionMessage.TopicOpened;
+import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.limit.TopicTraffic.Counts;
-import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.config.TopicSettings;
 import io.herald.protocol.name.TopicName;
 import java.util.Map;

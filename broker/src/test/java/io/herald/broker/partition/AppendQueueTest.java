@@ -3,9 +3,9 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.delivery.DedupWindow;
-import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;

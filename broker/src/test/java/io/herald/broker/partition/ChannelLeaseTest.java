@@ -4,8 +4,10 @@ import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicOutline;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.DeleteChannel;
@@ -72,7 +74,8 @@ class ChannelLeaseTest {
       world.stop();
       world.start(false);
       world.tell(
-          new TopicPartition.Agree(new TopicOutline(1, Set.of(), false, false, TopicConfig.NONE)));
+          new PartitionProtocol.Agree(
+              new TopicOutline(1, Set.of(), false, false, TopicConfig.NONE)));
       assertThat(world.subscribe("c", LONG).ready(5).consume(1)).containsExactly("kept");
     }
   }

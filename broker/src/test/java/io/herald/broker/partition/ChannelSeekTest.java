@@ -7,6 +7,7 @@ import static io.herald.broker.stats.Count.IN_FLIGHT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException;
@@ -400,7 +401,7 @@ class ChannelSeekTest {
     Runnable backToBack =
         () -> {
           world.tell(new TopicPartition.DiskLow(1, pressure, diskKeeper.ref()));
-          world.tell(new TopicPartition.Ask(seek, 0, replyTo.ref()));
+          world.tell(new PartitionProtocol.Ask(seek, 0, replyTo.ref()));
         };
     world.tell(new TopicPartition.Resumed(backToBack));
     replyTo.expectMessageClass(PartitionReply.Answered.class);

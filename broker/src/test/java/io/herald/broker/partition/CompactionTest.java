@@ -5,8 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
@@ -21,6 +20,7 @@ import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.SeekResult;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;

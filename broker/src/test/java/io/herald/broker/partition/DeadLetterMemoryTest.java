@@ -4,8 +4,8 @@ import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
-import io.herald.broker.connection.Subscription.Settlement;
-import io.herald.broker.topic.Topics;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.request.Settlement;
 import io.herald.config.ClientMemory;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
@@ -24,7 +24,7 @@ class DeadLetterMemoryTest {
     ClientMemory memory = ClientMemory.ofThisProcess();
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
-      TestProbe<Topics.Command> topics = world.kit.createTestProbe();
+      TestProbe<TopicsProtocol.Command> topics = world.kit.createTestProbe();
       world.shared.directory().openedBy(topics.ref());
       world.start(false, "c");
       TestConsumer consumer = world.subscribe("c", 600_000).ready(1);
@@ -38,7 +38,7 @@ class DeadLetterMemoryTest {
       } finally {
         var unused = memory.recount(taken, 0);
       }
-      topics.expectMessageClass(Topics.CreateTopic.class, TIMEOUT);
+      topics.expectMessageClass(TopicsProtocol.CreateTopic.class, TIMEOUT);
       assertThat(memory.bytes() - before).isGreaterThan(SIZE);
       world.stop();
       Await.until("the memory is released", memory::bytes, bytes -> bytes <= before);

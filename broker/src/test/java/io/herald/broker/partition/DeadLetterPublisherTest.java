@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.pattern.StatusReply;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.Change.SettleMessages.Settled;
@@ -17,7 +17,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.ReplyTarget;
-import io.herald.broker.topic.Topics;
+import io.herald.broker.request.Settlement;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.protocol.deadletter.DeadLetter;
@@ -49,18 +49,18 @@ class DeadLetterPublisherTest {
   void aDeadLetterIsRetainedAndRetriedUntilItIsStored() {
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
-      TestProbe<Topics.Command> topics = world.kit.createTestProbe();
+      TestProbe<TopicsProtocol.Command> topics = world.kit.createTestProbe();
       world.shared.directory().openedBy(topics.ref());
       world.start(false);
       world.open("c");
       TestConsumer c = world.subscribe("c", 60_000).ready(1);
-      c.channel().tell(new Channel.Configured(TopicSettings.DEFAULTS, once()));
+      c.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, once()));
       world.publish("poison");
       c.requeue(c.next(), 0);
-      Topics.Publish first = expectLetter(topics);
+      TopicsProtocol.Publish first = expectLetter(topics);
       assertThat(letter(first).attempts()).isEqualTo(1);
       first.replyTo().tell(StatusReply.error("the disk is full"));
-      Topics.Publish second = expectLetter(topics);
+      TopicsProtocol.Publish second = expectLetter(topics);
       assertThat(letter(second).id()).isEqualTo(letter(first).id());
       assertThat(world.stats("c").value(DEAD_LETTERED)).as("not stored yet").isZero();
       assertThat(world.stats("c").value(DEPTH)).isEqualTo(1);
@@ -78,7 +78,7 @@ class DeadLetterPublisherTest {
   void deadLetteringByIdIsAnsweredOnlyWhenTheDeadLetterIsStored() {
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
-      TestProbe<Topics.Command> topics = world.kit.createTestProbe();
+      TestProbe<TopicsProtocol.Command> topics = world.kit.createTestProbe();
       world.shared.directory().openedBy(topics.ref());
       world.start(false, "c");
       TestConsumer c = world.subscribe("c", 60_000).ready(1);
@@ -94,10 +94,10 @@ class DeadLetterPublisherTest {
               Settlement.NEVER,
               "no",
               false);
-      c.channel().tell(new Channel.Ask(request, new ReplyTarget(0, caller.ref())));
+      c.channel().tell(new ChannelProtocol.Ask(request, new ReplyTarget(0, caller.ref())));
 
       expectLetter(topics).replyTo().tell(StatusReply.error("the disk is full"));
-      Topics.Publish retry = expectLetter(topics);
+      TopicsProtocol.Publish retry = expectLetter(topics);
       assertThat(letter(retry).reason()).isEqualTo("no");
       caller.expectNoMessage(Duration.ofMillis(1));
 
@@ -111,7 +111,7 @@ class DeadLetterPublisherTest {
   void aMessageIsRedeliveredAndItsRequestFailsIfTheDeadLetterKeepsBeingRejected() {
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
-      TestProbe<Topics.Command> topics = world.kit.createTestProbe();
+      TestProbe<TopicsProtocol.Command> topics = world.kit.createTestProbe();
       world.shared.directory().openedBy(topics.ref());
       world.start(false, "c");
       TestConsumer c = world.subscribe("c", 600_000).ready(1);
@@ -120,7 +120,7 @@ class DeadLetterPublisherTest {
       report(c, List.of(MessageId.of(0, c.next().offset())), Settlement.NEVER, caller);
       for (int n = 0; n < 6; n++) {
         topics
-            .expectMessageClass(Topics.CreateTopic.class, TIMEOUT.plusSeconds(8))
+            .expectMessageClass(TopicsProtocol.CreateTopic.class, TIMEOUT.plusSeconds(8))
             .replyTo()
             .tell(StatusReply.error(BrokerException.unknown("too many topics")));
       }
@@ -134,7 +134,7 @@ class DeadLetterPublisherTest {
   void aWaitingRequestRetainsNoLaterOnesAndItsIdsAreLimited() throws Exception {
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
-      world.shared.directory().openedBy(world.kit.<Topics.Command>createTestProbe().ref());
+      world.shared.directory().openedBy(world.kit.<TopicsProtocol.Command>createTestProbe().ref());
       world.start(false, "c");
       TestConsumer c = world.subscribe("c", 60_000).ready(1);
       world.publish("poison");
@@ -163,7 +163,7 @@ class DeadLetterPublisherTest {
     FailMessages request =
         new FailMessages(
             new ChannelName("c"), ids, FailMessages.TCP_CONSUMER, 0, delay, "no", false);
-    holder.channel().tell(new Channel.Ask(request, new ReplyTarget(0, caller.ref())));
+    holder.channel().tell(new ChannelProtocol.Ask(request, new ReplyTarget(0, caller.ref())));
     return new WeakReference<>(request);
   }
 
@@ -173,7 +173,7 @@ class DeadLetterPublisherTest {
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
       world.start(false, "c");
       TestConsumer first = world.subscribe("c", 60_000).ready(1);
-      first.channel().tell(new Channel.Configured(TopicSettings.DEFAULTS, once()));
+      first.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, once()));
       world.publish("innocent");
       first.next();
       first.interrupt();
@@ -186,18 +186,19 @@ class DeadLetterPublisherTest {
   }
 
   /** The topic and its channel are created each time, in case they have been deleted. */
-  private static Topics.Publish expectLetter(TestProbe<Topics.Command> topics) {
-    Topics.CreateTopic create = topics.expectMessageClass(Topics.CreateTopic.class, TIMEOUT);
+  private static TopicsProtocol.Publish expectLetter(TestProbe<TopicsProtocol.Command> topics) {
+    TopicsProtocol.CreateTopic create =
+        topics.expectMessageClass(TopicsProtocol.CreateTopic.class, TIMEOUT);
     assertThat(create.topic().value()).isEqualTo("orders.c.dead");
     assertThat(create.isForDeadLetters()).isTrue();
     create.replyTo().tell(StatusReply.ack());
-    Topics.Ask ask = topics.expectMessageClass(Topics.Ask.class, TIMEOUT);
+    TopicsProtocol.Ask ask = topics.expectMessageClass(TopicsProtocol.Ask.class, TIMEOUT);
     assertThat(ask.request()).isEqualTo(new CreateChannel(DeadLetterTopic.REDRIVE, List.of()));
     ask.replyTo().tell(StatusReply.success(new PartitionResults(new TreeMap<>())));
-    return topics.expectMessageClass(Topics.Publish.class, TIMEOUT);
+    return topics.expectMessageClass(TopicsProtocol.Publish.class, TIMEOUT);
   }
 
-  private static DeadLetter letter(Topics.Publish publish) {
+  private static DeadLetter letter(TopicsProtocol.Publish publish) {
     byte[] frames = publish.layout().frames();
     byte[] body = Arrays.copyOfRange(frames, MessageFrame.HEADER_BYTES, frames.length);
     return DeadLetter.parse(body)

@@ -10,6 +10,7 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.DiskKeeper.Report;
 import io.herald.broker.partition.DiskPressure.Reclaimable;
 import io.herald.broker.partition.DiskPressure.Step;
@@ -64,7 +65,7 @@ class DiskKeeperTest {
   void publishesAreAcceptedAgainEvenIfNothingCanBeDeleted() {
     ActorTestKit kit = ActorTestKit.create();
     try {
-      TestProbe<TopicPartition.Command> partition = kit.createTestProbe();
+      TestProbe<PartitionProtocol.Command> partition = kit.createTestProbe();
       DiskReserve reserve = new DiskReserve(disk, PeerDisks.NONE, 0);
       reserve.keptBy(
           kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
@@ -82,7 +83,7 @@ class DiskKeeperTest {
     try {
       ManualTime time = ManualTime.get(kit.system());
       var isWaiting = new AtomicBoolean(true);
-      ActorRef<TopicPartition.Command> partition = kit.spawn(withNothingToDelete(isWaiting));
+      ActorRef<PartitionProtocol.Command> partition = kit.spawn(withNothingToDelete(isWaiting));
       DiskReserve reserve = new DiskReserve(disk, (isFull, room) -> isFull, 0);
       var here = new AtomicReference<>(List.of(partition));
       reserve.keptBy(kit.spawn(DiskKeeper.create(reserve, new DiskStats(), here::get)));
@@ -109,7 +110,7 @@ class DiskKeeperTest {
     try {
       free.set(200 * MIB);
       var other = new OtherDisk(12 * MIB);
-      TestProbe<TopicPartition.Command> partition = kit.createTestProbe();
+      TestProbe<PartitionProtocol.Command> partition = kit.createTestProbe();
       DiskReserve reserve = new DiskReserve(disk, other, 100 * MIB);
       reserve.keptBy(
           kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
@@ -237,7 +238,7 @@ class DiskKeeperTest {
     private final DiskReserve reserve;
     private final List<String> steps = new CopyOnWriteArrayList<>();
     private final AtomicLong offers = new AtomicLong();
-    private final ActorRef<TopicPartition.Command> partition;
+    private final ActorRef<PartitionProtocol.Command> partition;
     private boolean isStarted;
     private volatile Step deletesAt = Step.DELETE;
     private volatile boolean hasArchived;
@@ -249,7 +250,7 @@ class DiskKeeperTest {
       partition = kit.spawn(Behaviors.receiveMessage(this::answer), SYNCHRONOUS);
     }
 
-    private Behavior<TopicPartition.Command> answer(TopicPartition.Command command) {
+    private Behavior<PartitionProtocol.Command> answer(PartitionProtocol.Command command) {
       if (!(command instanceof DiskLow low)) {
         return Behaviors.same();
       }
@@ -363,7 +364,7 @@ class DiskKeeperTest {
     return step.multipliedBy(steps.get());
   }
 
-  private static Behavior<TopicPartition.Command> withNothingToDelete(AtomicBoolean isWaiting) {
+  private static Behavior<PartitionProtocol.Command> withNothingToDelete(AtomicBoolean isWaiting) {
     return Behaviors.receive(
         (context, command) -> {
           if (command instanceof DiskLow low) {
@@ -381,7 +382,7 @@ class DiskKeeperTest {
 
   /** The partition has finished messages, but its store cannot delete them. */
   private static void failToDeleteUntil(
-      TestProbe<TopicPartition.Command> partition, Condition condition) {
+      TestProbe<PartitionProtocol.Command> partition, Condition condition) {
     List<Reclaimable> finished = List.of(new Reclaimable(Step.DELETE, 1, MIB));
     int rounds = 0;
     while (!condition.holds()) {
@@ -392,7 +393,7 @@ class DiskKeeperTest {
 
   /** Answers until the keeper raises the pressure. */
   private static DiskLow offer(
-      TestProbe<TopicPartition.Command> partition, List<Reclaimable> finished) {
+      TestProbe<PartitionProtocol.Command> partition, List<Reclaimable> finished) {
     while (true) {
       DiskLow low = partition.expectMessageClass(DiskLow.class, PartitionWorld.TIMEOUT);
       if (low.pressure().step() != Step.LOW) {
@@ -403,7 +404,10 @@ class DiskKeeperTest {
   }
 
   private static void freed(
-      DiskLow low, ActorRef<TopicPartition.Command> partition, long messageBytes, long diskBytes) {
+      DiskLow low,
+      ActorRef<PartitionProtocol.Command> partition,
+      long messageBytes,
+      long diskBytes) {
     low.replyTo()
         .tell(new Report(low.round(), partition, messageBytes, diskBytes, false, false, List.of()));
   }

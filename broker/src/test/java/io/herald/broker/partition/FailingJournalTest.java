@@ -17,7 +17,8 @@ import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import akka.persistence.testkit.query.javadsl.PersistenceTestKitReadJournal;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.Persist;
 import io.herald.broker.keeper.EventKeeper.PersistFailed;
@@ -121,7 +122,7 @@ class FailingJournalTest {
     CompletableFuture<Long> depth;
     try {
       world.tell(
-          new TopicPartition.Ask(
+          new PartitionProtocol.Ask(
               new CreateChannel(new ChannelName("c"), List.of()), 0, kit.system().ignoreRef()));
       started.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       depth =

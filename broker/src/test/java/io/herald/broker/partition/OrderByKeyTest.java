@@ -5,10 +5,10 @@ import static io.herald.broker.stats.Count.EXPIRED;
 import static io.herald.broker.stats.Count.IN_FLIGHT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
 import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.Count;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
@@ -43,7 +43,7 @@ class OrderByKeyTest {
   }
 
   private void configure(TopicSettings topic, ChannelSettings channel) {
-    consumer.channel().tell(new Channel.Configured(topic, channel));
+    consumer.channel().tell(new ChannelProtocol.Configured(topic, channel));
   }
 
   private static String body(int key, int number) {

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.partition.TopicPartition.Append;
-import io.herald.broker.partition.TopicPartition.Forwarder;
+import io.herald.broker.api.AppendTarget;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageId;
@@ -17,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 /** Delivers the messages between a normal partition and the overflow in a chosen order. */
 class OverflowDedupTest {
-  private final TestInbox<TopicPartition.Command> toOverflow = TestInbox.create("overflow");
+  private final TestInbox<PartitionProtocol.Command> toOverflow = TestInbox.create("overflow");
   private final TestInbox<AppendReply> publisher = TestInbox.create("publisher");
   private final List<Append> stored = new ArrayList<>();
   private final Leader overflow = new Leader(new Forwarder(MessageId.OVERFLOW_PARTITION, 1));
@@ -98,7 +100,7 @@ class OverflowDedupTest {
     }
 
     @Override
-    public ActorRef<TopicPartition.Command> overflow() {
+    public ActorRef<PartitionProtocol.Command> overflow() {
       return toOverflow.getRef();
     }
 

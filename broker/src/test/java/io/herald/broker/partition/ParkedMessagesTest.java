@@ -4,8 +4,8 @@ import static io.herald.broker.stats.Count.DEFERRED;
 import static io.herald.broker.stats.Count.DEPTH;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.channel.Channel;
-import io.herald.broker.channel.NeededMessages;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.NeededMessages;
 import io.herald.broker.delivery.Limits.Parking;
 import io.herald.broker.inspect.CancelMessage;
 import io.herald.broker.inspect.ChannelTrace.State;
@@ -117,7 +117,7 @@ class ParkedMessagesTest {
       expectOrdinaryMessage();
     }
     var replyTo = world.kit.<NeededMessages>createTestProbe();
-    consumer.channel().tell(new Channel.GetNeeded(replyTo.ref()));
+    consumer.channel().tell(new ChannelProtocol.GetNeeded(replyTo.ref()));
     assertThat(replyTo.receiveMessage(PartitionWorld.TIMEOUT).parked().get(0)).hasSize(1);
   }
 

@@ -5,15 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
 import akka.stream.Materializer;
+import io.herald.broker.api.ConnectionMessage.MoreWaits;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
 import io.herald.broker.archive.NodeArchive;
-import io.herald.broker.connection.ConnectionMessage.MoreWaits;
-import io.herald.broker.connection.ConnectionMessage.ReadySet;
-import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;

@@ -6,9 +6,10 @@ import static io.herald.broker.stats.Count.STORED_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
-import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Subscriber;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.protocol.name.ChannelName;
@@ -171,7 +172,7 @@ class PartitionLimitsTest {
       world.open("c");
       TestConsumer first = world.subscribe("c", LONG);
       TestConsumer second = new TestConsumer(world, "c", LONG);
-      world.tell(new TopicPartition.Subscribe(new ChannelName("c"), 0, second.consumer()));
+      world.tell(new PartitionProtocol.Subscribe(new ChannelName("c"), 0, second.consumer()));
       second.connection.expectMessage(
           TIMEOUT, new SubscribeFailed(0, "consumers for crowd:c exceeds limit of 1"));
       first.leave();

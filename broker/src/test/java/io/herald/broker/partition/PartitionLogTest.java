@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.cluster.leadership.SoleLeader;
@@ -20,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class PartitionLogTest {
   private record ManifestReplied(EventKeeper.Reply<ManifestState> reply)
-      implements TopicPartition.Command {}
+      implements PartitionProtocol.Command {}
 
   @Test
   void anEphemeralTopicForgetsDeferralsThatAreDueOrDropped(@TempDir Path directory) {
@@ -30,7 +31,7 @@ class PartitionLogTest {
       long later = System.currentTimeMillis() + 86_400_000;
       TestProbe<List<DeferredSpan>> known = world.kit.createTestProbe();
       world.kit.spawn(
-          Behaviors.<TopicPartition.Command>setup(
+          Behaviors.<PartitionProtocol.Command>setup(
               context -> {
                 PartitionLog log = log(context, world);
                 return Behaviors.receiveMessage(
@@ -57,7 +58,7 @@ class PartitionLogTest {
   }
 
   private static PartitionLog log(
-      ActorContext<TopicPartition.Command> context, PartitionWorld world) {
+      ActorContext<PartitionProtocol.Command> context, PartitionWorld world) {
     return new PartitionLog(
         context,
         world.shared,

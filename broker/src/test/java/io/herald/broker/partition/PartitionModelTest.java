@@ -3,11 +3,11 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.Retention.Limit;
-import io.herald.broker.partition.TopicPartition.Append;
 import io.herald.persistence.partition.ManifestEvent.MessagesDropped;
 import io.herald.persistence.partition.ManifestEvent.SegmentDeleted;
 import io.herald.persistence.partition.ManifestState;

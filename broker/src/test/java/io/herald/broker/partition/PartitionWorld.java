@@ -12,8 +12,12 @@ import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.stream.javadsl.Sink;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicOutline;
+import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.archive.NodeArchive;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.Change.CreateChannel;
@@ -23,11 +27,6 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
-import io.herald.broker.topic.Topic;
-import io.herald.broker.topic.TopicContext;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.TopicHeap;
-import io.herald.broker.topic.TopicListener;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.config.HeapBudget;
@@ -79,8 +78,8 @@ public final class PartitionWorld implements AutoCloseable {
   public final PartitionId id;
   public final TestProbe<AppendReply> publisher;
   public final TestProbe<StatusReply<Done>> admin;
-  private final TestProbe<Topic.Command> topic;
-  private ActorRef<TopicPartition.Command> partition;
+  private final TestProbe<TopicProtocol.Command> topic;
+  private ActorRef<PartitionProtocol.Command> partition;
   private long latestRevision;
   private Ownership ownership = SoleLeader.INSTANCE;
   private long lastToken;
@@ -258,17 +257,17 @@ public final class PartitionWorld implements AutoCloseable {
                 new TopicOutline(0, names, paused, isOrdered, TopicConfig.NONE),
                 ownership,
                 topic.ref()));
-    topic.expectMessage(TIMEOUT, new Topic.PartitionReady(0));
+    topic.expectMessage(TIMEOUT, new TopicProtocol.PartitionReady(0));
   }
 
-  public ActorRef<TopicPartition.Command> partition() {
+  public ActorRef<PartitionProtocol.Command> partition() {
     return partition;
   }
 
-  public void tell(TopicPartition.Command command) {
-    if (command instanceof TopicPartition.Agree agree) {
+  public void tell(PartitionProtocol.Command command) {
+    if (command instanceof PartitionProtocol.Agree agree) {
       latestRevision = Math.max(latestRevision, agree.outline().revision());
-    } else if (command instanceof TopicPartition.Ask ask) {
+    } else if (command instanceof PartitionProtocol.Ask ask) {
       latestRevision = Math.max(latestRevision, ask.revision());
     }
     partition.tell(command);
@@ -315,17 +314,17 @@ public final class PartitionWorld implements AutoCloseable {
 
   /** The partition's next request to its topic. */
   TopicRequest expectAskedOfTopic() {
-    return topic.expectMessageClass(Topic.Ask.class, TIMEOUT).request();
+    return topic.expectMessageClass(TopicProtocol.Ask.class, TIMEOUT).request();
   }
 
   /** The partition's requests to its topic since the last call. */
   List<TopicRequest> askedOfTopic() {
-    topic.ref().tell(Topic.Wake.INSTANCE);
+    topic.ref().tell(TopicProtocol.Wake.INSTANCE);
     List<TopicRequest> asked = new ArrayList<>();
     for (var told = topic.receiveMessage(TIMEOUT);
-        told != Topic.Wake.INSTANCE;
+        told != TopicProtocol.Wake.INSTANCE;
         told = topic.receiveMessage(TIMEOUT)) {
-      if (told instanceof Topic.Ask ask) {
+      if (told instanceof TopicProtocol.Ask ask) {
         asked.add(ask.request());
       }
     }
@@ -355,7 +354,7 @@ public final class PartitionWorld implements AutoCloseable {
 
   private TestProbe<PartitionReply> send(long revision, PartitionRequest request) {
     TestProbe<PartitionReply> replyTo = kit.createTestProbe();
-    tell(new TopicPartition.Ask(request, revision, replyTo.ref()));
+    tell(new PartitionProtocol.Ask(request, revision, replyTo.ref()));
     return replyTo;
   }
 
@@ -395,7 +394,7 @@ public final class PartitionWorld implements AutoCloseable {
     Deferrals deferrals = dueMillis > 0 ? new Deferrals(offsets, delays) : Deferrals.NONE;
     long token = ++lastToken;
     tell(
-        new TopicPartition.Append(
+        new PartitionProtocol.Append(
             token, frames, offsets.length, bytes, deferrals, metadata, publisher.ref()));
     return token;
   }
@@ -415,7 +414,7 @@ public final class PartitionWorld implements AutoCloseable {
   /** Drains the partition as a stopping node does, so that the channels' progress is stored. */
   public void drain() {
     TestProbe<Done> drained = kit.createTestProbe();
-    tell(new TopicPartition.Drain(drained.ref()));
+    tell(new PartitionProtocol.Drain(drained.ref()));
     drained.expectMessage(TIMEOUT, Done.getInstance());
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.TopicStats;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -98,7 +99,7 @@ class SharedStoreTest {
 
   /** Appends to a segment as a former owner that has not yet noticed its loss of ownership. */
   private static void formerOwnerWrites(PartitionWorld world, long segment, String body) {
-    TestProbe<TopicPartition.Command> replies = world.kit.createTestProbe();
+    TestProbe<PartitionProtocol.Command> replies = world.kit.createTestProbe();
     ActorRef<LogSegment.Write> former =
         world.kit.spawn(
             LogSegment.create(

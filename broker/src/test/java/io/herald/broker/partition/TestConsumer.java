@@ -6,14 +6,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.channel.HeaderFilter;
-import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.ConnectionMessage.SettleFailed;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.ConnectionMessage.SettleFailed;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.HeaderFilter;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.wire.FrameSlice;
@@ -40,7 +41,7 @@ public final class TestConsumer {
   public final TestProbe<ConnectionMessage> connection;
   private final Subscriber consumer;
   private final Deque<Received> unread = new ArrayDeque<>();
-  private ActorRef<Channel.Command> channel;
+  private ActorRef<ChannelProtocol.Command> channel;
 
   public TestConsumer(PartitionWorld world, String channelName, long timeoutMillis) {
     this(world.kit, channelName, timeoutMillis);
@@ -64,17 +65,17 @@ public final class TestConsumer {
   /** Creates a subscribed consumer, on any node. */
   public static TestConsumer subscribed(
       ActorTestKit kit,
-      ActorRef<TopicPartition.Command> partition,
+      ActorRef<PartitionProtocol.Command> partition,
       String channelName,
       long timeoutMillis) {
     TestConsumer consumer = new TestConsumer(kit, channelName, timeoutMillis);
     partition.tell(
-        new TopicPartition.Subscribe(new ChannelName(channelName), 0, consumer.consumer()));
+        new PartitionProtocol.Subscribe(new ChannelName(channelName), 0, consumer.consumer()));
     consumer.expectSubscribed();
     return consumer;
   }
 
-  public ActorRef<Channel.Command> channel() {
+  public ActorRef<ChannelProtocol.Command> channel() {
     return channel;
   }
 
@@ -102,16 +103,16 @@ public final class TestConsumer {
   public void settle(byte kind, long offset, long argument, long writtenBytes) {
     Settlement settlement = new Settlement();
     settlement.add(kind, offset, argument);
-    channel.tell(new Channel.Settle(consumer.id(), settlement, writtenBytes));
+    channel.tell(new ChannelProtocol.Settle(consumer.id(), settlement, writtenBytes));
   }
 
   public void leave() {
-    channel.tell(new Channel.Unsubscribe(consumer.id(), false));
+    channel.tell(new ChannelProtocol.Unsubscribe(consumer.id(), false));
   }
 
   /** Disconnects as a consumer does when its node stops. */
   public void interrupt() {
-    channel.tell(new Channel.Unsubscribe(consumer.id(), true));
+    channel.tell(new ChannelProtocol.Unsubscribe(consumer.id(), true));
   }
 
   /** The next message, whatever it is. */

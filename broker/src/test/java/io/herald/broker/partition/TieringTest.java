@@ -9,9 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.stream.Materializer;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.Tombstones;
-import io.herald.broker.channel.Channel;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribePartition;
@@ -331,7 +332,7 @@ class TieringTest {
     awaitLocal(0);
     TestConsumer before = world.subscribe("c", LONG);
     var byKey = ChannelSettings.of(Map.of("order-by", "json:k"));
-    before.channel().tell(new Channel.Configured(TopicSettings.DEFAULTS, byKey));
+    before.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, byKey));
     before.ready(7).next();
     archive.isDown = true;
     before.leave(); // the channel drops its cached batches
@@ -439,7 +440,7 @@ class TieringTest {
     awaitLocal(0);
     TestConsumer consumer = world.subscribe("c", LONG);
     var byKey = ChannelSettings.of(Map.of("order-by", "json:k"));
-    consumer.channel().tell(new Channel.Configured(TopicSettings.DEFAULTS, byKey));
+    consumer.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, byKey));
     consumer.ready(7).next();
     Await.until(
         "the others wait", () -> world.stats("c").total(Count.WAITING_FOR_KEY) == MESSAGES - 1);
@@ -639,7 +640,7 @@ class TieringTest {
     publishAndEvict();
     archive.isDown = true;
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Delete(deleted.ref()));
+    world.tell(new PartitionProtocol.Delete(deleted.ref()));
     deleted.expectMessage(TIMEOUT, Done.getInstance());
     Await.until("the first attempt", () -> stats.failures(DELETE) > 0);
     assertThat(objects()).hasSize(SEALED);

@@ -6,11 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
-import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicOutline;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Applied;
@@ -25,6 +26,7 @@ import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.stats.ChannelStats;
@@ -265,14 +267,14 @@ class TopicPartitionTest {
     c.next();
     assertThat(passing.consume(1)).containsExactly("one");
     world.tell(
-        new TopicPartition.Agree(
+        new PartitionProtocol.Agree(
             new TopicOutline(1, Set.of(new ChannelName("d")), true, false, TopicConfig.NONE)));
     assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     TestConsumer d = world.subscribe("d", LONG).ready(9);
     world.publish("two");
     d.expectNothing();
     world.tell(
-        new TopicPartition.Agree(
+        new PartitionProtocol.Agree(
             new TopicOutline(1, Set.of(C, new ChannelName("d")), false, false, TopicConfig.NONE)));
     assertThat(d.consume(1)).containsExactly("two");
     assertThat(passing.consume(1)).containsExactly("two");
@@ -287,10 +289,10 @@ class TopicPartitionTest {
   void aStaleOutlineDoesNotAffectANewerChannel() {
     world.publish("one");
     TopicConfig config = TopicConfig.NONE;
-    world.tell(new TopicPartition.Agree(new TopicOutline(2, Set.of(C), false, false, config)));
+    world.tell(new PartitionProtocol.Agree(new TopicOutline(2, Set.of(C), false, false, config)));
     TestConsumer c = world.subscribe("c", LONG);
     world.publish("two");
-    world.tell(new TopicPartition.Agree(new TopicOutline(1, Set.of(), false, false, config)));
+    world.tell(new PartitionProtocol.Agree(new TopicOutline(1, Set.of(), false, false, config)));
     world.open("c");
     assertThat(c.ready(9).consume(2)).containsExactly("one", "two");
   }
@@ -301,7 +303,7 @@ class TopicPartitionTest {
     world.askAt(5, new CreateChannel(C, List.of()));
     world.publish("one");
     world.tell(
-        new TopicPartition.Agree(new TopicOutline(4, Set.of(), false, false, TopicConfig.NONE)));
+        new PartitionProtocol.Agree(new TopicOutline(4, Set.of(), false, false, TopicConfig.NONE)));
     world.askAt(4, new DeleteChannel(C));
     world.askAt(3, new PauseTopic(true));
     var config = new TopicConfig(SettingValues.of(Map.of("ttl", "1ms")), Map.of());
@@ -342,7 +344,8 @@ class TopicPartitionTest {
     for (int time = 0; time < 20; time++) {
       for (Set<ChannelName> wanted : List.of(Set.<ChannelName>of(), Set.of(C))) {
         world.tell(
-            new TopicPartition.Agree(new TopicOutline(1, wanted, false, false, TopicConfig.NONE)));
+            new PartitionProtocol.Agree(
+                new TopicOutline(1, wanted, false, false, TopicConfig.NONE)));
       }
       world.subscribe("c", LONG);
     }
@@ -357,10 +360,10 @@ class TopicPartitionTest {
     world.publish("old");
     ChannelName d = new ChannelName("d");
     world.tell(
-        new TopicPartition.Agree(new TopicOutline(1, Set.of(d), true, false, TopicConfig.NONE)));
+        new PartitionProtocol.Agree(new TopicOutline(1, Set.of(d), true, false, TopicConfig.NONE)));
     world.publish("held");
     world.tell(
-        new TopicPartition.Agree(
+        new PartitionProtocol.Agree(
             new TopicOutline(1, Set.of(C, d), false, false, TopicConfig.NONE)));
     world.publish("new");
     purged.complete(Done.getInstance());
@@ -382,7 +385,7 @@ class TopicPartitionTest {
   @Test
   void subscribingToADeletedChannelFailsPermanently() {
     TestConsumer late = new TestConsumer(world, "c", LONG);
-    world.tell(new TopicPartition.Subscribe(C, 0, late.consumer()));
+    world.tell(new PartitionProtocol.Subscribe(C, 0, late.consumer()));
     assertThat(late.connection.receiveMessage(TIMEOUT))
         .isEqualTo(new SubscribeFailed(0, "to deleted topic/channel", true));
   }
@@ -394,7 +397,7 @@ class TopicPartitionTest {
     world.publish("one");
     c.next();
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Delete(deleted.ref()));
+    world.tell(new PartitionProtocol.Delete(deleted.ref()));
     assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     deleted.expectMessage(TIMEOUT, Done.getInstance());
     long token = world.append(0, List.of("late"));
@@ -411,9 +414,9 @@ class TopicPartitionTest {
   void aTopicCanBeDeletedWhileAChannelIsBeingCreated() {
     TestProbe<PartitionReply> creator = world.kit.createTestProbe();
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new CreateChannel(C, List.of()), 0, creator.ref()));
-    world.tell(new TopicPartition.Delete(deleted.ref()));
-    world.tell(new TopicPartition.Ask(new PauseTopic(true), 0, creator.ref()));
+    world.tell(new PartitionProtocol.Ask(new CreateChannel(C, List.of()), 0, creator.ref()));
+    world.tell(new PartitionProtocol.Delete(deleted.ref()));
+    world.tell(new PartitionProtocol.Ask(new PauseTopic(true), 0, creator.ref()));
     assertThat(List.of(creator.receiveMessage(TIMEOUT), creator.receiveMessage(TIMEOUT)))
         .hasAtLeastOneElementOfType(PartitionReply.Refused.class)
         .contains(new PartitionReply.Answered(0, Applied.INSTANCE));
@@ -426,9 +429,9 @@ class TopicPartitionTest {
     world.open("c");
     TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new EmptyChannel(C), 0, replyTo.ref()));
-    world.tell(new TopicPartition.Ask(new EmptyTopic(), 0, replyTo.ref()));
-    world.tell(new TopicPartition.Delete(deleted.ref()));
+    world.tell(new PartitionProtocol.Ask(new EmptyChannel(C), 0, replyTo.ref()));
+    world.tell(new PartitionProtocol.Ask(new EmptyTopic(), 0, replyTo.ref()));
+    world.tell(new PartitionProtocol.Delete(deleted.ref()));
     for (int n = 0; n < 2; n++) { // either may have been quicker than the deletion
       assertThat(replyTo.receiveMessage(TIMEOUT))
           .isInstanceOfAny(PartitionReply.Refused.class, PartitionReply.Answered.class);
@@ -443,7 +446,7 @@ class TopicPartitionTest {
     long failures = StoreErrorLog.count();
     world.purgeAfter(CompletableFuture.failedFuture(new IOException("the store is away")));
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Delete(deleted.ref()));
+    world.tell(new PartitionProtocol.Delete(deleted.ref()));
     Await.until("a deletion has failed", () -> StoreErrorLog.count() > failures);
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
     deleted.expectMessage(TIMEOUT, Done.getInstance());
@@ -460,7 +463,7 @@ class TopicPartitionTest {
     long failures = StoreErrorLog.count();
     world.purgeAfter(CompletableFuture.failedFuture(new IOException("the store is away")));
     TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new DeleteChannel(C), 0, replyTo.ref()));
+    world.tell(new PartitionProtocol.Ask(new DeleteChannel(C), 0, replyTo.ref()));
     Await.until("a deletion has failed", () -> StoreErrorLog.count() > failures);
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
     replyTo.receiveMessage(TIMEOUT);
@@ -478,7 +481,7 @@ class TopicPartitionTest {
     world.drain();
     world.purgeAfter(new CompletableFuture<>()); // the node stops before the cursor is deleted
     TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
-    world.tell(new TopicPartition.Ask(new DeleteChannel(C), 0, replyTo.ref()));
+    world.tell(new PartitionProtocol.Ask(new DeleteChannel(C), 0, replyTo.ref()));
     assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     world.stop();
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
@@ -491,11 +494,11 @@ class TopicPartitionTest {
   void anAppendBetweenHandOffAndStopIsRedirected() {
     world.open("c");
     TestProbe<Done> left = world.kit.createTestProbe();
-    world.tell(new TopicPartition.HandOff(left.ref()));
+    world.tell(new PartitionProtocol.HandOff(left.ref()));
     left.expectMessage(TIMEOUT, Done.getInstance());
     long token = world.append(0, List.of("late"));
     TestConsumer late = new TestConsumer(world, "c", LONG);
-    world.tell(new TopicPartition.Subscribe(C, 0, late.consumer()));
+    world.tell(new PartitionProtocol.Subscribe(C, 0, late.consumer()));
     assertThat(late.connection.receiveMessage(TIMEOUT)).isInstanceOf(SubscribeFailed.class);
     world.stop();
     world.publisher.expectMessage(TIMEOUT, new AppendReply.TopicGone(token));
@@ -507,7 +510,7 @@ class TopicPartitionTest {
     TestConsumer gone = new TestConsumer(world, "tmp#ephemeral", LONG);
     gone.connection.stop();
     ChannelName name = new ChannelName("tmp#ephemeral");
-    world.tell(new TopicPartition.Subscribe(name, 0, gone.consumer()));
+    world.tell(new PartitionProtocol.Subscribe(name, 0, gone.consumer()));
     var channels = world.shared.stats().topic(world.id.topic()).channels();
     Await.until("the channel is gone", () -> !channels.containsKey(name));
   }
@@ -515,7 +518,7 @@ class TopicPartitionTest {
   @Test
   void anUnknownChannelRejectsItsConsumer() {
     TestConsumer stray = new TestConsumer(world, "none", LONG);
-    world.tell(new TopicPartition.Subscribe(new ChannelName("none"), 0, stray.consumer()));
+    world.tell(new PartitionProtocol.Subscribe(new ChannelName("none"), 0, stray.consumer()));
     ConnectionMessage refusal = stray.connection.receiveMessage(TIMEOUT);
     assertThat(refusal).isInstanceOf(SubscribeFailed.class);
   }

@@ -6,8 +6,8 @@ import static io.herald.broker.stats.Count.STORED_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;

@@ -3,7 +3,7 @@ package io.herald.broker.partition;
 import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.Change.ConfigChange;

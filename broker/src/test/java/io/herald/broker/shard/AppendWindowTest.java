@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestInbox;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Rejected;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.TopicGone;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Unconfirmed;
-import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Appended;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Rejected;
+import io.herald.broker.api.ConnectionMessage.AppendReply.TopicGone;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Unconfirmed;
+import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.PublishMetadata;
 import java.time.Duration;

@@ -15,9 +15,9 @@ import akka.serialization.SerializationExtension;
 import akka.serialization.SerializerWithStringManifest;
 import akka.serialization.Serializers;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.Deliver;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
@@ -28,7 +28,7 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.ConfigChange;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.SettleMessages;
-import io.herald.broker.topic.Topic;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.protocol.name.ChannelName;
@@ -160,14 +160,14 @@ class BrokerSerializerTest {
   @Test
   void aComponentAcceptsOnlySubtypesOfItsInterface() throws Exception {
     String actor = ActorRefResolver.get(KIT.system()).toSerializationFormat(ACTORS.get(0));
-    assertThat(read("topic.Topic$Ask", asking(EmptyTopic.class.getName(), Map.of(), actor)))
-        .isEqualTo(new Topic.Ask(new EmptyTopic(), ACTORS.get(0).unsafeUpcast()));
+    assertThat(read("api.TopicProtocol$Ask", asking(EmptyTopic.class.getName(), Map.of(), actor)))
+        .isEqualTo(new TopicProtocol.Ask(new EmptyTopic(), ACTORS.get(0).unsafeUpcast()));
     for (String other :
         List.of(
             Applied.class.getName(),
             "java.io.File",
             "io.herald.broker.request.PartitionAccess$ChannelVisit")) {
-      assertThatThrownBy(() -> read("topic.Topic$Ask", asking(other, Map.of(), actor)))
+      assertThatThrownBy(() -> read("api.TopicProtocol$Ask", asking(other, Map.of(), actor)))
           .isInstanceOf(NotSerializableException.class);
     }
   }
@@ -193,7 +193,7 @@ class BrokerSerializerTest {
 
   @Test
   void rejectsNodeLocalMessages() {
-    assertThatThrownBy(() -> serializer.manifest(Channel.Close.INSTANCE))
+    assertThatThrownBy(() -> serializer.manifest(ChannelProtocol.Close.INSTANCE))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("not an inter-node message");
   }
@@ -213,7 +213,7 @@ class BrokerSerializerTest {
     for (int n = 0; n < 1000; n++) {
       settlement.add(Settlement.FINISH, 1_000_000_000_000L + n, 0);
     }
-    assertThat(serializer.toBinary(new Channel.Settle(7, settlement, 200_000)))
+    assertThat(serializer.toBinary(new ChannelProtocol.Settle(7, settlement, 200_000)))
         .hasSizeLessThan(2030);
   }
 

@@ -2,13 +2,13 @@ package io.herald.broker.shard;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.TopicRequest;
-import io.herald.broker.topic.Topic;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
 import java.util.List;
@@ -24,34 +24,34 @@ import org.junit.jupiter.api.Test;
 class MessageSerializabilityTest {
   private static final List<Class<?>> FAMILIES =
       List.of(
-          Channel.Command.class,
+          ChannelProtocol.Command.class,
           ConnectionMessage.class,
           PartitionResult.class,
           PartitionEntity.Command.class,
           PartitionReply.class,
           TopicRequest.class,
-          Topic.Command.class,
-          Topic.Description.class,
-          Topic.Notice.class,
+          TopicProtocol.Command.class,
+          TopicProtocol.Description.class,
+          TopicProtocol.Notice.class,
           TopicGateway.Located.class,
-          TopicPartition.Command.class,
+          PartitionProtocol.Command.class,
           ShardHost.Envelope.class);
 
   /** Sent by an actor's parent, its children, or other actors that are always on the same node. */
   private static final Set<String> NODE_LOCAL =
       Set.of(
           "RemotePartition$Gone",
-          "Channel$Ask",
-          "Channel$Close",
-          "Channel$CloseIfUnused",
-          "Channel$Drain",
-          "Channel$Drop",
-          "Channel$Lost",
-          "Channel$Move",
-          "Channel$ReadableTo",
-          "Channel$Subscribe",
-          "Channel$TailAdvanced",
-          "Channel$GetNeeded",
+          "ChannelProtocol$Ask",
+          "ChannelProtocol$Close",
+          "ChannelProtocol$CloseIfUnused",
+          "ChannelProtocol$Drain",
+          "ChannelProtocol$Drop",
+          "ChannelProtocol$Lost",
+          "ChannelProtocol$Move",
+          "ChannelProtocol$ReadableTo",
+          "ChannelProtocol$Subscribe",
+          "ChannelProtocol$TailAdvanced",
+          "ChannelProtocol$GetNeeded",
           "ConnectionMessage$Administered",
           "ConnectionMessage$Refused",
           "ConnectionMessage$AuthAnswered",
@@ -59,7 +59,7 @@ class MessageSerializabilityTest {
           "ConnectionMessage$OpenFailed",
           "ConnectionMessage$TopicExpanded",
           "ConnectionMessage$TopicOpened",
-          "Channel$Configured",
+          "ChannelProtocol$Configured",
           "ChannelCursor$Answered",
           "ChannelCursor$FlushTick",
           "TopicPartition$SegmentRecovered",
@@ -69,22 +69,22 @@ class MessageSerializabilityTest {
           "TopicPartition$Resumed",
           "TopicPartition$Housekeeping",
           "Channel$Resumed",
-          "Topic$Drain",
+          "TopicProtocol$Drain",
           "PartitionEntity$Leave",
-          "Topic$Leave",
-          "Topic$PartitionReady",
-          "Topic$PartitionUnreadable",
-          "Topic$Subscribe",
-          "TopicPartition$ChannelDeserted",
-          "TopicPartition$ChannelInUse",
+          "TopicProtocol$Leave",
+          "TopicProtocol$PartitionReady",
+          "TopicProtocol$PartitionUnreadable",
+          "TopicProtocol$Subscribe",
+          "PartitionProtocol$ChannelDeserted",
+          "PartitionProtocol$ChannelInUse",
           "TopicPartition$ChannelStopped",
           "TopicPartition$DiskLow",
           "TopicPartition$DiskChecked",
-          "TopicPartition$Append", // sent in Appends
-          "TopicPartition$Drain",
-          "TopicPartition$HandOff",
-          "TopicPartition$PausedInCursor",
-          "TopicPartition$Read");
+          "PartitionProtocol$Append", // sent in Appends
+          "PartitionProtocol$Drain",
+          "PartitionProtocol$HandOff",
+          "PartitionProtocol$PausedInCursor",
+          "PartitionProtocol$Read");
 
   @Test
   void everyMessageIsSerializableOrListedAsLocal() {

@@ -4,22 +4,22 @@ import akka.actor.typed.ActorRef;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.Failure;
-import io.herald.broker.connection.Subscription.Settlement;
-import io.herald.broker.partition.AppendTarget;
-import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.api.AppendTarget;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.Failure;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Transport;
-import io.herald.broker.topic.Topic;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.protocol.command.SessionPhase;
@@ -57,10 +57,10 @@ final class RandomMessages {
   /** Interfaces whose messages are nested inside other messages. */
   private static final Set<Class<?>> NESTED =
       Set.of(
-          Channel.Command.class,
+          ChannelProtocol.Command.class,
           PartitionResult.class,
           PartitionRequest.class,
-          TopicPartition.Command.class,
+          PartitionProtocol.Command.class,
           TopicRequest.class);
 
   private final Random random;
@@ -90,9 +90,9 @@ final class RandomMessages {
 
   /** A message of this class. */
   Object message(Class<?> type) throws ReflectiveOperationException {
-    if (type == TopicPartition.Appends.class) {
+    if (type == PartitionProtocol.Appends.class) {
       ActorRef<AppendReply> replyTo = any(actors).unsafeUpcast();
-      return new TopicPartition.Appends(
+      return new PartitionProtocol.Appends(
           IntStream.rangeClosed(0, random.nextInt(3)).mapToObj(n -> append(replyTo)).toList());
     }
     if (type == AppendReply.AllAppended.class) {
@@ -164,14 +164,15 @@ final class RandomMessages {
     } else if (type == BrokerException.class) {
       return message(type);
     } else if (type == NodeMessage.class) { // the command in an envelope
-      Class<?> family = random.nextBoolean() ? Topic.Command.class : PartitionEntity.Command.class;
+      Class<?> family =
+          random.nextBoolean() ? TopicProtocol.Command.class : PartitionEntity.Command.class;
       return message(any(types.stream().filter(family::isAssignableFrom).toList()));
     } else if (NESTED.contains(type)) {
       return message(
           any(
               types.stream()
                   .filter(type::isAssignableFrom)
-                  .filter(each -> each != TopicPartition.Appends.class) // never inside another
+                  .filter(each -> each != PartitionProtocol.Appends.class) // never inside another
                   .toList()));
     } else if (type.isEnum()) {
       return any(Arrays.asList(type.getEnumConstants()));
@@ -200,7 +201,7 @@ final class RandomMessages {
     return all;
   }
 
-  private TopicPartition.Append append(ActorRef<AppendReply> replyTo) {
+  private PartitionProtocol.Append append(ActorRef<AppendReply> replyTo) {
     int count = 1 + random.nextInt(5);
     byte[][] bodies = array(count, byte[][]::new);
     int bodyBytes = 0;
@@ -220,7 +221,7 @@ final class RandomMessages {
     if (random.nextInt(5) == 0) {
       metadata = metadata.eachOnce(random.longs(count).mapToObj(n -> new DedupKey(n, ~n)).toList());
     }
-    return new TopicPartition.Append(
+    return new PartitionProtocol.Append(
         random.nextLong() >>> 1,
         frames,
         count,
@@ -229,8 +230,8 @@ final class RandomMessages {
         metadata,
         metadata.key().isEmpty() ? AppendTarget.DIRECT : any(List.of(AppendTarget.values())),
         random.nextBoolean()
-            ? TopicPartition.Forwarder.NONE
-            : new TopicPartition.Forwarder(random.nextInt(1024), random.nextInt(1000)),
+            ? PartitionProtocol.Forwarder.NONE
+            : new PartitionProtocol.Forwarder(random.nextInt(1024), random.nextInt(1000)),
         replyTo);
   }
 

@@ -4,6 +4,7 @@ import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestProbe;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
@@ -19,7 +20,6 @@ import io.herald.broker.inspect.PeekChannel.PeekState;
 import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.partition.TestConsumer;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
@@ -42,7 +42,7 @@ class RemoteInspectTest {
     TestProbe<PartitionReply> replyTo = world.other.createTestProbe();
     world
         .fromOther(world.owner.partition())
-        .tell(new TopicPartition.Ask(request, 0, replyTo.ref()));
+        .tell(new PartitionProtocol.Ask(request, 0, replyTo.ref()));
     return replyTo.receiveMessage(TIMEOUT);
   }
 

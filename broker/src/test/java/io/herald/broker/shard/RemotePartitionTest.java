@@ -8,21 +8,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Appended;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.TopicGone;
-import io.herald.broker.connection.ConnectionMessage.AppendReply.Unconfirmed;
-import io.herald.broker.connection.ConnectionMessage.ChannelMoved;
-import io.herald.broker.connection.ConnectionMessage.Disconnect;
-import io.herald.broker.connection.Subscription.Settlement;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Appended;
+import io.herald.broker.api.ConnectionMessage.AppendReply.TopicGone;
+import io.herald.broker.api.ConnectionMessage.AppendReply.Unconfirmed;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TestConsumer.Received;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.topic.Publisher;
-import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -50,7 +50,7 @@ class RemotePartitionTest {
   @TempDir private Path directory;
   private RemoteWorld world;
   private TestProbe<AppendReply> publisher;
-  private ActorRef<TopicPartition.Command> remote;
+  private ActorRef<PartitionProtocol.Command> remote;
 
   @BeforeEach
   void start() {
@@ -72,7 +72,7 @@ class RemotePartitionTest {
   private void append(long token, List<byte[]> bodies, PublishMetadata metadata) {
     Publisher.Layout laidOut = Publisher.layOut(bodies, 0, metadata);
     remote.tell(
-        new TopicPartition.Append(
+        new PartitionProtocol.Append(
             token,
             laidOut.frames(),
             laidOut.count(),
@@ -105,7 +105,7 @@ class RemotePartitionTest {
 
   @Test
   void pendingAppendsFailWhenTheirNodeStopsUsingTheTopic() {
-    TestProbe<TopicPartition.Command> silent = world.other.createTestProbe();
+    TestProbe<PartitionProtocol.Command> silent = world.other.createTestProbe();
     remote = world.remotePartition(silent.ref());
     append(7, List.of("hello".getBytes(US_ASCII)));
     silent.receiveMessage(TIMEOUT);
@@ -116,7 +116,7 @@ class RemotePartitionTest {
   /** Its publisher then re-creates the topic. */
   @Test
   void anAppendThatCrossesTheDeletionOfItsTopicIsReturned() {
-    TestProbe<TopicPartition.Command> silent = world.other.createTestProbe();
+    TestProbe<PartitionProtocol.Command> silent = world.other.createTestProbe();
     remote = world.remotePartition(silent.ref());
     append(7, List.of(new byte[1]));
     silent.receiveMessage(TIMEOUT);
@@ -131,7 +131,7 @@ class RemotePartitionTest {
   @Test
   void anAppendToAStoppedPartitionIsReturned() {
     world.owner.kit.spawn(UndeliveredResponder.create());
-    TestProbe<TopicPartition.Command> stopped = world.owner.kit.createTestProbe();
+    TestProbe<PartitionProtocol.Command> stopped = world.owner.kit.createTestProbe();
     remote = world.remotePartition(world.fromOther(stopped.ref()));
     stopped.stop();
     world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), TIMEOUT);
@@ -249,7 +249,7 @@ class RemotePartitionTest {
     // simulates a lost message: the channel receives one more than this node sent
     TestConsumer near =
         world.owner.subscribe("c", NEVER_MILLIS); // has a direct reference to the channel
-    near.channel().tell(new Channel.Settle(consumer.consumer().id(), new Settlement(), 0));
+    near.channel().tell(new ChannelProtocol.Settle(consumer.consumer().id(), new Settlement(), 0));
     consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     TestConsumer again = consumer().ready(3);
     assertThat(again.next().attempts()).isEqualTo(2);
@@ -270,7 +270,7 @@ class RemotePartitionTest {
         () -> world.owner.stats("c").value(IN_FLIGHT),
         count -> count == 4);
     TestProbe<Done> moved = world.owner.kit.createTestProbe();
-    near.channel().tell(new Channel.Move(moved.ref()));
+    near.channel().tell(new ChannelProtocol.Move(moved.ref()));
     moved.expectMessage(TIMEOUT, Done.getInstance());
     far.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     near.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);

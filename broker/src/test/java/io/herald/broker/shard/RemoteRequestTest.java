@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
-import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -57,7 +57,7 @@ class RemoteRequestTest {
     ActorRef<PartitionReply> collector =
         world.other.spawn(ReplyCollector.create(request.isChange(), TIMEOUT, replyTo.ref()));
     collector.tell(new PartitionReply.Expected(0, 1, false));
-    world.fromOther(world.owner.partition()).tell(new TopicPartition.Ask(request, 0, collector));
+    world.fromOther(world.owner.partition()).tell(new PartitionProtocol.Ask(request, 0, collector));
     return replyTo.receiveMessage(TIMEOUT);
   }
 

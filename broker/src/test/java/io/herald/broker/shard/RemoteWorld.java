@@ -9,8 +9,8 @@ import akka.remote.RemoteActorRefProvider;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.PartitionWorld;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
@@ -70,11 +70,12 @@ final class RemoteWorld implements AutoCloseable {
   }
 
   /** The partition's proxy on the other node. */
-  ActorRef<TopicPartition.Command> remotePartition() {
+  ActorRef<PartitionProtocol.Command> remotePartition() {
     return remotePartition(fromOther(owner.partition()));
   }
 
-  ActorRef<TopicPartition.Command> remotePartition(ActorRef<TopicPartition.Command> partition) {
+  ActorRef<PartitionProtocol.Command> remotePartition(
+      ActorRef<PartitionProtocol.Command> partition) {
     return other.spawn(RemotePartition.create(0, partition, () -> isTopicDeleted));
   }
 

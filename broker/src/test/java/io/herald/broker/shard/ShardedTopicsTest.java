@@ -15,14 +15,23 @@ import akka.persistence.query.PersistenceQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicOutline;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.NodeArchive;
-import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.partition.SimulatedDisk;
-import io.herald.broker.partition.TopicOutline;
-import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.partition.TopicContext;
+import io.herald.broker.partition.TopicHeap;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -46,15 +55,7 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.topic.AnnouncedTopics;
-import io.herald.broker.topic.Publisher;
-import io.herald.broker.topic.Topic;
-import io.herald.broker.topic.TopicContext;
-import io.herald.broker.topic.TopicDirectory;
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
-import io.herald.broker.topic.TopicHeap;
 import io.herald.broker.topic.Topics;
-import io.herald.broker.topic.UndeliveredResponder;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeActors;
@@ -106,7 +107,7 @@ class ShardedTopicsTest {
   private ActorTestKit kit;
   private TopicContext shared;
   private Shards shards;
-  private ActorRef<Topics.Command> topics;
+  private ActorRef<TopicsProtocol.Command> topics;
   private final List<ConnectionMessage> expansions = new CopyOnWriteArrayList<>();
   private final ManualLeadership leadership = new ManualLeadership();
   private final AnnouncedTopics announced = new AnnouncedTopics();
@@ -160,7 +161,7 @@ class ShardedTopicsTest {
   @AfterEach
   void stop() {
     TestProbe<Done> drained = kit.createTestProbe();
-    topics.tell(new Topics.Drain(drained.ref()));
+    topics.tell(new TopicsProtocol.Drain(drained.ref()));
     drained.receiveMessage(TIMEOUT);
     assertThat(shards.stop()).succeedsWithin(TIMEOUT);
     kit.shutdownTestKit();
@@ -169,7 +170,7 @@ class ShardedTopicsTest {
   @Test
   void aTopicIsCreatedWithItsPartitionsAndDeletedWithThem() {
     expectReason(answer(new CreateChannel(ARCHIVE, List.of())), Reason.TOPIC_NOT_FOUND);
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
     for (int n = 0; n < 20; n++) {
       publish("message " + n);
@@ -178,21 +179,23 @@ class ShardedTopicsTest {
     assertThat(announced.topics()).containsExactly("orders");
     assertThat(announced.channels()).containsExactly("orders/archive");
 
-    expectDone(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo));
+    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo));
     assertThat(shared.directory().find(ORDERS)).isNull();
     kit.createTestProbe().awaitAssert(TIMEOUT, () -> expectNothingAnnounced());
     expectReason(
-        this.<Done>ask(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo)), Reason.TOPIC_NOT_FOUND);
+        this.<Done>ask(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo)),
+        Reason.TOPIC_NOT_FOUND);
   }
 
   @Test
   void topicsAndChannelsThatDoNotFitIntoTheHeapAreRejected() {
     expectReason(
-        this.<Done>ask(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1024), replyTo)),
+        this.<Done>ask(
+            replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1024), replyTo)),
         Reason.NOT_STORED);
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
     expectReason(
-        this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 1024, false, replyTo)),
+        this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 1024, false, replyTo)),
         Reason.NOT_STORED);
     Map<ChannelName, Map<String, String>> channels = new HashMap<>();
     for (int n = 0; n < 200; n++) {
@@ -211,14 +214,15 @@ class ShardedTopicsTest {
     kit.spawn(DiskKeeper.create(shared.reserve(), shared.stats().disk(), List::of));
     Await.until("the disk is full", () -> shared.reserve().refusal() != null);
 
-    StatusReply<Done> rejected = ask(replyTo -> new Topics.CreateTopic(ORDERS, spec, replyTo));
+    StatusReply<Done> rejected =
+        ask(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, spec, replyTo));
     expectReason(rejected, Reason.NOT_STORED);
     assertThat(rejected.getError()).hasMessageContaining("the disk is full");
-    expectDone(replyTo -> new Topics.CreateTopic(dead, spec, true, replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(dead, spec, true, replyTo));
 
     var otherNode = kit.spawn(Topics.create(shared, shards, true, 3, expansions::add));
     TestProbe<StatusReply<Done>> opened = kit.createTestProbe();
-    otherNode.tell(new Topics.CreateTopic(dead, spec, opened.ref()));
+    otherNode.tell(new TopicsProtocol.CreateTopic(dead, spec, opened.ref()));
     opened.expectMessage(TIMEOUT, StatusReply.ack());
     kit.stop(otherNode, TIMEOUT);
   }
@@ -226,17 +230,17 @@ class ShardedTopicsTest {
   @Test
   void aDeletedTopicIsRecreatedByItsNextPublisher() {
     publish("before");
-    expectDone(replyTo -> new Topics.DeleteTopic(ORDERS, replyTo));
+    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo));
     publish("after");
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
   }
 
   @Test
   void aShardStopsWhenItResignsAndStartsWithoutClientsWhenItIsElected() {
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
     TestProbe<Done> drained = kit.createTestProbe();
-    topics.tell(new Topics.Drain(drained.ref())); // no gateway asks for the partitions
+    topics.tell(new TopicsProtocol.Drain(drained.ref())); // no gateway asks for the partitions
     drained.receiveMessage(TIMEOUT);
 
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
@@ -250,11 +254,12 @@ class ShardedTopicsTest {
 
   @Test
   void aRequestWaitsForTheNextElectionAfterOwnershipIsLost() {
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     leadership.ownership.lose();
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
     TestProbe<PartitionReply> replies = kit.createTestProbe();
-    shards.tell(ORDERS, new Topic.Ask(new CreateChannel(ARCHIVE, List.of()), replies.ref()));
+    shards.tell(
+        ORDERS, new TopicProtocol.Ask(new CreateChannel(ARCHIVE, List.of()), replies.ref()));
     replies.expectNoMessage();
 
     leadership.elect();
@@ -264,20 +269,21 @@ class ShardedTopicsTest {
 
   @Test
   void retriesDoNotFillTheQueueOfAShardWithoutALeader() {
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
     for (int retry = 0; retry < 2 * ShardHost.UNROUTED_MAX; retry++) {
-      shards.tell(ORDERS, Topic.Wake.INSTANCE);
+      shards.tell(ORDERS, TopicProtocol.Wake.INSTANCE);
     }
     TestProbe<PartitionReply> replies = kit.createTestProbe();
-    shards.tell(ORDERS, new Topic.Ask(new CreateChannel(ARCHIVE, List.of()), replies.ref()));
+    shards.tell(
+        ORDERS, new TopicProtocol.Ask(new CreateChannel(ARCHIVE, List.of()), replies.ref()));
     leadership.elect();
     replies.expectMessageClass(PartitionReply.Expected.class, TIMEOUT);
   }
 
   @Test
   void aPartitionRestartsInTheSameEpochAfterALateLeaseRenewal() {
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     leadership.ownership.valid(false);
     assertThat(tryPublish("unconfirmed").isSuccess()).isFalse();
     Await.until("the partition has stopped", () -> shards.partitions() == 0);
@@ -289,12 +295,12 @@ class ShardedTopicsTest {
   /** The earlier one has a higher number if its node's clock was ahead. */
   @Test
   void deletingAnEarlierIncarnationDoesNothing() {
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
     for (long earlier : List.of(1L, Long.MAX_VALUE)) {
-      shards.tell(ORDERS, new Topic.Delete(earlier));
+      shards.tell(ORDERS, new TopicProtocol.Delete(earlier));
       TestProbe<Done> deleted = kit.createTestProbe();
-      var delete = new TopicPartition.Delete(deleted.ref());
+      var delete = new PartitionProtocol.Delete(deleted.ref());
       shards.tell(ORDERS, 0, new PartitionEntity.Forward(earlier, delete));
       deleted.expectMessage(TIMEOUT, Done.getInstance());
       expectApplied(new PauseChannel(ARCHIVE, true));
@@ -304,7 +310,7 @@ class ShardedTopicsTest {
 
   @Test
   void aMissingChannelIsNotFoundRegardlessOfItsKind() {
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
     for (ChannelName name : List.of(ARCHIVE, new ChannelName("passing#ephemeral"))) {
       expectReason(answer(new PauseChannel(name, true)), Reason.CHANNEL_NOT_FOUND);
       expectReason(answer(new EmptyChannel(name)), Reason.CHANNEL_NOT_FOUND);
@@ -320,7 +326,7 @@ class ShardedTopicsTest {
   @Test
   void aRequestReachesAllPartitionsOrOnlyTheSelectedOne() {
     expectReason(answer(new WhichPartition(ALL)), Reason.TOPIC_NOT_FOUND);
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
     assertThat(answer(new WhichPartition(ALL)).getValue().as(WhichPartition.Answer.class))
         .isEqualTo(Map.of(0, answerOf(0), 1, answerOf(1), 2, answerOf(2)));
     assertThat(answer(new WhichPartition(1)).getValue().as(WhichPartition.Answer.class))
@@ -331,14 +337,14 @@ class ShardedTopicsTest {
   @Test
   void newPartitionsGetTheTopicsExistingChannels() {
     expectReason(
-        this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 2, false, replyTo)),
+        this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 2, false, replyTo)),
         Reason.TOPIC_NOT_FOUND);
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
     PartitionRef first = shared.directory().find(ORDERS).partitions().get(0);
 
     assertThat(
-            this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 3, false, replyTo))
+            this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 3, false, replyTo))
                 .getValue()
                 .partitions())
         .isEqualTo(3);
@@ -353,19 +359,19 @@ class ShardedTopicsTest {
         .containsOnlyKeys(0, 1, 2);
 
     assertThat(
-            this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 3, false, replyTo))
+            this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 3, false, replyTo))
                 .getValue()
                 .partitions())
         .isEqualTo(3);
     expectReason(
-        this.<Expanded>ask(replyTo -> new Topics.ExpandTopic(ORDERS, 2, false, replyTo)),
+        this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 2, false, replyTo)),
         Reason.INVALID);
     publish("still");
   }
 
   @Test
   void settingsReachEveryPartition() {
-    expectDone(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(3), replyTo));
     ConfigChange ofArchive = new ConfigChange(Optional.of(ARCHIVE), Map.of("max-attempts", "5"));
     expectReason(answer(ofArchive), Reason.CHANNEL_NOT_FOUND);
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
@@ -407,7 +413,8 @@ class ShardedTopicsTest {
   void aRequestToAPartitionOfADeletedTopicIsRejected() {
     kit.spawn(UndeliveredResponder.create());
     TestProbe<PartitionReply> replyTo = kit.createTestProbe();
-    TopicPartition.Ask ask = new TopicPartition.Ask(new EmptyChannel(ARCHIVE), 0, replyTo.ref());
+    PartitionProtocol.Ask ask =
+        new PartitionProtocol.Ask(new EmptyChannel(ARCHIVE), 0, replyTo.ref());
     shards.tell(ORDERS, 0, new PartitionEntity.Forward(1, ask));
     PartitionReply.Refused refused =
         replyTo.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
@@ -416,17 +423,18 @@ class ShardedTopicsTest {
 
   @Test
   void requestsWaitingForATopicGetAReplyWhenTheNodeDrains() {
-    TestProbe<Topic.Command> neverOpen = kit.createTestProbe();
+    TestProbe<TopicProtocol.Command> neverOpen = kit.createTestProbe();
     Topics.Router cluster =
         (name, mayCreate, spec, owner) ->
             Optional.of(
-                Behaviors.monitor(Topic.Command.class, neverOpen.ref(), Behaviors.ignore()));
-    ActorRef<Topics.Command> stopping =
+                Behaviors.monitor(
+                    TopicProtocol.Command.class, neverOpen.ref(), Behaviors.ignore()));
+    ActorRef<TopicsProtocol.Command> stopping =
         kit.spawn(Topics.create(shared, cluster, true, 1, message -> {}));
     TestProbe<StatusReply<Done>> waiting = kit.createTestProbe();
     TestProbe<Done> drained = kit.createTestProbe();
-    stopping.tell(new Topics.CreateTopic(ORDERS, TopicSpec.of(1), waiting.ref()));
-    stopping.tell(new Topics.Drain(drained.ref()));
+    stopping.tell(new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), waiting.ref()));
+    stopping.tell(new TopicsProtocol.Drain(drained.ref()));
     expectReason(waiting.receiveMessage(TIMEOUT), Reason.OUTCOME_UNKNOWN);
     drained.receiveMessage(TIMEOUT);
   }
@@ -437,7 +445,7 @@ class ShardedTopicsTest {
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
     storeTrouble = Optional.of("Cassandra does not answer");
     StatusReply<Done> reply =
-        ask(replyTo -> new Topics.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+        ask(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     expectReason(reply, Reason.OUTCOME_UNKNOWN); // it will exist once Cassandra is back
     assertThat(reply.getError()).hasMessageContaining("Cassandra does not answer");
   }
@@ -447,19 +455,21 @@ class ShardedTopicsTest {
     TestProbe<DeadLetter> sent = followAnotherNode(5);
     ActorRef<ShardHost.Command> host = NodeActors.on(kit.system(), "akka://herald", ShardHost.NAME);
     var key = TopicOrPartition.of(ORDERS);
-    host.tell(new ShardHost.Envelope(key, new Topic.Delete(0), 6));
-    host.tell(new ShardHost.Envelope(key, Topic.Wake.INSTANCE, 4));
-    assertThat(nextEnvelope(sent)).isEqualTo(new ShardHost.Envelope(key, Topic.Wake.INSTANCE, 5));
+    host.tell(new ShardHost.Envelope(key, new TopicProtocol.Delete(0), 6));
+    host.tell(new ShardHost.Envelope(key, TopicProtocol.Wake.INSTANCE, 4));
+    assertThat(nextEnvelope(sent))
+        .isEqualTo(new ShardHost.Envelope(key, TopicProtocol.Wake.INSTANCE, 5));
 
     leadership.follow(7);
-    assertThat(nextEnvelope(sent)).isEqualTo(new ShardHost.Envelope(key, new Topic.Delete(0), 7));
+    assertThat(nextEnvelope(sent))
+        .isEqualTo(new ShardHost.Envelope(key, new TopicProtocol.Delete(0), 7));
   }
 
   @Test
   void aPartitionOfADeletedTopicMakesWayForThatOfTheRecreatedOne() {
     TestProbe<DeadLetter> sent = followAnotherNode(5);
     ActorRef<PartitionEntity.Command> entity = spawnPartition();
-    var describe = (Topic.Describe) nextEnvelope(sent).command();
+    var describe = (TopicProtocol.Describe) nextEnvelope(sent).command();
     describe.replyTo().tell(described(1, false));
     describe.replyTo().tell(described(2, true));
     kit.createTestProbe().expectTerminated(entity, TIMEOUT);
@@ -470,11 +480,11 @@ class ShardedTopicsTest {
   void aPartitionThatADeposedLeaderDescribedIsNotLocatedForTheRecreatedTopic() {
     TestProbe<DeadLetter> sent = followAnotherNode(5);
     ActorRef<PartitionEntity.Command> entity = spawnPartition();
-    ((Topic.Describe) nextEnvelope(sent).command()).replyTo().tell(described(1, true));
+    ((TopicProtocol.Describe) nextEnvelope(sent).command()).replyTo().tell(described(1, true));
     Await.until("the partition runs", () -> shards.partitions() == 1);
     TestProbe<TopicGateway.Located> gateway = kit.createTestProbe();
     entity.tell(new PartitionEntity.Locate(2, gateway.ref()));
-    ((Topic.Describe) nextEnvelope(sent).command()).replyTo().tell(described(2, true));
+    ((TopicProtocol.Describe) nextEnvelope(sent).command()).replyTo().tell(described(2, true));
     gateway.expectTerminated(entity, TIMEOUT);
     gateway.expectNoMessage();
   }
@@ -484,7 +494,7 @@ class ShardedTopicsTest {
     TestProbe<DeadLetter> sent = followAnotherNode(5);
     ActorRef<PartitionEntity.Command> entity = spawnPartition();
     announced.topicOpened(ORDERS); // as its first channel does in the lookup registry
-    ((Topic.Describe) nextEnvelope(sent).command()).replyTo().tell(described(1, true));
+    ((TopicProtocol.Describe) nextEnvelope(sent).command()).replyTo().tell(described(1, true));
     entity.tell(PartitionEntity.Leave.INSTANCE);
     Await.until("the topic is unregistered", () -> announced.topics().isEmpty());
   }
@@ -510,9 +520,9 @@ class ShardedTopicsTest {
     return kit.spawn(PartitionEntity.create(shared, ORDERS, 0, leadership.ownership, shards));
   }
 
-  private static Topic.Described described(long incarnation, boolean isLive) {
+  private static TopicProtocol.Described described(long incarnation, boolean isLive) {
     var outline = new TopicOutline(1, Set.of(), false, false, TopicConfig.NONE);
-    return new Topic.Described(incarnation, outline, isLive);
+    return new TopicProtocol.Described(incarnation, outline, isLive);
   }
 
   /** One shard that has no leader unless the test elects one. */
@@ -570,7 +580,7 @@ class ShardedTopicsTest {
   @Test
   void anEphemeralTopicHasOnePartition() {
     TopicName name = new TopicName("passing#ephemeral");
-    expectDone(replyTo -> new Topics.CreateTopic(name, TopicSpec.of(5), replyTo));
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(name, TopicSpec.of(5), replyTo));
     assertThat(shared.directory().find(name).partitions()).hasSize(1);
   }
 
@@ -586,10 +596,11 @@ class ShardedTopicsTest {
   private StatusReply<Published> tryPublish(String body) {
     List<byte[]> bodies = List.of(body.getBytes(java.nio.charset.StandardCharsets.UTF_8));
     Publisher.Layout layout = Publisher.layOut(bodies, 0, PublishMetadata.UNKNOWN);
-    return ask(replyTo -> new Topics.Publish(ORDERS, "", PartitionChoice.ANY, layout, replyTo));
+    return ask(
+        replyTo -> new TopicsProtocol.Publish(ORDERS, "", PartitionChoice.ANY, layout, replyTo));
   }
 
-  private void expectDone(Function<ActorRef<StatusReply<Done>>, Topics.Command> command) {
+  private void expectDone(Function<ActorRef<StatusReply<Done>>, TopicsProtocol.Command> command) {
     assertThat(ask(command)).isEqualTo(StatusReply.ack());
   }
 
@@ -602,10 +613,11 @@ class ShardedTopicsTest {
   }
 
   private StatusReply<PartitionResults> answer(TopicRequest request) {
-    return ask(replyTo -> new Topics.Ask(ORDERS, request, replyTo));
+    return ask(replyTo -> new TopicsProtocol.Ask(ORDERS, request, replyTo));
   }
 
-  private <T> StatusReply<T> ask(Function<ActorRef<StatusReply<T>>, Topics.Command> command) {
+  private <T> StatusReply<T> ask(
+      Function<ActorRef<StatusReply<T>>, TopicsProtocol.Command> command) {
     TestProbe<StatusReply<T>> probe = kit.createTestProbe();
     topics.tell(command.apply(probe.ref()));
     return probe.receiveMessage(TIMEOUT);

@@ -1,7 +1,7 @@
 package io.herald.broker.shard;
 
-import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.message.MessageBatch.Deferrals;

@@ -1,5 +1,6 @@
 package io.herald.broker.topic;
 
+import io.herald.broker.partition.TopicListener;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.Set;

@@ -7,8 +7,11 @@ import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
-import io.herald.broker.channel.HeaderFilter;
-import io.herald.broker.channel.Subscriber;
+import io.herald.broker.api.HeaderFilter;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
@@ -86,7 +89,7 @@ class ConcurrentOperationsTest {
   }
 
   private PartitionWorld world;
-  private ActorRef<Topics.Command> topics;
+  private ActorRef<TopicsProtocol.Command> topics;
   private long consumers;
 
   @BeforeEach
@@ -107,8 +110,8 @@ class ConcurrentOperationsTest {
   @Test
   void aTopicIsDeletedWhileItIsExpanded() {
     create();
-    var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 8, false, to.narrow()));
-    var deleted = send(to -> new Topics.DeleteTopic(TOPIC, to.narrow()));
+    var expanded = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 8, false, to.narrow()));
+    var deleted = send(to -> new TopicsProtocol.DeleteTopic(TOPIC, to.narrow()));
     assertThat(expanded.receiveMessage(TIMEOUT))
         .isEqualTo(StatusReply.success(new Expanded(8, 8, List.of())));
     assertThat(deleted.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
@@ -118,8 +121,8 @@ class ConcurrentOperationsTest {
   @Test
   void aSmallerExpansionDoesNotUndoALargerOne() {
     create();
-    var larger = send(to -> new Topics.ExpandTopic(TOPIC, 4, false, to.narrow()));
-    var smaller = send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    var larger = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 4, false, to.narrow()));
+    var smaller = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()));
     assertThat(larger.receiveMessage(TIMEOUT))
         .isEqualTo(StatusReply.success(new Expanded(4, 4, List.of())));
     assertThat(smaller.receiveMessage(TIMEOUT).toString()).contains("cannot shrink");
@@ -129,20 +132,20 @@ class ConcurrentOperationsTest {
   @Test
   void anExpansionSeesAnOrderThatIsStillBeingStored() {
     create();
-    send(to -> new Topics.Ask(TOPIC, orderedBy("key"), to.narrow()));
-    var pinned = send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy("key"), to.narrow()));
+    var pinned = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()));
     assertThat(pinned.receiveMessage(TIMEOUT).toString()).contains("keyPartitions=1");
   }
 
   @Test
   void ofAnExpansionAndAnOrderThatNeedsOnePartitionTheLaterIsRejected() {
     create();
-    send(to -> new Topics.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
-    var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
+    var expanded = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()));
     assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains("one partition, not 2");
-    send(to -> new Topics.Ask(TOPIC, orderedBy(""), to.narrow()));
-    send(to -> new Topics.ExpandTopic(TOPIC, 3, false, to.narrow()));
-    var ordered = send(to -> new Topics.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
+    send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy(""), to.narrow()));
+    send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 3, false, to.narrow()));
+    var ordered = send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
     assertThat(ordered.receiveMessage(TIMEOUT).toString()).contains("one partition, not 3");
     assertThat(check()).hasSize(3);
   }
@@ -152,10 +155,11 @@ class ConcurrentOperationsTest {
     create();
     ChannelName channel = CHANNELS.get(0);
     ask(new Change.CreateChannel(channel, List.of()));
-    send(to -> new Topics.Ask(TOPIC, new Change.DeleteChannel(channel), to.narrow()));
+    send(to -> new TopicsProtocol.Ask(TOPIC, new Change.DeleteChannel(channel), to.narrow()));
     ask(Change.DeclareTopic.of(1, Map.of(), Map.of(channel, Map.of("rate-limit", "5"))));
 
-    send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow())).receiveMessage(TIMEOUT);
+    send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()))
+        .receiveMessage(TIMEOUT);
     assertThat(check()).containsExactly(List.of(channel), List.of(channel));
   }
 
@@ -166,10 +170,12 @@ class ConcurrentOperationsTest {
     var old =
         List.of(
             new MoveChannel.Destination(0, ends().get(0).offset(), MoveChannel.Direction.EITHER));
-    send(to -> new Topics.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()));
     var seek = new SeekChannel(CHANNELS.get(0), -1, old, DiscardPolicy.REFUSE);
     assertThat(
-            send(to -> new Topics.Ask(TOPIC, seek, to.narrow())).receiveMessage(TIMEOUT).toString())
+            send(to -> new TopicsProtocol.Ask(TOPIC, seek, to.narrow()))
+                .receiveMessage(TIMEOUT)
+                .toString())
         .contains("added during the seek");
   }
 
@@ -181,7 +187,7 @@ class ConcurrentOperationsTest {
     ask(new Change.MigratePause(channel));
     assertThat(pauses(channel)).containsExactly(true);
 
-    send(to -> new Topics.Ask(TOPIC, new Change.PauseChannel(channel, false), to.narrow()));
+    send(to -> new TopicsProtocol.Ask(TOPIC, new Change.PauseChannel(channel, false), to.narrow()));
     ask(new Change.MigratePause(channel));
     Await.until("it is unpaused", () -> pauses(channel), List.of(false)::equals);
   }
@@ -210,8 +216,8 @@ class ConcurrentOperationsTest {
       channels.put(new ChannelName("c" + n), Map.of());
     }
     var declaration = Change.DeclareTopic.of(1, Map.of(), channels);
-    send(to -> new Topics.Ask(TOPIC, declaration, to.narrow()));
-    var expanded = send(to -> new Topics.ExpandTopic(TOPIC, 1024, false, to.narrow()));
+    send(to -> new TopicsProtocol.Ask(TOPIC, declaration, to.narrow()));
+    var expanded = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 1024, false, to.narrow()));
     assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains(NO_ROOM);
   }
 
@@ -225,7 +231,7 @@ class ConcurrentOperationsTest {
             channels /= world.shared.heap().refusal(TOPIC, 0, channels) == null ? 1 : 2;
           }
           var channel = new ChannelName("c" + consumers + "#ephemeral");
-          return send(to -> new Topics.Resubscribe(TOPIC, channel, 0, subscriber(to)))
+          return send(to -> new TopicsProtocol.Resubscribe(TOPIC, channel, 0, subscriber(to)))
               .receiveMessage(TIMEOUT)
               .toString()
               .contains(NO_ROOM);
@@ -234,10 +240,12 @@ class ConcurrentOperationsTest {
 
   @Test
   void aSubscriberNeedsMemoryForThePartitionsThatTheTopicOpensWith() {
-    send(to -> new Topics.CreateTopic(TOPIC, TopicSpec.of(4), to.narrow()));
+    send(to -> new TopicsProtocol.CreateTopic(TOPIC, TopicSpec.of(4), to.narrow()));
     var subscribed =
         send(
-            to -> new Topics.Subscribe(TOPIC, CHANNELS.get(0), subscriber(to), count -> count < 4));
+            to ->
+                new TopicsProtocol.Subscribe(
+                    TOPIC, CHANNELS.get(0), subscriber(to), count -> count < 4));
     assertThat(subscribed.receiveMessage(TIMEOUT).toString()).contains("low on memory");
     assertThat(check()).containsOnly(List.of());
   }
@@ -278,7 +286,7 @@ class ConcurrentOperationsTest {
     callers.forEach(TestProbe::stop); // consumers leave while the next burst begins
   }
 
-  private Topics.Command command(
+  private TopicsProtocol.Command command(
       Operation operation,
       SplittableRandom random,
       List<PartitionOffset> ends,
@@ -286,19 +294,20 @@ class ConcurrentOperationsTest {
     ChannelName channel = CHANNELS.get(random.nextInt(CHANNELS.size()));
     Map<String, String> ttl = Map.of("ttl", random.nextInt(1, 9) + "h");
     Map<String, String> rate = Map.of("rate-limit", random.nextInt(1, 9) + "000");
-    Function<TopicRequest, Topics.Command> ask =
-        request -> new Topics.Ask(TOPIC, request, to.narrow());
+    Function<TopicRequest, TopicsProtocol.Command> ask =
+        request -> new TopicsProtocol.Ask(TOPIC, request, to.narrow());
     return switch (operation) {
-      case CREATE -> new Topics.CreateTopic(TOPIC, TopicSpec.of(2), to.narrow());
-      case DELETE -> new Topics.DeleteTopic(TOPIC, to.narrow());
-      case EXPAND -> new Topics.ExpandTopic(TOPIC, random.nextInt(2, 5), false, to.narrow());
+      case CREATE -> new TopicsProtocol.CreateTopic(TOPIC, TopicSpec.of(2), to.narrow());
+      case DELETE -> new TopicsProtocol.DeleteTopic(TOPIC, to.narrow());
+      case EXPAND ->
+          new TopicsProtocol.ExpandTopic(TOPIC, random.nextInt(2, 5), false, to.narrow());
       case DECLARE -> ask.apply(Change.DeclareTopic.of(1, ttl, Map.of(CHANNELS.get(0), rate)));
       case PAUSE -> ask.apply(new Change.PauseTopic(random.nextBoolean()));
       case EMPTY -> ask.apply(new Change.EmptyTopic());
       case CONFIGURE -> ask.apply(new Change.ConfigChange(Optional.empty(), ttl));
       case PUBLISH -> {
         var layout = Publisher.layOut(List.of(new byte[40]), 0, PublishMetadata.UNKNOWN);
-        yield new Topics.Publish(TOPIC, "", -1, layout, to.narrow());
+        yield new TopicsProtocol.Publish(TOPIC, "", -1, layout, to.narrow());
       }
       case DESCRIBE -> ask.apply(new DescribePartition());
       case CREATE_CHANNEL -> ask.apply(new Change.CreateChannel(channel, List.of()));
@@ -316,7 +325,7 @@ class ConcurrentOperationsTest {
                       .map(end -> new Destination(end.partition(), end.offset(), Direction.FORWARD))
                       .toList(),
                   DiscardPolicy.CONFIRMED));
-      case SUBSCRIBE -> new Topics.Subscribe(TOPIC, channel, subscriber(to), any -> true);
+      case SUBSCRIBE -> new TopicsProtocol.Subscribe(TOPIC, channel, subscriber(to), any -> true);
     };
   }
 
@@ -333,7 +342,7 @@ class ConcurrentOperationsTest {
         false);
   }
 
-  private TestProbe<Object> send(Function<ActorRef<Object>, Topics.Command> command) {
+  private TestProbe<Object> send(Function<ActorRef<Object>, TopicsProtocol.Command> command) {
     TestProbe<Object> caller = world.kit.createTestProbe();
     topics.tell(command.apply(caller.ref()));
     return caller;
@@ -341,7 +350,7 @@ class ConcurrentOperationsTest {
 
   private void create() {
     TestProbe<StatusReply<Done>> caller = world.admin;
-    topics.tell(new Topics.CreateTopic(TOPIC, TopicSpec.of(1), caller.ref()));
+    topics.tell(new TopicsProtocol.CreateTopic(TOPIC, TopicSpec.of(1), caller.ref()));
     world.expectDone();
   }
 
@@ -351,7 +360,7 @@ class ConcurrentOperationsTest {
         Await.until(
             "no ephemeral channel closes during the request",
             () -> {
-              topics.tell(new Topics.Ask(TOPIC, request, caller.ref()));
+              topics.tell(new TopicsProtocol.Ask(TOPIC, request, caller.ref()));
               return caller.receiveMessage(TIMEOUT);
             },
             StatusReply::isSuccess);

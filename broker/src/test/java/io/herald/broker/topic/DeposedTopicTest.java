@@ -8,10 +8,11 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.RevocableOwnership;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.topic.TopicSpec;
@@ -29,10 +30,10 @@ class DeposedTopicTest {
   void aDeletionDoesNotPurgeTheTopicAfterTheLeaseHasExpired(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       var ownership = new RevocableOwnership(7);
-      TestProbe<TopicPartition.Command> partition = world.kit.createTestProbe();
-      ActorRef<Topic.Command> topic = spawn(world, ownership, partition);
-      topic.tell(new Topic.Delete(0));
-      var delete = partition.expectMessageClass(TopicPartition.Delete.class, TIMEOUT);
+      TestProbe<PartitionProtocol.Command> partition = world.kit.createTestProbe();
+      ActorRef<TopicProtocol.Command> topic = spawn(world, ownership, partition);
+      topic.tell(new TopicProtocol.Delete(0));
+      var delete = partition.expectMessageClass(PartitionProtocol.Delete.class, TIMEOUT);
 
       ownership.lose();
       delete.replyTo().tell(Done.getInstance());
@@ -47,18 +48,18 @@ class DeposedTopicTest {
   void aGatewayIsNotToldThatTheTopicIsGoneAfterTheLeaseHasExpired(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       var ownership = new RevocableOwnership(7);
-      TestProbe<TopicPartition.Command> partition = world.kit.createTestProbe();
-      ActorRef<Topic.Command> topic = spawn(world, ownership, partition);
-      topic.tell(new Topic.Delete(0));
-      partition.expectMessageClass(TopicPartition.Delete.class, TIMEOUT);
+      TestProbe<PartitionProtocol.Command> partition = world.kit.createTestProbe();
+      ActorRef<TopicProtocol.Command> topic = spawn(world, ownership, partition);
+      topic.tell(new TopicProtocol.Delete(0));
+      partition.expectMessageClass(PartitionProtocol.Delete.class, TIMEOUT);
 
       ownership.lose();
-      TestProbe<Topic.Notice> gateway = world.kit.createTestProbe();
-      topic.tell(new Topic.Attach(false, TopicSpec.of(1), gateway.ref()));
-      topic.tell(Topic.Leave.INSTANCE);
+      TestProbe<TopicProtocol.Notice> gateway = world.kit.createTestProbe();
+      topic.tell(new TopicProtocol.Attach(false, TopicSpec.of(1), gateway.ref()));
+      topic.tell(TopicProtocol.Leave.INSTANCE);
       partition.expectTerminated(topic, TIMEOUT);
-      gateway.ref().tell(new Topic.Refused("the first notice"));
-      gateway.expectMessageClass(Topic.Refused.class, TIMEOUT);
+      gateway.ref().tell(new TopicProtocol.Refused("the first notice"));
+      gateway.expectMessageClass(TopicProtocol.Refused.class, TIMEOUT);
     }
   }
 
@@ -67,35 +68,35 @@ class DeposedTopicTest {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       var slowPurge = new CompletableFuture<Done>();
       world.purgeAfter(slowPurge);
-      TestProbe<TopicPartition.Command> partition = world.kit.createTestProbe();
-      ActorRef<Topic.Command> topic = spawn(world, new RevocableOwnership(7), partition);
-      topic.tell(new Topic.Delete(0));
-      var delete = partition.expectMessageClass(TopicPartition.Delete.class, TIMEOUT);
+      TestProbe<PartitionProtocol.Command> partition = world.kit.createTestProbe();
+      ActorRef<TopicProtocol.Command> topic = spawn(world, new RevocableOwnership(7), partition);
+      topic.tell(new TopicProtocol.Delete(0));
+      var delete = partition.expectMessageClass(PartitionProtocol.Delete.class, TIMEOUT);
       delete.replyTo().tell(Done.getInstance());
       Await.until("the purge has begun", () -> slowPurge.getNumberOfDependents() > 0);
 
-      topic.tell(Topic.Leave.INSTANCE);
+      topic.tell(TopicProtocol.Leave.INSTANCE);
       slowPurge.complete(Done.getInstance());
       partition.expectMessage(TIMEOUT, Closed.INSTANCE);
     }
   }
 
-  private enum Closed implements TopicPartition.Command {
+  private enum Closed implements PartitionProtocol.Command {
     INSTANCE
   }
 
-  private static ActorRef<Topic.Command> spawn(
+  private static ActorRef<TopicProtocol.Command> spawn(
       PartitionWorld world,
       RevocableOwnership ownership,
-      TestProbe<TopicPartition.Command> partition) {
-    Behavior<Topic.Command> topic =
+      TestProbe<PartitionProtocol.Command> partition) {
+    Behavior<TopicProtocol.Command> topic =
         LeadershipLostException.expectedBy(
             Topic.create(
                 world.shared,
                 world.id.topic(),
                 ownership,
                 context -> new ProbeHost(context.getSelf(), partition.ref())));
-    var create = new Topic.Attach(true, TopicSpec.of(1), world.kit.system().ignoreRef());
+    var create = new TopicProtocol.Attach(true, TopicSpec.of(1), world.kit.system().ignoreRef());
     return world.kit.spawn(
         Behaviors.setup(
             context -> {
@@ -104,7 +105,8 @@ class DeposedTopicTest {
             }));
   }
 
-  private record ProbeHost(ActorRef<Topic.Command> topic, ActorRef<TopicPartition.Command> probe)
+  private record ProbeHost(
+      ActorRef<TopicProtocol.Command> topic, ActorRef<PartitionProtocol.Command> probe)
       implements Topic.Host {
     @Override
     public boolean isLocal() {
@@ -113,16 +115,16 @@ class DeposedTopicTest {
 
     @Override
     public void startPartitions(TopicState state) {
-      topic.tell(new Topic.PartitionReady(0));
+      topic.tell(new TopicProtocol.PartitionReady(0));
     }
 
     @Override
-    public void tell(int partition, TopicPartition.Command command) {
+    public void tell(int partition, PartitionProtocol.Command command) {
       probe.tell(command);
     }
 
     @Override
-    public void forward(Topic.Command command) {}
+    public void forward(TopicProtocol.Command command) {}
 
     @Override
     public void opened(TopicState state) {}

@@ -7,6 +7,9 @@ import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -42,7 +45,7 @@ class FailingRequestTest {
 
   @TempDir private Path directory;
   private PartitionWorld world;
-  private ActorRef<Topics.Command> topics;
+  private ActorRef<TopicsProtocol.Command> topics;
 
   private record InTopic(boolean isChange) implements PartitionRequest {
     @Override
@@ -85,7 +88,8 @@ class FailingRequestTest {
     world.close();
   }
 
-  private <A> StatusReply<A> ask(Function<ActorRef<StatusReply<A>>, Topics.Command> toCommand) {
+  private <A> StatusReply<A> ask(
+      Function<ActorRef<StatusReply<A>>, TopicsProtocol.Command> toCommand) {
     TestProbe<StatusReply<A>> caller = world.kit.createTestProbe();
     topics.tell(toCommand.apply(caller.ref()));
     return caller.receiveMessage(TIMEOUT.dividedBy(2)); // before the reply timeout
@@ -93,12 +97,12 @@ class FailingRequestTest {
 
   private void publish(TopicName topic) {
     var layout = Publisher.layOut(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
-    StatusReply<Published> reply = ask(to -> new Topics.Publish(topic, "", -1, layout, to));
+    StatusReply<Published> reply = ask(to -> new TopicsProtocol.Publish(topic, "", -1, layout, to));
     assertThat(reply.isSuccess()).as("published to %s: %s", topic, reply).isTrue();
   }
 
   private Reason refusal(TopicRequest broken) {
-    StatusReply<PartitionResults> reply = ask(to -> new Topics.Ask(ORDERS, broken, to));
+    StatusReply<PartitionResults> reply = ask(to -> new TopicsProtocol.Ask(ORDERS, broken, to));
     assertThat(reply.getError()).hasMessageContaining("see the log");
     return ((BrokerException) reply.getError()).reason();
   }
@@ -110,7 +114,7 @@ class FailingRequestTest {
     assertThat(refusal(new InPartition(true))).isEqualTo(Reason.OUTCOME_UNKNOWN);
     Await.until("the topic has stopped", () -> world.shared.directory().find(ORDERS) != before);
     StatusReply<PartitionResults> reply =
-        ask(to -> new Topics.Ask(ORDERS, new PartitionRequest.AwaitPartition(0), to));
+        ask(to -> new TopicsProtocol.Ask(ORDERS, new PartitionRequest.AwaitPartition(0), to));
     assertThat(reply.isSuccess()).as("%s", reply).isTrue();
   }
 
@@ -118,11 +122,11 @@ class FailingRequestTest {
   void theCallerGetsAnErrorAndTheTopicsStayAvailable() {
     for (TopicName topic : List.of(ORDERS, OTHERS)) {
       StatusReply<Done> created =
-          ask(to -> new Topics.CreateTopic(topic, TopicSpec.UNSPECIFIED, to));
+          ask(to -> new TopicsProtocol.CreateTopic(topic, TopicSpec.UNSPECIFIED, to));
       assertThat(created.isSuccess()).isTrue();
     }
     StatusReply<PartitionResults> opened =
-        ask(to -> new Topics.Ask(ORDERS, new CreateChannel(ARCHIVE, List.of()), to));
+        ask(to -> new TopicsProtocol.Ask(ORDERS, new CreateChannel(ARCHIVE, List.of()), to));
     assertThat(opened.isSuccess()).isTrue();
     for (boolean isChange : new boolean[] {false, true}) {
       for (TopicRequest broken :

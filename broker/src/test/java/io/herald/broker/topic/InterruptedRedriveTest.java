@@ -10,6 +10,8 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
 import akka.stream.Materializer;
 import io.herald.broker.Broker;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
@@ -65,7 +67,7 @@ class InterruptedRedriveTest {
 
   @TempDir private Path bucket;
   private PartitionWorld world;
-  private ActorRef<Topics.Command> topics;
+  private ActorRef<TopicsProtocol.Command> topics;
 
   @BeforeEach
   void start(@TempDir Path directory) {
@@ -215,7 +217,7 @@ class InterruptedRedriveTest {
   }
 
   private void create(TopicName topic, ChannelName channel) {
-    this.<Done>send(to -> new Topics.CreateTopic(topic, TopicSpec.of(1), to)).join();
+    this.<Done>send(to -> new TopicsProtocol.CreateTopic(topic, TopicSpec.of(1), to)).join();
     ask(topic, new Change.CreateChannel(channel, List.of())).join();
   }
 
@@ -229,15 +231,16 @@ class InterruptedRedriveTest {
 
   private CompletableFuture<Published> publish(
       TopicName topic, List<byte[]> bodies, PublishMetadata metadata) {
-    return send(to -> new Topics.Publish(topic, "", 0, Publisher.layOut(bodies, 0, metadata), to));
+    return send(
+        to -> new TopicsProtocol.Publish(topic, "", 0, Publisher.layOut(bodies, 0, metadata), to));
   }
 
   private CompletableFuture<PartitionResults> ask(TopicName topic, TopicRequest request) {
-    return send(to -> new Topics.Ask(topic, request, to));
+    return send(to -> new TopicsProtocol.Ask(topic, request, to));
   }
 
   private <T> CompletableFuture<T> send(
-      Function<ActorRef<StatusReply<T>>, Topics.Command> command) {
+      Function<ActorRef<StatusReply<T>>, TopicsProtocol.Command> command) {
     return AskPattern.askWithStatus(topics, command::apply, TIMEOUT, world.kit.scheduler())
         .toCompletableFuture();
   }

@@ -2,11 +2,13 @@ package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
 import akka.stream.javadsl.Source;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.partition.PartitionWorld;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.shard.Shards;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
@@ -18,10 +20,10 @@ public final class TopicFixtures {
   private TopicFixtures() {}
 
   /** Runs real topics, as a node with an empty embedded store does. */
-  static ActorRef<Topics.Command> embedded(PartitionWorld world) {
+  static ActorRef<TopicsProtocol.Command> embedded(PartitionWorld world) {
     var shards = new Shards(world.kit.system(), world.shared, SoleLeader.INSTANCE, Optional::empty);
     shards.start(Source::empty).toCompletableFuture().join();
-    ActorRef<Topics.Command> topics =
+    ActorRef<TopicsProtocol.Command> topics =
         world.kit.spawn(Topics.create(world.shared, shards, false, 1, message -> {}));
     world.shared.directory().openedBy(topics);
     return topics;
@@ -29,7 +31,7 @@ public final class TopicFixtures {
 
   /** Adds the topic to {@code directory}. */
   public static void open(
-      TopicDirectory directory, TopicName name, ActorRef<TopicPartition.Command> partition) {
+      TopicDirectory directory, TopicName name, ActorRef<PartitionProtocol.Command> partition) {
     open(directory, name, TopicSpec.of(1), new PartitionRef(0, partition, true));
   }
 

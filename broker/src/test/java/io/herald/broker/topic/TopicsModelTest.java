@@ -16,14 +16,24 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.HeaderFilter;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Publisher;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.api.TopicDirectory;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.NodeArchive;
-import io.herald.broker.channel.HeaderFilter;
-import io.herald.broker.channel.Subscriber;
-import io.herald.broker.connection.ConnectionMessage;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.connection.ConnectionMessage.Subscribed;
 import io.herald.broker.partition.DiskReserve;
-import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.partition.TopicContext;
+import io.herald.broker.partition.TopicHeap;
+import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionReply;
@@ -31,8 +41,6 @@ import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.config.HeapBudget;
 import io.herald.config.Settings;
 import io.herald.lookup.announce.Listing;
@@ -92,7 +100,7 @@ class TopicsModelTest {
   private Random random;
   private boolean isShared;
   private TopicDirectory directory;
-  private ActorRef<Topics.Command> topics;
+  private ActorRef<TopicsProtocol.Command> topics;
   private final Map<TopicName, Stored> store = new HashMap<>();
   private final List<SimulatedTopic> running = new ArrayList<>();
   private final List<Runnable> late = new ArrayList<>(); // in-flight replies from partitions
@@ -160,7 +168,7 @@ class TopicsModelTest {
     }
     boolean isDraining = random.nextInt(4) == 0;
     if (isDraining) {
-      ask("drain", NAMES.get(0), to -> new Topics.Drain(to.narrow()));
+      ask("drain", NAMES.get(0), to -> new TopicsProtocol.Drain(to.narrow()));
     }
     finish(isDraining);
     kit.stop(topics);
@@ -196,31 +204,33 @@ class TopicsModelTest {
     switch (random.nextInt(7)) {
       case 0, 1 -> {
         TopicSpec spec = TopicSpec.of(1);
-        ask("create", name, to -> new Topics.CreateTopic(name, spec, to.narrow()));
+        ask("create", name, to -> new TopicsProtocol.CreateTopic(name, spec, to.narrow()));
       }
-      case 2, 3 -> ask("delete", name, to -> new Topics.DeleteTopic(name, to.narrow()));
+      case 2, 3 -> ask("delete", name, to -> new TopicsProtocol.DeleteTopic(name, to.narrow()));
       case 4 -> {
         var layout = Publisher.layOut(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
-        ask("publish", name, to -> new Topics.Publish(name, "", -1, layout, to.narrow()));
+        ask("publish", name, to -> new TopicsProtocol.Publish(name, "", -1, layout, to.narrow()));
       }
       case 5 -> {
         ChannelName channel = new ChannelName("c");
         ask(
             "subscribe",
             name,
-            to -> new Topics.Subscribe(name, channel, subscriber(to.narrow()), any -> true));
+            to ->
+                new TopicsProtocol.Subscribe(name, channel, subscriber(to.narrow()), any -> true));
       }
       default -> {
         if (random.nextBoolean()) {
-          ask("open", name, to -> new Topics.Open(name, to.narrow()));
+          ask("open", name, to -> new TopicsProtocol.Open(name, to.narrow()));
         } else {
-          ask("pause", name, to -> new Topics.Ask(name, new PauseTopic(true), to.narrow()));
+          ask("pause", name, to -> new TopicsProtocol.Ask(name, new PauseTopic(true), to.narrow()));
         }
       }
     }
   }
 
-  private void ask(String kind, TopicName name, Function<ActorRef<Object>, Topics.Command> call) {
+  private void ask(
+      String kind, TopicName name, Function<ActorRef<Object>, TopicsProtocol.Command> call) {
     steps.append(' ').append(kind).append(' ').append(name).append(',');
     TestInbox<Object> answers = TestInbox.create();
     unanswered.add(new PendingCall(kind, name, answers));
@@ -260,8 +270,8 @@ class TopicsModelTest {
 
   // ---- topics
 
-  private Optional<Behavior<Topic.Command>> topic(
-      TopicName name, boolean mayCreate, TopicSpec spec, ActorRef<Topics.Command> user) {
+  private Optional<Behavior<TopicProtocol.Command>> topic(
+      TopicName name, boolean mayCreate, TopicSpec spec, ActorRef<TopicsProtocol.Command> user) {
     if (random.nextInt(50) == 0) {
       steps.append(" bug at the start of ").append(name).append(',');
       hasBug = true;
@@ -271,10 +281,10 @@ class TopicsModelTest {
   }
 
   /** Returns a gateway, or starts the topic as the ShardHost does. */
-  private Optional<Behavior<Topic.Command>> start(TopicName name, boolean mayCreate) {
+  private Optional<Behavior<TopicProtocol.Command>> start(TopicName name, boolean mayCreate) {
     SimulatedTopic played = new SimulatedTopic(name, mayCreate);
     running.add(played);
-    Behavior<Topic.Command> behavior = Behaviors.<Object>setup(played::start).narrow();
+    Behavior<TopicProtocol.Command> behavior = Behaviors.<Object>setup(played::start).narrow();
     if (isShared) {
       return Optional.of(behavior);
     }
@@ -290,7 +300,7 @@ class TopicsModelTest {
     private final boolean mayCreate;
     private final Deque<Object> commands = new ArrayDeque<>();
     private ActorRef<Object> actor;
-    private Behavior<Topic.Command> behavior; // null for a gateway, and once it is spawned
+    private Behavior<TopicProtocol.Command> behavior; // null for a gateway, and once it is spawned
     boolean isOpen;
     boolean isDeleting;
 
@@ -321,7 +331,7 @@ class TopicsModelTest {
       if (dice < 4) {
         end("fails");
         if (!isShared) {
-          topics.tell(new Topics.Failed(name));
+          topics.tell(new TopicsProtocol.Failed(name));
           var unused = TopicsModelTest.this.start(name, false);
         }
       } else if (isDeleting
@@ -332,7 +342,7 @@ class TopicsModelTest {
         open(dice);
       } else if (isShared && dice < 8) {
         isOpen = false;
-        tell("is away", new Topics.Unavailable(name));
+        tell("is away", new TopicsProtocol.Unavailable(name));
       } else if (isShared && dice < 10) {
         close();
       } else if (!commands.isEmpty()) {
@@ -342,9 +352,9 @@ class TopicsModelTest {
 
     private void open(int dice) {
       if (dice < 12) {
-        tell("is refused", new Topics.OpenRefused(name, "no space"));
+        tell("is refused", new TopicsProtocol.OpenRefused(name, "no space"));
       } else if (dice < 16 && !isShared) {
-        tell("is unreadable", new Topics.Unreadable(name, "bad disk"));
+        tell("is unreadable", new TopicsProtocol.Unreadable(name, "bad disk"));
       } else {
         isOpen = true;
         store.put(name, Stored.YES);
@@ -352,7 +362,7 @@ class TopicsModelTest {
         PartitionRef partition = new PartitionRef(0, actor.narrow(), true);
         tell(
             "is open",
-            new Topics.Opened(
+            new TopicsProtocol.Opened(
                 new OpenTopic(name, TopicSpec.of(1), List.of(partition)), actor.narrow()));
       }
     }
@@ -364,17 +374,17 @@ class TopicsModelTest {
           .append(" handles ")
           .append(command.getClass().getSimpleName())
           .append(',');
-      if (command instanceof Topic.Delete) {
+      if (command instanceof TopicProtocol.Delete) {
         isDeleting = true;
         store.put(name, Stored.HALF_DELETED);
-      } else if (command instanceof Topic.Ask ask) {
+      } else if (command instanceof TopicProtocol.Ask ask) {
         ask.replyTo().tell(new PartitionReply.Expected(0, 1, true));
         late.add(() -> ask.replyTo().tell(new PartitionReply.Answered(0, Applied.INSTANCE)));
-      } else if (command instanceof Topic.Subscribe subscribe) {
+      } else if (command instanceof TopicProtocol.Subscribe subscribe) {
         subscribe.consumer().connection().tell(new Subscribed(0, null));
-      } else if (command instanceof TopicPartition.Append append) {
+      } else if (command instanceof PartitionProtocol.Append append) {
         append.replyTo().tell(new AppendReply.Appended(append.token(), 1, false));
-      } else if (command instanceof Topic.Drain drain) {
+      } else if (command instanceof TopicProtocol.Drain drain) {
         drain.replyTo().tell(Done.getInstance());
       } else {
         throw new AssertionError("unhandled " + command);
@@ -384,11 +394,11 @@ class TopicsModelTest {
     private void close() {
       store.put(name, Stored.NO);
       closed.add(name);
-      tell("is closed", new Topics.Closed(name));
+      tell("is closed", new TopicsProtocol.Closed(name));
       end("ends");
     }
 
-    private void tell(String what, Topics.Command event) {
+    private void tell(String what, TopicsProtocol.Command event) {
       steps.append(' ').append(name).append(' ').append(what).append(',');
       topics.tell(event);
     }

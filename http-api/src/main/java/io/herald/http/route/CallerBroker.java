@@ -2,6 +2,7 @@ package io.herald.http.route;
 
 import akka.Done;
 import io.herald.broker.Broker;
+import io.herald.broker.api.Publisher;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.Change;
@@ -10,7 +11,6 @@ import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
-import io.herald.broker.topic.Publisher;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.http.access.Caller;
 import io.herald.protocol.message.PublishMetadata;

@@ -2,7 +2,7 @@ package io.herald.http.server;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.herald.broker.topic.Publisher;
+import io.herald.broker.api.Publisher;
 import io.herald.config.ClientMemory;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;

@@ -9,6 +9,7 @@ import io.herald.persistence.topic.TopicEvent.TopicCreated;
 import io.herald.persistence.topic.TopicEvent.TopicDeleted;
 import io.herald.persistence.topic.TopicEvent.TopicPaused;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import java.util.Collections;
 import java.util.Set;
 import java.util.TreeSet;
@@ -45,6 +46,22 @@ public record TopicState(
 
   public static final TopicState NONE =
       new TopicState(Phase.NONE, 0, Set.of(), false, TopicSpec.UNSPECIFIED, TopicConfig.NONE, 0);
+
+  private static final String PERSISTENCE_ID_PREFIX = "topic|";
+
+  public static String persistenceId(TopicName name) {
+    return PERSISTENCE_ID_PREFIX + name;
+  }
+
+  /** Whether a persistence ID belongs to a topic. */
+  public static boolean isTopic(String persistenceId) {
+    return persistenceId.startsWith(PERSISTENCE_ID_PREFIX);
+  }
+
+  /** The inverse of {@link #persistenceId}. */
+  public static TopicName topicName(String persistenceId) {
+    return new TopicName(persistenceId.substring(PERSISTENCE_ID_PREFIX.length()));
+  }
 
   /** The number of partitions, without the overflow; 0 before the topic is created. */
   public int partitions() {

@@ -1,4 +1,4 @@
-package io.herald.broker.channel;
+package io.herald.broker.api;
 
 import com.google.re2j.Pattern;
 import io.herald.protocol.text.RegexSet;
@@ -86,7 +86,7 @@ public record HeaderFilter(
    *     character
    */
   public record Compiled(Predicate<Map<String, String>> predicate, int instructions) {
-    boolean test(Map<String, String> headers) {
+    public boolean test(Map<String, String> headers) {
       return predicate.test(headers);
     }
   }

@@ -1,9 +1,7 @@
-package io.herald.broker.topic;
+package io.herald.broker.api;
 
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
-import io.herald.broker.partition.AppendTarget;
-import io.herald.broker.partition.TopicPartition;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.persistence.topic.TopicSpec;
@@ -23,8 +21,8 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class TopicDirectory {
   private final Map<TopicName, OpenTopic> topics = new ConcurrentHashMap<>();
-  private final Set<ActorRef<TopicPartition.Command>> running = ConcurrentHashMap.newKeySet();
-  private volatile ActorRef<Topics.Command> opener;
+  private final Set<ActorRef<PartitionProtocol.Command>> running = ConcurrentHashMap.newKeySet();
+  private volatile ActorRef<TopicsProtocol.Command> opener;
   private volatile boolean isDraining;
   private volatile String refusal; // null while clients may publish
 
@@ -99,7 +97,8 @@ public final class TopicDirectory {
    * @param actor the partition, or its proxy on this node
    * @param isLocal whether it is on this node
    */
-  public record PartitionRef(int index, ActorRef<TopicPartition.Command> actor, boolean isLocal) {
+  public record PartitionRef(
+      int index, ActorRef<PartitionProtocol.Command> actor, boolean isLocal) {
     public boolean isOverflow() {
       return index == MessageId.OVERFLOW_PARTITION;
     }
@@ -116,22 +115,22 @@ public final class TopicDirectory {
    *
    * @param whenOpen receives the outcome of opening it
    */
-  public ActorRef<TopicPartition.Command> overflowOf(
+  public ActorRef<PartitionProtocol.Command> overflowOf(
       TopicName name, ActorRef<StatusReply<TopicSpec>> whenOpen) {
     OpenTopic topic = find(name);
     if (topic == null) {
-      opener.tell(new Topics.FindSpec(name, whenOpen));
+      opener.tell(new TopicsProtocol.FindSpec(name, whenOpen));
       return null;
     }
     PartitionRef overflow = topic.partition(MessageId.OVERFLOW_PARTITION, 0);
     return overflow == null ? null : overflow.actor();
   }
 
-  public ActorRef<Topics.Command> topics() {
+  public ActorRef<TopicsProtocol.Command> topics() {
     return opener;
   }
 
-  public void openedBy(ActorRef<Topics.Command> topicsOfTheNode) {
+  public void openedBy(ActorRef<TopicsProtocol.Command> topicsOfTheNode) {
     opener = topicsOfTheNode;
   }
 
@@ -154,12 +153,12 @@ public final class TopicDirectory {
    * The partitions that run on this node, including those that clients reach only through other
    * nodes.
    */
-  public List<ActorRef<TopicPartition.Command>> localPartitions() {
+  public List<ActorRef<PartitionProtocol.Command>> localPartitions() {
     return List.copyOf(running);
   }
 
   /** Records whether a partition has recovered and is still running. */
-  public void runs(ActorRef<TopicPartition.Command> partition, boolean isRunning) {
+  public void runs(ActorRef<PartitionProtocol.Command> partition, boolean isRunning) {
     var unused = isRunning ? running.add(partition) : running.remove(partition);
   }
 
@@ -168,15 +167,15 @@ public final class TopicDirectory {
     return isDraining;
   }
 
-  void drain() {
+  public void drain() {
     isDraining = true;
   }
 
-  void add(OpenTopic topic) {
+  public void add(OpenTopic topic) {
     topics.put(topic.name(), topic);
   }
 
-  void remove(TopicName name) {
+  public void remove(TopicName name) {
     topics.remove(name);
   }
 

@@ -1,13 +1,12 @@
-package io.herald.broker.topic;
+package io.herald.broker.api;
 
-import static io.herald.broker.topic.TopicDirectory.PartitionChoice.ANY;
+import static io.herald.broker.api.TopicDirectory.PartitionChoice.ANY;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
-import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.DedupKey;
@@ -22,7 +21,7 @@ class OpenTopicTest {
   private static final TopicName ORDERS = new TopicName("orders");
 
   private static PartitionRef partition(int index, boolean isLocal) {
-    return new PartitionRef(index, TestInbox.<TopicPartition.Command>create().getRef(), isLocal);
+    return new PartitionRef(index, TestInbox.<PartitionProtocol.Command>create().getRef(), isLocal);
   }
 
   private static OpenTopic topic(boolean isOrdered, PartitionRef... usable) {

@@ -1,10 +1,9 @@
-package io.herald.broker.connection;
+package io.herald.broker.api;
 
 import akka.actor.typed.ActorRef;
 import io.herald.broker.auth.AuthGrant;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.Subscription.Settlement;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.persistence.topic.TopicSpec;
@@ -93,14 +92,15 @@ public sealed interface ConnectionMessage {
   record TopicExpanded(TopicName topic, TopicSpec spec) implements Message {}
 
   /** The partition has accepted the subscription. Settlements go to {@code channel}. */
-  record Subscribed(int partition, ActorRef<Channel.Command> channel)
+  record Subscribed(int partition, ActorRef<ChannelProtocol.Command> channel)
       implements Message, NodeMessage {}
 
   /**
    * A partition's channel is moving to another node or has failed. The connection must resubscribe,
    * and in-flight messages are redelivered.
    */
-  record ChannelMoved(int partition, ActorRef<Channel.Command> channel) implements ChannelMessage {}
+  record ChannelMoved(int partition, ActorRef<ChannelProtocol.Command> channel)
+      implements ChannelMessage {}
 
   /**
    * The subscription was rejected.
@@ -155,7 +155,7 @@ public sealed interface ConnectionMessage {
     }
 
     /** A REQ has an invalid option. The message stays in flight. */
-    static Failure invalidOption(long messageId, String problem) {
+    public static Failure invalidOption(long messageId, String problem) {
       String id = messageId < 0 ? "" : MessageId.toString(messageId) + " ";
       return new Failure(ErrorCode.E_REQ_FAILED, "REQ " + id + "failed " + problem);
     }
@@ -183,7 +183,7 @@ public sealed interface ConnectionMessage {
   /** The partition now has messages waiting because no consumer has capacity. */
   record MoreWaits(int partition) implements ChannelMessage {}
 
-  /** {@link ConnectionContext#administration} has made the changes that a command asks for. */
+  /** {@code ConnectionContext.administration} has made the changes that a command asks for. */
   enum Administered implements Message {
     INSTANCE
   }

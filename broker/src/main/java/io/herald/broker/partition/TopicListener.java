@@ -1,4 +1,4 @@
-package io.herald.broker.topic;
+package io.herald.broker.partition;
 
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;

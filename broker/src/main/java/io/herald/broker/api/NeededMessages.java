@@ -1,4 +1,4 @@
-package io.herald.broker.channel;
+package io.herald.broker.api;
 
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.request.StoredCursor;
@@ -27,7 +27,7 @@ public record NeededMessages(
    * Also includes the messages that the stored cursor needs, because the channel resumes from that
    * cursor after a crash.
    */
-  static NeededMessages of(ChannelLedger ledger, StoredCursor stored) {
+  public static NeededMessages of(ChannelLedger ledger, StoredCursor stored) {
     if (!stored.isKnown()) {
       return from(0);
     }

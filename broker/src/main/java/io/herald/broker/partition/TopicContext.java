@@ -1,11 +1,12 @@
-package io.herald.broker.topic;
+package io.herald.broker.partition;
 
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
+import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.channel.ChannelServices;
 import io.herald.broker.loop.EventLoops;
-import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.config.BrokerSettings;
 import io.herald.config.HeapBudget;
@@ -49,7 +50,8 @@ public record TopicContext(
     TopicListener listener,
     KnownChannels knownChannels,
     int loops,
-    LongSupplier restoredMillis) {
+    LongSupplier restoredMillis)
+    implements ChannelServices {
 
   /** Selects the event loop on which a topic's actors run. */
   public Props propsOf(TopicName topic) {

@@ -1,7 +1,6 @@
-package io.herald.broker.channel;
+package io.herald.broker.api;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.connection.ConnectionMessage;
 import io.herald.broker.stats.ClientStats;
 import io.herald.protocol.message.Headers;
 
@@ -29,7 +28,7 @@ public record Subscriber(
   public static final int UNWRITTEN_BYTES_MAX = 256 << 10;
 
   /** The lower limit that applies while the node is low on memory. */
-  static final int UNWRITTEN_BYTES_SHORT = 32 << 10;
+  public static final int UNWRITTEN_BYTES_SHORT = 32 << 10;
 
   /**
    * A connection reports to the channel after writing this many bytes, because delivery may have
@@ -38,16 +37,16 @@ public record Subscriber(
   public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
 
   /** Percentage of the messages to deliver; 0 = all. */
-  int sampleRate() {
+  public int sampleRate() {
     return stats.identity().sampleRate();
   }
 
   /** Whether it is connected to this node. */
-  boolean isLocal() {
+  public boolean isLocal() {
     return connection.path().address().hasLocalScope();
   }
 
-  Subscriber with(ClientStats otherStats) {
+  public Subscriber with(ClientStats otherStats) {
     return new Subscriber(
         id,
         connection,

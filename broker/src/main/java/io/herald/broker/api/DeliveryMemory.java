@@ -1,4 +1,4 @@
-package io.herald.broker.channel;
+package io.herald.broker.api;
 
 import io.herald.config.HeapBudget;
 import java.util.concurrent.TimeUnit;
@@ -40,7 +40,7 @@ public final class DeliveryMemory {
   }
 
   /** How many messages of this size a channel may deliver in one batch; may be 0. */
-  static int allowance(long messageBytes) {
+  public static int allowance(long messageBytes) {
     if (!isLow()) {
       return Integer.MAX_VALUE;
     }

@@ -1,4 +1,4 @@
-package io.herald.broker.partition;
+package io.herald.broker.api;
 
 import akka.Done;
 import akka.actor.typed.ActorRef;

@@ -1,18 +1,17 @@
-package io.herald.broker.topic;
+package io.herald.broker.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
-import io.herald.broker.partition.TopicPartition;
-import io.herald.broker.partition.TopicPartition.Append;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Published;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -30,7 +29,7 @@ class PublisherTest {
   private static final Published BY_DETOUR = new Published(99, false);
 
   private final ActorTestKit kit = ActorTestKit.create();
-  private final TestProbe<TopicPartition.Command> partition = kit.createTestProbe();
+  private final TestProbe<PartitionProtocol.Command> partition = kit.createTestProbe();
   private final TopicDirectory directory = new TopicDirectory();
   private final Publisher publisher = Publisher.start(kit.system(), directory);
 

@@ -1,8 +1,8 @@
-package io.herald.broker.topic;
+package io.herald.broker.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.DedupKey;

@@ -1,4 +1,4 @@
-package io.herald.broker.topic;
+package io.herald.broker.api;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -7,18 +7,16 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.StatusReply;
-import io.herald.broker.connection.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.limit.Demand;
 import io.herald.broker.loop.EventLoops;
-import io.herald.broker.partition.AppendTarget;
-import io.herald.broker.partition.Countdown;
-import io.herald.broker.partition.TopicPartition.Append;
-import io.herald.broker.partition.TopicPartition.Forwarder;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Published;
-import io.herald.broker.topic.TopicDirectory.OpenTopic;
-import io.herald.broker.topic.TopicDirectory.PartitionChoice;
-import io.herald.broker.topic.TopicDirectory.PartitionRef;
 import io.herald.cluster.node.NodeActors;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -46,7 +44,7 @@ import java.util.function.Supplier;
  *   any thread ── Append ──► TopicPartition ── AppendReply ──► answers ──► future
  * </pre>
  *
- * <p>If no open partition can accept a publish immediately, it goes through {@link Topics}, which
+ * <p>If no open partition can accept a publish immediately, it goes through {@code Topics}, which
  * opens or creates the topic and retries; see {@link #retry}.
  */
 public final class Publisher {
@@ -183,8 +181,8 @@ public final class Publisher {
   /**
    * Makes one publish attempt.
    *
-   * @param partition takes precedence over the key; see {@link Topics.Publish}
-   * @param detour publishes through {@link Topics}
+   * @param partition takes precedence over the key; see {@link TopicsProtocol.Publish}
+   * @param detour publishes through {@code Topics}
    * @return completes on the thread that receives the replies, or as {@code detour} does
    */
   public CompletionStage<Published> publish(
@@ -253,17 +251,17 @@ public final class Publisher {
   }
 
   /**
-   * Makes one publish attempt on behalf of {@link Topics}, after the partition could not accept the
+   * Makes one publish attempt on behalf of {@code Topics}, after the partition could not accept the
    * messages immediately because its topic was moving or not yet open. If that is still the case,
    * the publish is resent to {@code topics} after a short delay.
    *
    * @param publisher a number that selects the partition if any partition is acceptable
    */
-  static Behavior<AppendReply> retry(
+  public static Behavior<AppendReply> retry(
       TopicDirectory directory,
-      Topics.Publish publish,
+      TopicsProtocol.Publish publish,
       long publisher,
-      ActorRef<Topics.Command> topics) {
+      ActorRef<TopicsProtocol.Command> topics) {
     return Behaviors.setup(
         context -> {
           OpenTopic topic = directory.find(publish.topic()); // null if it has just been closed

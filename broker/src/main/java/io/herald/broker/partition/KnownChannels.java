@@ -1,4 +1,4 @@
-package io.herald.broker.topic;
+package io.herald.broker.partition;
 
 import io.herald.lookup.announce.Listing;
 import io.herald.protocol.name.TopicName;

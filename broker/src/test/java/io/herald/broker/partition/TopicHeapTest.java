@@ -1,7 +1,7 @@
-package io.herald.broker.topic;
+package io.herald.broker.partition;
 
-import static io.herald.broker.topic.TopicHeap.CHANNEL_BYTES;
-import static io.herald.broker.topic.TopicHeap.PARTITION_BYTES;
+import static io.herald.broker.partition.TopicHeap.CHANNEL_BYTES;
+import static io.herald.broker.partition.TopicHeap.PARTITION_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

@@ -1,12 +1,10 @@
-package io.herald.broker.topic;
+package io.herald.broker.api;
 
 import akka.actor.DeadLetter;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.Behaviors;
-import io.herald.broker.channel.Channel;
-import io.herald.broker.connection.ConnectionMessage.SubscribeFailed;
-import io.herald.broker.partition.TopicPartition;
+import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply;
@@ -40,12 +38,12 @@ public final class UndeliveredResponder {
    * other requests are rejected.
    */
   private static void lost(Object message) {
-    if (message instanceof TopicPartition.Append append) {
+    if (message instanceof PartitionProtocol.Append append) {
       append.redirect();
-    } else if (message instanceof TopicPartition.Appends batch) {
-      batch.appends().forEach(TopicPartition.Append::redirect);
-    } else if (message instanceof Channel.Check check) {
-      check.replyTo().tell(new Channel.Checked(0, false));
+    } else if (message instanceof PartitionProtocol.Appends batch) {
+      batch.appends().forEach(PartitionProtocol.Append::redirect);
+    } else if (message instanceof ChannelProtocol.Check check) {
+      check.replyTo().tell(new ChannelProtocol.Checked(0, false));
     } else {
       reject(message, "the topic has just been deleted or moved");
     }
@@ -73,9 +71,9 @@ public final class UndeliveredResponder {
    */
   public static boolean abort(Object message, String reason) {
     boolean isQuery = isQuery(message);
-    if (message instanceof TopicPartition.Append append) {
+    if (message instanceof PartitionProtocol.Append append) {
       append.failWithUnknownOutcome(reason);
-    } else if (message instanceof TopicPartition.Appends batch) {
+    } else if (message instanceof PartitionProtocol.Appends batch) {
       batch.appends().forEach(append -> append.failWithUnknownOutcome(reason));
     } else {
       refuse(
@@ -88,24 +86,24 @@ public final class UndeliveredResponder {
   }
 
   private static boolean isQuery(Object message) {
-    Object asked = message instanceof Topic.Ask ask ? ask.request() : null;
-    asked = message instanceof TopicPartition.Ask ask ? ask.request() : asked;
-    asked = message instanceof Channel.Ask ask ? ask.task() : asked;
+    Object asked = message instanceof TopicProtocol.Ask ask ? ask.request() : null;
+    asked = message instanceof PartitionProtocol.Ask ask ? ask.request() : asked;
+    asked = message instanceof ChannelProtocol.Ask ask ? ask.task() : asked;
     return asked instanceof TopicRequest request && !request.isChange();
   }
 
   private static void refuse(Object message, BrokerException reason) {
-    if (message instanceof Topic.Asked asked) {
+    if (message instanceof TopicProtocol.Asked asked) {
       asked.refuse(reason);
-    } else if (message instanceof TopicPartition.Ask ask) {
+    } else if (message instanceof PartitionProtocol.Ask ask) {
       ask.replyTo().tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));
-    } else if (message instanceof Channel.Ask ask) {
+    } else if (message instanceof ChannelProtocol.Ask ask) {
       ask.replyTo().refuse(reason);
-    } else if (message instanceof TopicPartition.Subscribe subscribe) {
+    } else if (message instanceof PartitionProtocol.Subscribe subscribe) {
       subscribe.consumer().connection().tell(refusal(subscribe.partition()));
-    } else if (message instanceof Topic.Subscribe subscribe) {
+    } else if (message instanceof TopicProtocol.Subscribe subscribe) {
       subscribe.consumer().connection().tell(refusal(subscribe.partition()));
-    } else if (message instanceof Channel.Subscribe subscribe) {
+    } else if (message instanceof ChannelProtocol.Subscribe subscribe) {
       subscribe.consumer().connection().tell(refusal(subscribe.partition()));
     }
   }

@@ -1,4 +1,4 @@
-package io.herald.broker.topic;
+package io.herald.broker.partition;
 
 import static java.util.stream.Collectors.groupingBy;
 
@@ -8,6 +8,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.config.ByteSize;
 import io.herald.config.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
@@ -23,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * unused, and clients can create any number of them. Without a limit, they could fill the heap and
  * crash the node, and crash it again whenever it starts and opens them all.
  *
- * <p>Existing topics and channels are never rejected. A {@link Topic} reserves heap before it
+ * <p>Existing topics and channels are never rejected. A {@code Topic} reserves heap before it
  * grows. With a shared store, it reserves on its own node even though its partitions can run on any
  * node, because they are spread evenly. Thread-safe.
  */
@@ -84,7 +85,7 @@ public final class TopicHeap {
   }
 
   /** Sets the number of topics that exist and are not in the counters yet. */
-  void unopened(int topics) {
+  public void unopened(int topics) {
     unopenedTopics = topics;
   }
 
@@ -156,7 +157,7 @@ public final class TopicHeap {
   }
 
   /** Discards the grants for a deleted topic. */
-  synchronized void deleted(TopicName topic) {
+  public synchronized void deleted(TopicName topic) {
     grants.removeIf(grant -> grant.topic.equals(topic));
   }
 
@@ -178,7 +179,7 @@ public final class TopicHeap {
    * @throws IllegalStateException if the heap is too small; the message explains the fix
    */
   public static void check(Collection<String> persistenceIds, long heapBytes) {
-    long topics = persistenceIds.stream().filter(Topics::isTopic).count();
+    long topics = persistenceIds.stream().filter(TopicState::isTopic).count();
     long channels = persistenceIds.stream().filter(PartitionId::isCursor).count();
     long bytes =
         persistenceIds.stream().filter(PartitionId::isManifest).count() * PARTITION_BYTES

@@ -1,4 +1,4 @@
-package io.herald.broker.partition;
+package io.herald.broker.api;
 
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicState;

@@ -1,4 +1,4 @@
-package io.herald.broker.partition;
+package io.herald.broker.api;
 
 /** Where an append is to be stored. */
 public enum AppendTarget {

@@ -1,0 +1,99 @@
+package io.herald.broker.api;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import io.herald.broker.request.ChannelTask;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Settlement;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.config.ChannelSettings;
+import io.herald.config.TopicSettings;
+import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.protocol.message.MessageBatch;
+import java.util.List;
+
+/** The messages to and from the actor that delivers one partition to one channel. */
+public final class ChannelProtocol {
+  private ChannelProtocol() {}
+
+  public interface Command {}
+
+  /** Subscribes a connection. The connection gets a reply even if the channel has stopped. */
+  public record Subscribe(int partition, Subscriber consumer) implements Command {}
+
+  /**
+   * Removes a closed connection and requeues its in-flight messages.
+   *
+   * @param isInterrupted whether Herald closed the connection, in which case its messages do not
+   *     count as failed
+   */
+  public record Unsubscribe(long consumer, boolean isInterrupted) implements Command, NodeMessage {}
+
+  /**
+   * Forwards a consumer's FIN, REQ, TOUCH and RDY commands.
+   *
+   * @param writtenBytes message bytes written to its socket since the previous command
+   */
+  public record Settle(long consumer, Settlement settlement, long writtenBytes)
+      implements Command, NodeMessage {}
+
+  /** Announces new messages, which end before {@code tail}. */
+  public record TailAdvanced(MessageBatch batch, long tail) implements Command {}
+
+  /**
+   * Allows the channel to read up to {@code offset}. The log ends at {@code tail}.
+   *
+   * @param deferrals known deferred messages, including those beyond {@code offset}
+   */
+  public record ReadableTo(long offset, long tail, List<DeferredSpan> deferrals)
+      implements Command {}
+
+  public record Ask(ChannelTask task, ReplyTarget replyTo) implements Command {}
+
+  /** Drops all messages below {@code upTo}, because the topic has reached its limit. */
+  public record Drop(long upTo) implements Command {}
+
+  /** Carries all offsets that an operator has declared lost, which the channel skips. */
+  public record Lost(OffsetRanges offsets) implements Command {}
+
+  /** Requests the set of messages that the channel still needs. */
+  public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
+
+  public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
+
+  /** Stops delivery and stores the progress. */
+  public record Drain(ActorRef<Done> replyTo) implements Command {}
+
+  /**
+   * Moves the channel to another node: stores the progress, tells the consumers to resubscribe,
+   * replies and stops.
+   */
+  public record Move(ActorRef<Done> replyTo) implements Command {}
+
+  /**
+   * Checks whether messages between this channel and a consumer on another node were lost.
+   *
+   * @param settlements number of {@link Settle} commands that the consumer has sent
+   */
+  public record Check(long consumer, long settlements, ActorRef<Checked> replyTo)
+      implements Command, NodeMessage {}
+
+  /**
+   * The reply to {@link Check}. It arrives after everything that was sent to the consumer earlier.
+   *
+   * @param told number of messages sent to the consumer
+   * @param isComplete whether the consumer is known and all its settlements have arrived
+   */
+  public record Checked(long told, boolean isComplete) implements NodeMessage {}
+
+  /** Disconnects the consumers and stops, because the channel is being deleted. */
+  public enum Close implements Command {
+    INSTANCE
+  }
+
+  /** Closes the channel if it has no consumer. */
+  public enum CloseIfUnused implements Command {
+    INSTANCE
+  }
+}

@@ -1,0 +1,139 @@
+package io.herald.broker.api;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.pattern.StatusReply;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.OrderingRules;
+import io.herald.broker.request.OrderingRules.Expanded;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.TopicRequest;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
+
+/** The messages to and from the actor of a topic, which holds its configuration. */
+public final class TopicProtocol {
+  private TopicProtocol() {}
+
+  public interface Command {}
+
+  /** A command whose sender expects a reply. */
+  public sealed interface Asked extends Command {
+    void refuse(BrokerException reason);
+  }
+
+  /** Sends a request to the topic and its partitions, which reply directly. */
+  public record Ask(TopicRequest request, ActorRef<PartitionReply> replyTo)
+      implements Asked, NodeMessage {
+    @Override
+    public void refuse(BrokerException reason) {
+      replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));
+    }
+  }
+
+  /**
+   * Adds partitions, up to a total of {@code partitions}.
+   *
+   * @param remapsKeys whether keys are spread over all partitions even if that can reorder them
+   */
+  public record Expand(int partitions, boolean remapsKeys, ActorRef<StatusReply<Expanded>> replyTo)
+      implements Asked, NodeMessage {
+    @Override
+    public void refuse(BrokerException reason) {
+      replyTo.tell(StatusReply.error(reason));
+    }
+  }
+
+  /** Subscribes a connection to an existing channel in one partition. */
+  public record Subscribe(ChannelName channel, int partition, Subscriber consumer)
+      implements Command {}
+
+  /**
+   * Deletes the topic with all its data; its users are notified afterwards.
+   *
+   * @param incarnation the one to delete, so that a late duplicate spares a re-created topic; 0 for
+   *     the current one
+   */
+  public record Delete(long incarnation) implements Command, NodeMessage {}
+
+  /** Lets all channels store their progress; replies once they have done so. */
+  public record Drain(ActorRef<Done> replyTo) implements Command {}
+
+  /** A partition is ready for publishes. */
+  public record PartitionReady(int partition) implements Command {}
+
+  /** A partition that is starting cannot be read. Resent until {@link PartitionReady} is sent. */
+  public record PartitionUnreadable(String reason) implements Command {}
+
+  /** A partition's last channel was removed. */
+  public record ChannelsGone(int partition) implements Command, NodeMessage {}
+
+  /** A node starts to use the topic and receives {@link Notice}s from now on. */
+  public record Attach(boolean create, TopicSpec spec, ActorRef<Notice> user)
+      implements Command, NodeMessage {}
+
+  /** A partition that is starting on some node requests a description of the topic. */
+  public record Describe(int partition, ActorRef<Description> replyTo)
+      implements Command, NodeMessage {}
+
+  /** Ensures that the topic's partitions are running on some node. */
+  public enum Wake implements Command, NodeMessage {
+    INSTANCE
+  }
+
+  /** Stops the actor, because this node no longer leads the topic's shard or is stopping. */
+  public enum Leave implements Command {
+    INSTANCE
+  }
+
+  /** Messages to the nodes that use the topic. */
+  public sealed interface Notice extends NodeMessage {}
+
+  /**
+   * The topic can be used.
+   *
+   * @param incarnation distinguishes the topic from earlier ones of the same name
+   * @param revision orders the notices of one incarnation; see {@link TopicState#revision}
+   * @param ordersByKey see {@link OrderingRules#ordersByKey}
+   * @param settings the settings of the topic itself
+   * @param topic the actor, to be watched
+   */
+  public record Attached(
+      long incarnation,
+      long revision,
+      TopicSpec spec,
+      boolean ordersByKey,
+      SettingValues settings,
+      ActorRef<Command> topic)
+      implements Notice {}
+
+  /** The topic is temporarily unavailable. */
+  public record Refused(String reason) implements Notice {}
+
+  /** The topic does not exist, and there is no memory for it. */
+  public record NotCreated(String reason) implements Notice {}
+
+  /** The topic does not exist, or has been deleted. */
+  public enum Gone implements Notice {
+    INSTANCE
+  }
+
+  /** The reply to {@link Describe}. */
+  public sealed interface Description extends NodeMessage {}
+
+  /**
+   * The description of the topic.
+   *
+   * @param isLive false if the topic is being deleted, together with the partition
+   */
+  public record Described(long incarnation, TopicOutline outline, boolean isLive)
+      implements Description {}
+
+  /** The topic does not exist, or the partition has been removed. */
+  public enum NotDescribed implements Description {
+    INSTANCE
+  }
+}

@@ -1,0 +1,168 @@
+package io.herald.broker.api;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.pattern.StatusReply;
+import io.herald.broker.api.TopicDirectory.OpenTopic;
+import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.request.OrderingRules.Expanded;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.Published;
+import io.herald.broker.request.TopicRequest;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.command.ClientCommand;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import java.util.List;
+import java.util.function.IntPredicate;
+
+/** The messages to the actor that opens topics for the clients of this node. */
+public final class TopicsProtocol {
+  private TopicsProtocol() {}
+
+  public interface Command {}
+
+  /** Opens a topic for publishing, creating it if necessary. */
+  public record Open(TopicName topic, ActorRef<ConnectionMessage.Message> replyTo)
+      implements Command {}
+
+  /**
+   * Publishes for a caller without an NSQ connection; creates the topic if necessary.
+   *
+   * @param key messages with the same key go to the same partition; if empty, see {@link
+   *     io.herald.broker.Broker#publish}
+   * @param partition takes precedence over the key, unless it is {@link PartitionChoice#ANY} or
+   *     does not exist
+   */
+  public record Publish(
+      TopicName topic,
+      String key,
+      int partition,
+      Publisher.Layout layout,
+      ActorRef<StatusReply<Published>> replyTo)
+      implements Command {}
+
+  /**
+   * Subscribes a connection; creates the topic and channel if necessary.
+   *
+   * @param partition the only partition to consume, or {@link ClientCommand#NO_PARTITION} for all
+   * @param reserve reserves the consumer's memory for a number of partitions, which the sender
+   *     cannot know while the topic is opening or growing; false rejects the subscription. Must be
+   *     thread-safe
+   */
+  public record Subscribe(
+      TopicName topic,
+      ChannelName channel,
+      int partition,
+      Subscriber consumer,
+      IntPredicate reserve)
+      implements Command {
+    /** Subscribes to all partitions. */
+    public Subscribe(
+        TopicName topic, ChannelName channel, Subscriber consumer, IntPredicate reserve) {
+      this(topic, channel, ClientCommand.NO_PARTITION, consumer, reserve);
+    }
+
+    /**
+     * The partitions that a consumer gets. One that names partition 0 gets the overflow too,
+     * because clients that subscribe to each partition do not know of it.
+     *
+     * @param named the partition that it names, or {@link ClientCommand#NO_PARTITION}
+     */
+    public static int[] partitionsOf(TopicSpec topic, int named) {
+      if (named == ClientCommand.NO_PARTITION) {
+        return topic.indexes();
+      }
+      return named == 0 && topic.hasOverflow()
+          ? new int[] {0, MessageId.OVERFLOW_PARTITION}
+          : new int[] {named};
+    }
+
+    public boolean isForAll() {
+      return partition == ClientCommand.NO_PARTITION;
+    }
+  }
+
+  /**
+   * Asks for the properties of an existing topic. During a failover, the reply has the last known
+   * ones.
+   */
+  public record FindSpec(TopicName topic, ActorRef<StatusReply<TopicSpec>> replyTo)
+      implements Command {}
+
+  /** Resubscribes a connection to one partition after its channel in that partition has stopped. */
+  public record Resubscribe(
+      TopicName topic, ChannelName channel, int partition, Subscriber consumer)
+      implements Command {}
+
+  /**
+   * Creates a topic unless it exists.
+   *
+   * @param spec its properties; if they specify an ordered topic, an existing topic must be ordered
+   *     as well
+   * @param isForDeadLetters whether a channel needs the topic to make progress, so that it may use
+   *     the disk reserve
+   */
+  public record CreateTopic(
+      TopicName topic,
+      TopicSpec spec,
+      boolean isForDeadLetters,
+      ActorRef<StatusReply<Done>> replyTo)
+      implements Command {
+    /** Creates a topic for a client. */
+    public CreateTopic(TopicName topic, TopicSpec spec, ActorRef<StatusReply<Done>> replyTo) {
+      this(topic, spec, false, replyTo);
+    }
+  }
+
+  public record DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo)
+      implements Command {}
+
+  /** Adds partitions to an existing topic, up to this total; see {@link TopicProtocol.Expand}. */
+  public record ExpandTopic(
+      TopicName topic, int partitions, boolean remapsKeys, ActorRef<StatusReply<Expanded>> replyTo)
+      implements Command {}
+
+  /** Sends a request to an existing topic and its partitions. */
+  public record Ask(
+      TopicName topic, TopicRequest request, ActorRef<StatusReply<PartitionResults>> replyTo)
+      implements Command {}
+
+  /** Registers the topics of the embedded store at startup; no others exist. */
+  public record Stored(List<TopicName> topics) implements Command {}
+
+  /**
+   * Opens a stored topic, and waits until its channels have loaded the state that /stats reports.
+   *
+   * @param done runs on any thread, even if the topic or a channel cannot be read
+   */
+  public record Load(TopicName topic, Runnable done) implements Command {}
+
+  /** Stops opening and creating topics; replies once all channels have stored their progress. */
+  public record Drain(ActorRef<Done> replyTo) implements Command {}
+
+  /** A topic is available; {@code actor} is the topic itself or its gateway. */
+  public record Opened(OpenTopic topic, ActorRef<TopicProtocol.Command> actor) implements Command {}
+
+  /** A topic is temporarily unavailable. */
+  public record Unavailable(TopicName topic) implements Command {}
+
+  /** A topic could not be opened. */
+  public record OpenRefused(TopicName topic, String reason) implements Command {}
+
+  /** There is no memory for a new topic, or the node is starting. The topic's actor has stopped. */
+  public record NotCreated(TopicName topic, String reason) implements Command {}
+
+  /**
+   * A topic cannot be read from this node's disk; requests for it are rejected until it is {@link
+   * Opened}.
+   */
+  public record Unreadable(TopicName topic, String reason) implements Command {}
+
+  /** A topic has been deleted with all its data. */
+  public record Closed(TopicName topic) implements Command {}
+
+  /** A topic without a gateway has failed. It restarts, and is then {@link Opened} or closed. */
+  public record Failed(TopicName topic) implements Command {}
+}

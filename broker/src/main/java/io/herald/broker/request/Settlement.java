@@ -1,0 +1,88 @@
+package io.herald.broker.request;
+
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * The FIN, REQ, TOUCH and RDY commands of one chunk, in order. They are stored in arrays, so that a
+ * thousand FINs become a single message to the channel.
+ */
+public final class Settlement {
+  public static final byte FINISH = 0;
+
+  /**
+   * REQ of {@link #offset} with reason {@link #why} and a delay of {@link #argument} milliseconds,
+   * or {@link #NEVER}.
+   */
+  public static final byte REQUEUE = 1;
+
+  /** A special REQ delay that dead-letters the message. */
+  public static final long NEVER = -1;
+
+  public static final byte TOUCH = 2;
+
+  /** RDY {@link #argument}. */
+  public static final byte READY = 3;
+
+  /**
+   * RDY {@link #argument}, which the channel must confirm. Used by connections to several
+   * partitions, and for backpressure.
+   */
+  public static final byte READY_ANSWERED = 4;
+
+  private byte[] kinds = new byte[16];
+  private long[] offsets = new long[16];
+  private long[] arguments;
+  private Map<Integer, String> whys = Map.of();
+  private int size;
+
+  /** Adds a command; {@code offset} is −1 if the client's message ID is not in Herald's format. */
+  public void add(byte kind, long offset, long argument) {
+    if (size == kinds.length) {
+      kinds = Arrays.copyOf(kinds, 2 * size);
+      offsets = Arrays.copyOf(offsets, 2 * size);
+    }
+    kinds[size] = kind;
+    offsets[size] = offset;
+    if (argument != 0) {
+      if (arguments == null || arguments.length <= size) {
+        arguments =
+            arguments == null ? new long[kinds.length] : Arrays.copyOf(arguments, kinds.length);
+      }
+      arguments[size] = argument;
+    }
+    size++;
+  }
+
+  /** Sets the reason for the last command; empty = none. */
+  public void because(String why) {
+    if (!why.isEmpty()) {
+      whys = whys.isEmpty() ? new HashMap<>() : whys;
+      whys.put(size - 1, why);
+    }
+  }
+
+  public int size() {
+    return size;
+  }
+
+  public byte kind(int n) {
+    return kinds[n];
+  }
+
+  /** The message offset of the {@code n}th command. */
+  public long offset(int n) {
+    return offsets[n];
+  }
+
+  /** The reason for the {@code n}th command; empty if none was given. */
+  public String why(int n) {
+    return whys.getOrDefault(n, "");
+  }
+
+  /** The delay of a REQ in milliseconds or the count of a RDY; otherwise 0. */
+  public long argument(int n) {
+    return arguments == null || n >= arguments.length ? 0 : arguments[n];
+  }
+}
