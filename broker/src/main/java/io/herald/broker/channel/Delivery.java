@@ -2,20 +2,15 @@ package io.herald.broker.channel;
 
 import static io.herald.broker.stats.Count.*;
 
-import akka.actor.typed.ActorRef;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.ConnectionMessage;
-import io.herald.broker.api.ConnectionMessage.Deliver;
 import io.herald.broker.api.ConnectionMessage.Failure;
-import io.herald.broker.api.ConnectionMessage.MoreWaits;
-import io.herald.broker.api.ConnectionMessage.ReadySet;
 import io.herald.broker.api.ConnectionMessage.SettleFailed;
 import io.herald.broker.api.DeliveryMemory;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.channel.OldestMessage.PublishTimes;
+import io.herald.broker.channel.Outboxes.Outbox;
 import io.herald.broker.delivery.ChannelLedger;
-import io.herald.broker.delivery.LedgerView.MessageState;
-import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.broker.delivery.RateLimit;
 import io.herald.broker.delivery.Redelivery;
 import io.herald.broker.request.FailMessages;
@@ -35,16 +30,10 @@ import io.herald.protocol.message.CloudEvents;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
-import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.function.LongConsumer;
 
 /**
@@ -59,18 +48,9 @@ final class Delivery {
   private static final long HELD_MILLIS =
       100; // interval between checks while delivery is suspended
 
-  /**
-   * Delay for a message that its consumer is not allowed to dead-letter, because it would fail
-   * again immediately.
-   */
-  private static final long DENIED_DELAY_MILLIS = 60_000;
-
-  private static final int NO_LIMIT = Integer.MAX_VALUE;
-
   /** How long to wait for a consumer to reconnect before its messages are treated as unwanted. */
   private static final long RECONNECT_MILLIS = 60_000;
 
-  private final int partition; // the partition index
   private final TopicName topic;
   private final ChannelName name;
   private final ChannelLedger ledger;
@@ -92,9 +72,9 @@ final class Delivery {
   private final SpanReader spans;
   private final DelayLimit delayLimit;
   private final ChannelMemory memory;
+  private final Outboxes outboxes;
+  private final Settlements settlements;
   private final ExpiryClock expiry = new ExpiryClock();
-  private final Map<Long, Outbox> outboxes = new HashMap<>();
-  private final Set<Outbox> toSend = new LinkedHashSet<>();
   private final ConsumerFilters filters = new ConsumerFilters();
   private final FilterThrottle filterThrottle = new FilterThrottle();
   private long filtersApplied;
@@ -103,21 +83,13 @@ final class Delivery {
   private final RateLimit messagesPerSecond = new RateLimit();
   private final RateLimit bytesPerSecond = new RateLimit();
   private CloudEvents envelope; // null = messages are delivered as published
-  private int failuresMax = NO_LIMIT;
   private long ttlMillis; // 0 = messages never expire
-  private boolean hasDeadLetterSettings;
   private boolean isSkipping;
   private boolean isTtlApplied;
   private boolean isHeld;
   private long rationedBytes; // size of the messages throttled by DeliveryMemory; 0 = none
   private boolean finishesUnwanted;
   private MessageBatch filtered; // the batch that the ledger is currently filtering or ordering
-
-  /** Consumers whose RDY command is confirmed at the end of this round. */
-  private final List<Outbox> asking = new ArrayList<>();
-
-  /** Consumers to notify when messages start to wait for a ready consumer. */
-  private final Set<Outbox> listening = new LinkedHashSet<>();
 
   /** The batch being offered, and the position of its next frame. */
   private MessageBatch offered;
@@ -135,7 +107,7 @@ final class Delivery {
       DeferredAhead deferred,
       long replayedTo,
       ChannelStats stats) {
-    this.partition = context.spec().partition().index();
+    int partition = context.spec().partition().index();
     this.topic = context.spec().partition().topic();
     this.name = context.spec().name();
     this.ledger = ledger;
@@ -157,6 +129,8 @@ final class Delivery {
     this.delayLimit = new DelayLimit(context, ledger);
     this.spans = new SpanReader(context, unreadable, ledger.parked());
     this.memory = new ChannelMemory(context, ledger, deferred, times);
+    this.outboxes = new Outboxes(partition, ledger);
+    this.settlements = new Settlements(partition, ledger, outboxes, new Settled());
   }
 
   /**
@@ -165,10 +139,7 @@ final class Delivery {
    * @param delivered counts the deliveries to all consumers with the same proximity
    */
   void add(Subscriber consumer, LongConsumer delivered) {
-    Outbox replaced = outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered));
-    if (replaced != null) {
-      replaced.release();
-    }
+    outboxes.add(consumer, delivered);
     ledger.filter(consumer.id(), filters.add(consumer));
     filtersMayHaveChanged();
   }
@@ -228,22 +199,14 @@ final class Delivery {
     bytesPerSecond.set((double) settings.rateLimitBytes());
     isSkipping = settings.skip();
     envelope = settings.envelope() == Envelope.CLOUDEVENTS ? new CloudEvents(topic) : null;
-    hasDeadLetterSettings =
-        settings.maxAttempts().orElse(0) > 0 || !settings.deadLetterTopic().isEmpty();
-    failuresMax =
-        name.isEphemeral() || settings.maxAttempts().isPresent()
-            ? NO_LIMIT
-            : ChannelSettings.FAILURES_MAX;
+    settlements.configure(name, settings);
   }
 
   void remove(long consumer) {
-    Outbox gone = outboxes.remove(consumer);
+    Subscriber gone = outboxes.remove(consumer);
     if (gone != null) {
-      gone.release();
-      filters.remove(gone.consumer);
+      filters.remove(gone);
       filtersMayHaveChanged();
-      asking.removeIf(gone::equals);
-      listening.remove(gone);
     }
     if (ledger.consumerCount() == 0) {
       batches.clear(); // the next consumer may not subscribe for a long time
@@ -258,23 +221,17 @@ final class Delivery {
   }
 
   List<Subscriber> consumers() {
-    return outboxes.values().stream().map(outbox -> outbox.consumer).toList();
+    return outboxes.consumers();
   }
 
   /** Returns the counters that a consumer's node compares with its own. */
   ChannelProtocol.Checked check(long consumer, long settlementsSent) {
-    Outbox outbox = outboxes.get(consumer);
-    return outbox == null
-        ? new ChannelProtocol.Checked(0, false)
-        : new ChannelProtocol.Checked(outbox.sentCount, outbox.settlements == settlementsSent);
+    return outboxes.check(consumer, settlementsSent);
   }
 
   /** Sends a final message to all consumers. */
   void end(ConnectionMessage last) {
-    for (Outbox outbox : outboxes.values()) {
-      outbox.connection.tell(last);
-      outbox.release();
-    }
+    outboxes.end(last);
     redeliveries.closeStream();
     spans.release();
     order.release();
@@ -448,7 +405,7 @@ final class Delivery {
     }
     filtered = null; // a batch can be large, and the next round may not start for a long time
     offered = batches.holdsNone() ? null : offered;
-    send();
+    outboxes.send();
     confirmReadyCounts();
   }
 
@@ -503,31 +460,16 @@ final class Delivery {
 
   /** Confirms RDY commands after the round, so that its deliveries are counted and sent first. */
   private void confirmReadyCounts() {
-    if (asking.isEmpty() && listening.isEmpty()) {
+    if (!outboxes.isAnyInterested()) {
       return;
     }
     boolean moreWaits = !ledger.isPaused() && isAnyDeliverable();
-    for (Outbox outbox : asking) {
-      int inFlight = ledger.inFlightCount(outbox.id);
-      boolean isAnyForIt = moreWaits && waitsFor(outbox);
-      outbox.tell(new ReadySet(partition, inFlight, isAnyForIt));
-      if (isAnyForIt) {
-        listening.remove(outbox);
-      } else {
-        listening.add(outbox);
-      }
-    }
-    asking.clear();
-    if (moreWaits) {
-      List<Outbox> notified = listening.stream().filter(this::waitsFor).toList();
-      notified.forEach(outbox -> outbox.tell(new MoreWaits(partition)));
-      notified.forEach(listening::remove);
-    }
+    outboxes.confirmReadyCounts(moreWaits, this::waitsFor);
   }
 
   /** Whether any of the waiting messages may be for this consumer. */
-  private boolean waitsFor(Outbox outbox) {
-    return !filters.isAny() || isAnyUnchecked() || ledger.isAnyWaitingFor(outbox.id);
+  private boolean waitsFor(long consumer) {
+    return !filters.isAny() || isAnyUnchecked() || ledger.isAnyWaitingFor(consumer);
   }
 
   /**
@@ -586,7 +528,7 @@ final class Delivery {
     if (taken > 0 && ledger.order().isOn()) {
       waiting.add(batch, false);
     }
-    holdOverfull();
+    outboxes.holdOverfull();
     return taken;
   }
 
@@ -664,35 +606,12 @@ final class Delivery {
   }
 
   private void addToOutbox(long consumer, FrameSlice slice, long firstOffset, MessageBatch batch) {
-    Outbox outbox = outboxes.get(consumer);
     messagesPerSecond.used(slice.count());
     bytesPerSecond.used(slice.sizeBytes());
     Headers headers = batch.metadata().headers();
     FrameSlice stamped = slice.withTimestamps(firstOffset, headers);
     FrameSlice sent = envelope == null ? stamped : stamped.wrapped(firstOffset, headers, envelope);
-    outbox.add(sent.withHeaders(firstOffset, headers, outbox.headers));
-    toSend.add(outbox);
-  }
-
-  private void holdOverfull() {
-    for (Outbox outbox : toSend) {
-      if (outbox.isOverfull()) {
-        ledger.hold(outbox.id, true);
-      }
-    }
-  }
-
-  private void send() {
-    holdOverfull();
-    for (Outbox outbox : toSend) {
-      outbox.send();
-      publish(outbox);
-    }
-    toSend.clear();
-  }
-
-  private void publish(Outbox outbox) {
-    outbox.stats.set(IN_FLIGHT, ledger.inFlightCount(outbox.id));
+    outboxes.queue(consumer, sent, firstOffset, headers);
   }
 
   void settle(long consumer, Settlement settlement, long writtenBytes) {
@@ -700,9 +619,7 @@ final class Delivery {
     if (outbox == null) {
       return;
     }
-    outbox.settlements++;
-    outbox.written(writtenBytes);
-    ledger.hold(consumer, outbox.isOverfull());
+    outboxes.settled(outbox, writtenBytes);
     List<Failure> failures = settle(outbox, settlement);
     if (!failures.isEmpty()) {
       outbox.tell(new SettleFailed(failures));
@@ -722,133 +639,52 @@ final class Delivery {
     return settle(holder, settlement).isEmpty();
   }
 
-  /** Whether a message must not be dead-lettered for a client that may lack the permission. */
+  /** See {@link Settlements#isDenied}. */
   boolean isDenied(boolean lacksPermission) {
-    return lacksPermission && !hasDeadLetterSettings;
+    return settlements.isDenied(lacksPermission);
   }
 
-  /**
-   * Applies a failure to one message; returns false if its holder does not have it in flight.
-   * Dead-lettering is idempotent, so that a request can be retried.
-   */
+  /** See {@link Settlements#fail}. */
   boolean fail(FailMessages request, long offset) {
-    boolean isOnTcp = request.holder() == FailMessages.TCP_CONSUMER;
-    MessageState seen = ledger.view().at(offset);
-    if (request.isDead()
-        && (seen.place() == Place.DEAD_LETTERING
-            || seen.place() == Place.BLOCKED
-            || seen.place() == Place.DEAD_LETTERED)) {
-      if (isOnTcp) {
-        ledger.deadLetters().expectAnswer(offset);
-      }
-      return true;
-    }
-    Outbox outbox = outboxes.get(isOnTcp ? seen.consumer() : request.holder());
-    if (outbox == null
-        || outbox.consumer.isPolled() == isOnTcp
-        || !ledger.holds(outbox.id, offset)) {
-      return false;
-    }
     memory.limit();
-    boolean isDenied = isDenied(request.isDeadLetterDenied());
-    if (isOnTcp && !request.isDead()) {
-      // The message stays in flight, or the consumer's REQ could hit a later delivery.
-      ledger.reportFailure(offset, isDenied ? NO_LIMIT : failuresMax, request.reason());
-      return true;
-    }
-    long now = NodeClock.millis();
-    if (!requeue(outbox.id, offset, request.delayMillis(), request.reason(), isDenied, now)) {
-      return false;
-    }
-    if (isOnTcp) {
-      ledger.deadLetters().expectAnswer(outbox.id, offset);
-    }
-    outbox.stats.add(REQUEUED, 1);
-    publish(outbox);
-    return true;
+    return settlements.fail(request, offset, NodeClock.millis());
   }
 
   private List<Failure> settle(Outbox outbox, Settlement settlement) {
-    List<Failure> failures = new ArrayList<>();
-    long now = NodeClock.millis();
     memory.limit();
     long finishedBefore = ledger.finishCount();
     long firstFinished = firstFinished(settlement);
-    for (int n = 0; n < settlement.size(); n++) {
-      settle(outbox, settlement, n, now, failures);
-    }
+    List<Failure> failures = settlements.apply(outbox, settlement, NodeClock.millis());
     if (firstFinished != PublishTimes.UNKNOWN) {
       long delay = NodeClock.nanos() - firstFinished;
       long finished = ledger.finishCount() - finishedBefore;
       durations.finished().add(delay, finished);
       finishDelays.add(delay, finished, System.nanoTime());
     }
-    publish(outbox);
     return failures;
   }
 
-  private void settle(
-      Outbox outbox, Settlement settlement, int n, long now, List<Failure> failures) {
-    long consumer = outbox.id;
-    long offset = settlement.offset(n);
-    long argument = settlement.argument(n);
-    byte kind = settlement.kind(n);
-    switch (kind) {
-      case Settlement.FINISH -> {
-        if (outbox.mayGiveUp && ledger.attempts(consumer, offset) == GiveUps.ATTEMPT) {
-          giveUps.add(offset, outbox.consumer.stats());
-        }
-        if (ledger.finish(consumer, offset)) {
-          outbox.stats.add(FINISHED, 1);
-          measure(offset);
-        } else {
-          notInFlight(consumer, kind, offset, failures);
-        }
-      }
-      case Settlement.REQUEUE ->
-          onRequeue(outbox, offset, argument, settlement.why(n), now, failures);
-      case Settlement.TOUCH -> {
-        if (!ledger.touch(consumer, offset, now)) {
-          notInFlight(consumer, kind, offset, failures);
-        }
-      }
-      default -> {
-        ledger.ready(consumer, (int) argument);
-        outbox.stats.set(READY, argument);
-        if (kind == Settlement.READY_ANSWERED) {
-          asking.add(outbox);
+  private final class Settled implements Settlements.Listener {
+    /** Records the latency from a message's publish to its FIN, which has just arrived. */
+    @Override
+    public void finished(long offset) {
+      if (latency != null && offset >= replayedTo) {
+        long published = times.publishedNanos(offset);
+        if (published != PublishTimes.UNKNOWN) {
+          latency.add(NodeClock.nanos() - published, 1, System.nanoTime());
         }
       }
     }
-  }
 
-  private void onRequeue(
-      Outbox outbox, long offset, long delay, String why, long now, List<Failure> failures) {
-    long consumer = outbox.id;
-    // A client that still requeues at this attempt does not have the default limit.
-    outbox.mayGiveUp &= ledger.attempts(consumer, offset) < GiveUps.ATTEMPT;
-    boolean isDenied = isDenied(outbox.consumer.isDeadLetterDenied());
-    if (requeue(consumer, offset, delay, why, isDenied, now)) {
-      outbox.stats.add(REQUEUED, 1);
-      if (isDenied && delay == Settlement.NEVER) {
-        failures.add(Failure.deadLetterDenied(MessageId.of(partition, offset)));
-      }
-    } else if (ledger.holds(consumer, offset)) {
+    @Override
+    public void gaveUp(long offset, Subscriber consumer) {
+      giveUps.add(offset, consumer.stats());
+    }
+
+    @Override
+    public void refusedDelay() {
       memory.refusedDelay();
-      failures.add(Failure.tooManyDeferred(MessageId.of(partition, offset)));
-    } else {
-      notInFlight(consumer, Settlement.REQUEUE, offset, failures);
     }
-  }
-
-  private boolean requeue(
-      long consumer, long offset, long delay, String why, boolean isDenied, long now) {
-    if (isDenied) {
-      long millis = delay == Settlement.NEVER ? DENIED_DELAY_MILLIS : delay;
-      return ledger.requeue(consumer, offset, millis, NO_LIMIT, why, now);
-    }
-    int attemptsMax = delay == Settlement.NEVER ? 1 : why.isEmpty() ? NO_LIMIT : failuresMax;
-    return ledger.requeue(consumer, offset, Math.max(0, delay), attemptsMax, why, now);
   }
 
   /** The publish time of the first message that a settlement finishes. */
@@ -862,26 +698,9 @@ final class Delivery {
     return PublishTimes.UNKNOWN;
   }
 
-  /** Records the latency from a message's publish to its FIN, which has just arrived. */
-  private void measure(long offset) {
-    if (latency != null && offset >= replayedTo) {
-      long published = times.publishedNanos(offset);
-      if (published != PublishTimes.UNKNOWN) {
-        latency.add(NodeClock.nanos() - published, 1, System.nanoTime());
-      }
-    }
-  }
-
-  /** Adds the error for a command, unless its message was dead-lettered over HTTP. */
-  private void notInFlight(long consumer, byte kind, long offset, List<Failure> failures) {
-    if (!ledger.deadLetters().takeAnswer(consumer, offset, kind != Settlement.TOUCH)) {
-      failures.add(Failure.notInFlight(kind, offset < 0 ? -1 : MessageId.of(partition, offset)));
-    }
-  }
-
   /** Updates the in-flight counts of all consumers, for example after timeouts. */
   void publishConsumerStats() {
-    outboxes.values().forEach(this::publish);
+    outboxes.publishAll();
   }
 
   void publishStats() {
@@ -899,105 +718,5 @@ final class Delivery {
     times.forgetBelow(ledger.ackFloor());
     oldest.update(depth + ledger.inFlightCount() == 0);
     memory.recount(batches.hasUnread());
-  }
-
-  /**
-   * Collects the messages for one consumer in the current round, and tracks the bytes not yet
-   * written to its socket.
-   */
-  private static final class Outbox {
-    /** Maximum size of one {@link Deliver} to another node, unless it is a single message. */
-    private static final int REMOTE_BYTES_MAX = 256 << 10;
-
-    /** A message for an HTTP client is copied several times while the JSON response is built. */
-    private static final int POLLED_COPIES = 4;
-
-    private final int partition;
-    private final Subscriber consumer;
-    private final long id;
-    private final ActorRef<ConnectionMessage> connection;
-    private final boolean isLocal;
-    private final Headers.Layout headers;
-    private final Counts stats;
-    private final LongConsumer delivered;
-    private List<FrameSlice> slices = new ArrayList<>();
-    private long unwrittenBytes;
-    private long countedBytes; // see DeliveryMemory
-    private boolean held;
-    private boolean mayGiveUp; // see GiveUps
-    private long sentCount;
-    private long settlements;
-
-    Outbox(Subscriber consumer, int partition, LongConsumer delivered) {
-      this.partition = partition;
-      this.consumer = consumer;
-      this.id = consumer.id();
-      this.connection = consumer.connection();
-      this.isLocal = consumer.isLocal();
-      this.headers = consumer.headers();
-      this.stats = consumer.stats().partition(partition);
-      this.delivered = delivered;
-      this.mayGiveUp = GiveUps.remedy(consumer.stats().identity().userAgent()).isPresent();
-    }
-
-    /** Adds frames; adjacent ones are merged into one slice. */
-    void add(FrameSlice slice) {
-      int last = slices.size() - 1;
-      if (last >= 0 && slices.get(last).isContinuedBy(slice)) {
-        slices.set(last, slices.get(last).with(slice));
-      } else {
-        slices.add(slice);
-      }
-      unwrittenBytes += slice.sizeBytes();
-      count();
-    }
-
-    void send() {
-      if (slices.isEmpty()) {
-        return;
-      }
-      for (FrameSlice slice : slices) {
-        stats.add(MESSAGES, slice.count());
-        delivered.accept(slice.count());
-      }
-      if (isLocal) {
-        tell(new Deliver(partition, slices));
-      } else {
-        DeliverParts.of(slices, REMOTE_BYTES_MAX)
-            .forEach(part -> tell(new Deliver(partition, part)));
-      }
-      slices = new ArrayList<>();
-    }
-
-    /** Sends a message to the consumer and counts it, so that a lost message can be detected. */
-    void tell(ConnectionMessage message) {
-      sentCount++;
-      connection.tell(message);
-    }
-
-    void written(long bytes) {
-      unwrittenBytes = Math.max(0, unwrittenBytes - bytes);
-      count();
-    }
-
-    private void count() {
-      int copies = consumer.isPolled() ? POLLED_COPIES : 1;
-      countedBytes = DeliveryMemory.recount(countedBytes, copies * unwrittenBytes);
-    }
-
-    void release() {
-      written(unwrittenBytes);
-    }
-
-    /**
-     * Whether too many bytes are queued for the consumer's socket. Delivery resumes at half the
-     * limit.
-     */
-    boolean isOverfull() {
-      boolean isShort = DeliveryMemory.isLow();
-      int most = isShort ? Subscriber.UNWRITTEN_BYTES_SHORT : Subscriber.UNWRITTEN_BYTES_MAX;
-      held = unwrittenBytes > (held ? most / 2 : most);
-      return held;
-    }
   }
 }

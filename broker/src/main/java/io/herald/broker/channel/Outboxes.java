@@ -1,0 +1,265 @@
+package io.herald.broker.channel;
+
+import static io.herald.broker.stats.Count.*;
+
+import akka.actor.typed.ActorRef;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.Deliver;
+import io.herald.broker.api.ConnectionMessage.MoreWaits;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.DeliveryMemory;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.stats.Counts;
+import io.herald.broker.wire.FrameSlice;
+import io.herald.protocol.message.Headers;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+
+/**
+ * The consumers of a channel in one partition, and everything that is sent to them: the messages of
+ * the current round, and the replies to their ready counts.
+ */
+final class Outboxes {
+  private final int partition;
+  private final ChannelLedger ledger;
+  private final Map<Long, Outbox> outboxes = new HashMap<>();
+  private final Set<Outbox> toSend = new LinkedHashSet<>();
+
+  /** Consumers whose RDY command is confirmed at the end of this round. */
+  private final List<Outbox> asking = new ArrayList<>();
+
+  /** Consumers to notify when messages start to wait for a ready consumer. */
+  private final Set<Outbox> listening = new LinkedHashSet<>();
+
+  Outboxes(int partition, ChannelLedger ledger) {
+    this.partition = partition;
+    this.ledger = ledger;
+  }
+
+  /** See {@link Delivery#add}. */
+  void add(Subscriber consumer, LongConsumer delivered) {
+    Outbox replaced = outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered));
+    if (replaced != null) {
+      replaced.release();
+    }
+  }
+
+  /** Removes and returns a consumer; null if there is none with this ID. */
+  Subscriber remove(long consumer) {
+    Outbox gone = outboxes.remove(consumer);
+    if (gone == null) {
+      return null;
+    }
+    gone.release();
+    asking.removeIf(gone::equals);
+    listening.remove(gone);
+    return gone.consumer;
+  }
+
+  /** A consumer's outbox, or null. */
+  Outbox get(long consumer) {
+    return outboxes.get(consumer);
+  }
+
+  List<Subscriber> consumers() {
+    return outboxes.values().stream().map(outbox -> outbox.consumer).toList();
+  }
+
+  /** See {@link Delivery#check}. */
+  ChannelProtocol.Checked check(long consumer, long settlementsSent) {
+    Outbox outbox = outboxes.get(consumer);
+    return outbox == null
+        ? new ChannelProtocol.Checked(0, false)
+        : new ChannelProtocol.Checked(outbox.sentCount, outbox.settlements == settlementsSent);
+  }
+
+  /** Sends a final message to all consumers. */
+  void end(ConnectionMessage last) {
+    for (Outbox outbox : outboxes.values()) {
+      outbox.connection.tell(last);
+      outbox.release();
+    }
+  }
+
+  /** Adds frames to the current round, with their headers in the consumer's format. */
+  void queue(long consumer, FrameSlice slice, long firstOffset, Headers headers) {
+    Outbox outbox = outboxes.get(consumer);
+    outbox.add(slice.withHeaders(firstOffset, headers, outbox.headers));
+    toSend.add(outbox);
+  }
+
+  void holdOverfull() {
+    for (Outbox outbox : toSend) {
+      if (outbox.isOverfull()) {
+        ledger.hold(outbox.id, true);
+      }
+    }
+  }
+
+  void send() {
+    holdOverfull();
+    for (Outbox outbox : toSend) {
+      outbox.send();
+      publish(outbox);
+    }
+    toSend.clear();
+  }
+
+  void publish(Outbox outbox) {
+    outbox.stats.set(IN_FLIGHT, ledger.inFlightCount(outbox.id));
+  }
+
+  void publishAll() {
+    outboxes.values().forEach(this::publish);
+  }
+
+  /** Counts a settlement, which reports the bytes written to the socket since the last one. */
+  void settled(Outbox outbox, long writtenBytes) {
+    outbox.settlements++;
+    outbox.written(writtenBytes);
+    ledger.hold(outbox.id, outbox.isOverfull());
+  }
+
+  /** Has {@link #confirmReadyCounts} reply to this consumer. */
+  void confirmLater(Outbox outbox) {
+    asking.add(outbox);
+  }
+
+  /** Whether {@link #confirmReadyCounts} has anyone to notify. */
+  boolean isAnyInterested() {
+    return !asking.isEmpty() || !listening.isEmpty();
+  }
+
+  /**
+   * Confirms RDY commands, and notifies the consumers that were last told that nothing waits.
+   *
+   * @param moreWaits whether any message waits for a ready consumer
+   * @param waitsFor whether one of them may be for the consumer with this ID
+   */
+  void confirmReadyCounts(boolean moreWaits, LongPredicate waitsFor) {
+    for (Outbox outbox : asking) {
+      int inFlight = ledger.inFlightCount(outbox.id);
+      boolean isAnyForIt = moreWaits && waitsFor.test(outbox.id);
+      outbox.tell(new ReadySet(partition, inFlight, isAnyForIt));
+      if (isAnyForIt) {
+        listening.remove(outbox);
+      } else {
+        listening.add(outbox);
+      }
+    }
+    asking.clear();
+    if (moreWaits) {
+      List<Outbox> notified = listening.stream().filter(each -> waitsFor.test(each.id)).toList();
+      notified.forEach(outbox -> outbox.tell(new MoreWaits(partition)));
+      notified.forEach(listening::remove);
+    }
+  }
+
+  /**
+   * Collects the messages for one consumer in the current round, and tracks the bytes not yet
+   * written to its socket.
+   */
+  static final class Outbox {
+    /** Maximum size of one {@link Deliver} to another node, unless it is a single message. */
+    private static final int REMOTE_BYTES_MAX = 256 << 10;
+
+    /** A message for an HTTP client is copied several times while the JSON response is built. */
+    private static final int POLLED_COPIES = 4;
+
+    private final int partition;
+    final Subscriber consumer;
+    final long id;
+    private final ActorRef<ConnectionMessage> connection;
+    private final boolean isLocal;
+    private final Headers.Layout headers;
+    final Counts stats;
+    private final LongConsumer delivered;
+    private List<FrameSlice> slices = new ArrayList<>();
+    private long unwrittenBytes;
+    private long countedBytes; // see DeliveryMemory
+    private boolean held;
+    boolean mayGiveUp; // see GiveUps
+    private long sentCount;
+    private long settlements;
+
+    private Outbox(Subscriber consumer, int partition, LongConsumer delivered) {
+      this.partition = partition;
+      this.consumer = consumer;
+      this.id = consumer.id();
+      this.connection = consumer.connection();
+      this.isLocal = consumer.isLocal();
+      this.headers = consumer.headers();
+      this.stats = consumer.stats().partition(partition);
+      this.delivered = delivered;
+      this.mayGiveUp = GiveUps.remedy(consumer.stats().identity().userAgent()).isPresent();
+    }
+
+    /** Adds frames; adjacent ones are merged into one slice. */
+    private void add(FrameSlice slice) {
+      int last = slices.size() - 1;
+      if (last >= 0 && slices.get(last).isContinuedBy(slice)) {
+        slices.set(last, slices.get(last).with(slice));
+      } else {
+        slices.add(slice);
+      }
+      unwrittenBytes += slice.sizeBytes();
+      count();
+    }
+
+    private void send() {
+      if (slices.isEmpty()) {
+        return;
+      }
+      for (FrameSlice slice : slices) {
+        stats.add(MESSAGES, slice.count());
+        delivered.accept(slice.count());
+      }
+      if (isLocal) {
+        tell(new Deliver(partition, slices));
+      } else {
+        DeliverParts.of(slices, REMOTE_BYTES_MAX)
+            .forEach(part -> tell(new Deliver(partition, part)));
+      }
+      slices = new ArrayList<>();
+    }
+
+    /** Sends a message to the consumer and counts it, so that a lost message can be detected. */
+    void tell(ConnectionMessage message) {
+      sentCount++;
+      connection.tell(message);
+    }
+
+    private void written(long bytes) {
+      unwrittenBytes = Math.max(0, unwrittenBytes - bytes);
+      count();
+    }
+
+    private void count() {
+      int copies = consumer.isPolled() ? POLLED_COPIES : 1;
+      countedBytes = DeliveryMemory.recount(countedBytes, copies * unwrittenBytes);
+    }
+
+    private void release() {
+      written(unwrittenBytes);
+    }
+
+    /**
+     * Whether too many bytes are queued for the consumer's socket. Delivery resumes at half the
+     * limit.
+     */
+    private boolean isOverfull() {
+      boolean isShort = DeliveryMemory.isLow();
+      int most = isShort ? Subscriber.UNWRITTEN_BYTES_SHORT : Subscriber.UNWRITTEN_BYTES_MAX;
+      held = unwrittenBytes > (held ? most / 2 : most);
+      return held;
+    }
+  }
+}

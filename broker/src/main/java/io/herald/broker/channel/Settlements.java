@@ -1,0 +1,191 @@
+package io.herald.broker.channel;
+
+import static io.herald.broker.stats.Count.*;
+
+import io.herald.broker.api.ConnectionMessage.Failure;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.channel.Outboxes.Outbox;
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.LedgerView.MessageState;
+import io.herald.broker.delivery.LedgerView.MessageState.Place;
+import io.herald.broker.request.FailMessages;
+import io.herald.broker.request.Settlement;
+import io.herald.config.ChannelSettings;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Applies the FIN, REQ, TOUCH and RDY commands of a channel's consumers to its ledger, and decides
+ * when a failure dead-letters a message. Reads no clock: callers pass epoch milliseconds.
+ */
+final class Settlements {
+
+  /**
+   * Delay for a message that its consumer is not allowed to dead-letter, because it would fail
+   * again immediately.
+   */
+  private static final long DENIED_DELAY_MILLIS = 60_000;
+
+  private static final int NO_LIMIT = Integer.MAX_VALUE;
+
+  /** Observes settlements, for statistics and warnings. */
+  interface Listener {
+    void finished(long offset);
+
+    /** A client may have discarded this message; see {@link GiveUps}. */
+    void gaveUp(long offset, Subscriber consumer);
+
+    /** A REQ was rejected, because too many messages are deferred. */
+    void refusedDelay();
+  }
+
+  private final int partition;
+  private final ChannelLedger ledger;
+  private final Outboxes outboxes;
+  private final Listener listener;
+  private int failuresMax = NO_LIMIT;
+  private boolean hasDeadLetterSettings;
+
+  Settlements(int partition, ChannelLedger ledger, Outboxes outboxes, Listener listener) {
+    this.partition = partition;
+    this.ledger = ledger;
+    this.outboxes = outboxes;
+    this.listener = listener;
+  }
+
+  void configure(ChannelName name, ChannelSettings settings) {
+    hasDeadLetterSettings =
+        settings.maxAttempts().orElse(0) > 0 || !settings.deadLetterTopic().isEmpty();
+    failuresMax =
+        name.isEphemeral() || settings.maxAttempts().isPresent()
+            ? NO_LIMIT
+            : ChannelSettings.FAILURES_MAX;
+  }
+
+  /** Whether a message must not be dead-lettered for a client that may lack the permission. */
+  boolean isDenied(boolean lacksPermission) {
+    return lacksPermission && !hasDeadLetterSettings;
+  }
+
+  /**
+   * Applies a failure to one message; returns false if its holder does not have it in flight.
+   * Dead-lettering is idempotent, so that a request can be retried.
+   */
+  boolean fail(FailMessages request, long offset, long now) {
+    boolean isOnTcp = request.holder() == FailMessages.TCP_CONSUMER;
+    MessageState seen = ledger.view().at(offset);
+    if (request.isDead()
+        && (seen.place() == Place.DEAD_LETTERING
+            || seen.place() == Place.BLOCKED
+            || seen.place() == Place.DEAD_LETTERED)) {
+      if (isOnTcp) {
+        ledger.deadLetters().expectAnswer(offset);
+      }
+      return true;
+    }
+    Outbox outbox = outboxes.get(isOnTcp ? seen.consumer() : request.holder());
+    if (outbox == null
+        || outbox.consumer.isPolled() == isOnTcp
+        || !ledger.holds(outbox.id, offset)) {
+      return false;
+    }
+    boolean isDenied = isDenied(request.isDeadLetterDenied());
+    if (isOnTcp && !request.isDead()) {
+      // The message stays in flight, or the consumer's REQ could hit a later delivery.
+      ledger.reportFailure(offset, isDenied ? NO_LIMIT : failuresMax, request.reason());
+      return true;
+    }
+    if (!requeue(outbox.id, offset, request.delayMillis(), request.reason(), isDenied, now)) {
+      return false;
+    }
+    if (isOnTcp) {
+      ledger.deadLetters().expectAnswer(outbox.id, offset);
+    }
+    outbox.stats.add(REQUEUED, 1);
+    outboxes.publish(outbox);
+    return true;
+  }
+
+  /** Applies a consumer's commands in order, and returns the errors for it. */
+  List<Failure> apply(Outbox outbox, Settlement settlement, long now) {
+    List<Failure> failures = new ArrayList<>();
+    for (int n = 0; n < settlement.size(); n++) {
+      settle(outbox, settlement, n, now, failures);
+    }
+    outboxes.publish(outbox);
+    return failures;
+  }
+
+  private void settle(
+      Outbox outbox, Settlement settlement, int n, long now, List<Failure> failures) {
+    long consumer = outbox.id;
+    long offset = settlement.offset(n);
+    long argument = settlement.argument(n);
+    byte kind = settlement.kind(n);
+    switch (kind) {
+      case Settlement.FINISH -> {
+        if (outbox.mayGiveUp && ledger.attempts(consumer, offset) == GiveUps.ATTEMPT) {
+          listener.gaveUp(offset, outbox.consumer);
+        }
+        if (ledger.finish(consumer, offset)) {
+          outbox.stats.add(FINISHED, 1);
+          listener.finished(offset);
+        } else {
+          notInFlight(consumer, kind, offset, failures);
+        }
+      }
+      case Settlement.REQUEUE ->
+          onRequeue(outbox, offset, argument, settlement.why(n), now, failures);
+      case Settlement.TOUCH -> {
+        if (!ledger.touch(consumer, offset, now)) {
+          notInFlight(consumer, kind, offset, failures);
+        }
+      }
+      default -> {
+        ledger.ready(consumer, (int) argument);
+        outbox.stats.set(READY, argument);
+        if (kind == Settlement.READY_ANSWERED) {
+          outboxes.confirmLater(outbox);
+        }
+      }
+    }
+  }
+
+  private void onRequeue(
+      Outbox outbox, long offset, long delay, String why, long now, List<Failure> failures) {
+    long consumer = outbox.id;
+    // A client that still requeues at this attempt does not have the default limit.
+    outbox.mayGiveUp &= ledger.attempts(consumer, offset) < GiveUps.ATTEMPT;
+    boolean isDenied = isDenied(outbox.consumer.isDeadLetterDenied());
+    if (requeue(consumer, offset, delay, why, isDenied, now)) {
+      outbox.stats.add(REQUEUED, 1);
+      if (isDenied && delay == Settlement.NEVER) {
+        failures.add(Failure.deadLetterDenied(MessageId.of(partition, offset)));
+      }
+    } else if (ledger.holds(consumer, offset)) {
+      listener.refusedDelay();
+      failures.add(Failure.tooManyDeferred(MessageId.of(partition, offset)));
+    } else {
+      notInFlight(consumer, Settlement.REQUEUE, offset, failures);
+    }
+  }
+
+  private boolean requeue(
+      long consumer, long offset, long delay, String why, boolean isDenied, long now) {
+    if (isDenied) {
+      long millis = delay == Settlement.NEVER ? DENIED_DELAY_MILLIS : delay;
+      return ledger.requeue(consumer, offset, millis, NO_LIMIT, why, now);
+    }
+    int attemptsMax = delay == Settlement.NEVER ? 1 : why.isEmpty() ? NO_LIMIT : failuresMax;
+    return ledger.requeue(consumer, offset, Math.max(0, delay), attemptsMax, why, now);
+  }
+
+  /** Adds the error for a command, unless its message was dead-lettered over HTTP. */
+  private void notInFlight(long consumer, byte kind, long offset, List<Failure> failures) {
+    if (!ledger.deadLetters().takeAnswer(consumer, offset, kind != Settlement.TOUCH)) {
+      failures.add(Failure.notInFlight(kind, offset < 0 ? -1 : MessageId.of(partition, offset)));
+    }
+  }
+}

@@ -1,0 +1,119 @@
+package io.herald.broker.channel;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.TestInbox;
+import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.Failure;
+import io.herald.broker.api.ConnectionMessage.MoreWaits;
+import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.HeaderFilter;
+import io.herald.broker.api.Subscriber;
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Limits;
+import io.herald.broker.delivery.Proximity;
+import io.herald.broker.request.Settlement;
+import io.herald.broker.stats.ClientIdentity;
+import io.herald.broker.stats.ClientStats;
+import io.herald.persistence.cursor.CursorState;
+import io.herald.protocol.error.ErrorCode;
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageId;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class SettlementsTest {
+  private static final long ID = 7;
+  private static final long NOW = 1_000_000;
+
+  private final ChannelLedger ledger =
+      new ChannelLedger(
+          new Limits(3, 900_000, 3_600_000), CursorState.startingAt(0), new Random(1));
+  private final Outboxes outboxes = new Outboxes(0, ledger);
+  private final List<String> events = new ArrayList<>();
+  private final Settlements settlements = new Settlements(0, ledger, outboxes, new Recorder());
+  private final TestInbox<ConnectionMessage> connection = TestInbox.create();
+
+  private final class Recorder implements Settlements.Listener {
+    @Override
+    public void finished(long offset) {
+      events.add("finished " + offset);
+    }
+
+    @Override
+    public void gaveUp(long offset, Subscriber consumer) {
+      events.add("gave up " + offset);
+    }
+
+    @Override
+    public void refusedDelay() {
+      events.add("rejected a delay");
+    }
+  }
+
+  @Test
+  void aMessageIsFinishedOnce() {
+    deliverOne(false);
+    assertThat(apply(Settlement.FINISH, 0)).isEmpty();
+    assertThat(apply(Settlement.FINISH, 0))
+        .map(Failure::code)
+        .containsExactly(ErrorCode.E_FIN_FAILED);
+    assertThat(events).containsExactly("finished 0");
+  }
+
+  @Test
+  void aConsumerCanDeadLetterAMessage() {
+    deliverOne(false);
+    assertThat(apply(Settlement.REQUEUE, Settlement.NEVER)).isEmpty();
+    assertThat(ledger.hasDeadLetters()).isTrue();
+  }
+
+  @Test
+  void withoutPermissionTheMessageIsDeferredInstead() {
+    deliverOne(true);
+    assertThat(apply(Settlement.REQUEUE, Settlement.NEVER))
+        .containsExactly(Failure.deadLetterDenied(MessageId.of(0, 0)));
+    assertThat(ledger.deferredCount()).isEqualTo(1);
+  }
+
+  @Test
+  void aConsumerThatWasToldThatNothingWaitsIsNotifiedOnce() {
+    deliverOne(false);
+    assertThat(apply(Settlement.READY_ANSWERED, 1)).isEmpty();
+    outboxes.confirmReadyCounts(false, id -> true);
+    outboxes.confirmReadyCounts(true, id -> false);
+    assertThat(connection.getAllReceived()).containsExactly(new ReadySet(0, 1, false));
+
+    outboxes.confirmReadyCounts(true, id -> true);
+    assertThat(connection.getAllReceived()).containsExactly(new MoreWaits(0));
+    assertThat(outboxes.isAnyInterested()).isFalse();
+  }
+
+  private void deliverOne(boolean isDeadLetterDenied) {
+    var stats = new ClientStats("h:1", ClientIdentity.unknown("h"), Instant.EPOCH);
+    outboxes.add(
+        new Subscriber(
+            ID,
+            connection.getRef(),
+            stats,
+            1000,
+            Headers.Layout.NONE,
+            HeaderFilter.NONE,
+            false,
+            isDeadLetterDenied),
+        count -> {});
+    ledger.addConsumer(ID, 1000, 0, Proximity.ZONE);
+    ledger.ready(ID, 1);
+    ledger.offer(0, 1, MessageBatch.Deferrals.NONE, NOW, NOW, (consumer, first, count) -> {});
+  }
+
+  private List<Failure> apply(byte kind, long argument) {
+    Settlement settlement = new Settlement();
+    settlement.add(kind, 0, argument);
+    return settlements.apply(outboxes.get(ID), settlement, NOW);
+  }
+}
