@@ -1,7 +1,7 @@
 package io.herald.broker;
 
 import akka.Done;
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
@@ -44,7 +44,7 @@ public interface Broker {
    * @return a stage that may complete on an event loop, so dependent stages must move blocking or
    *     expensive work to another thread
    */
-  CompletionStage<Published> publish(TopicName topic, Publisher.Layout messages);
+  CompletionStage<Published> publish(TopicName topic, FramedMessages messages);
 
   /**
    * Publishes messages in order to one partition.

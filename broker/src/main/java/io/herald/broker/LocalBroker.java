@@ -13,9 +13,8 @@ import akka.stream.Materializer;
 import akka.stream.javadsl.Source;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.Drain;
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.TopicDirectory;
-import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
@@ -29,10 +28,7 @@ import io.herald.broker.connection.PolledConsumer;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.connection.TcpListener;
-import io.herald.broker.limit.PublishLimitException;
-import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.limit.TopicTraffic.Waiting;
-import io.herald.broker.limit.Verdict;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
@@ -40,6 +36,7 @@ import io.herald.broker.partition.KnownChannels;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicHeap;
 import io.herald.broker.partition.TopicListener;
+import io.herald.broker.publish.Publisher;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
@@ -189,8 +186,9 @@ public final class LocalBroker implements Broker {
     this.topicRequests =
         new TopicRequests(system, topics, ASK_TIMEOUT, CHANGE_TIMEOUT, this::unhealthyReason);
     NodeActors.start(system, UndeliveredResponder.create(), "herald-lost-letters", ON_LOOP);
-    this.publisher = Publisher.start(system, directory);
-    this.loopPublisher = Publisher.onLoop(system, directory);
+    this.publisher = Publisher.start(system, directory, stats.traffic(), topicRequests::change);
+    this.loopPublisher =
+        Publisher.onLoop(system, directory, stats.traffic(), topicRequests::change);
     startSampling();
     if (shared.archive().isConfigured()) {
       sweepLater(new Tombstones(shared.archive(), store.purge()));
@@ -451,19 +449,24 @@ public final class LocalBroker implements Broker {
       long deferMillis,
       PublishMetadata metadata) {
     PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
-    return publish(
-        publisher, topic, key, PartitionChoice.ANY, Publisher.layOut(bodies, deferMillis, keyed));
+    return publisher.publish(
+        topic,
+        key,
+        PartitionChoice.ANY,
+        FramedMessages.of(bodies, deferMillis, keyed),
+        Waiting.IMPOSSIBLE);
   }
 
   @Override
-  public CompletionStage<Published> publish(TopicName topic, Publisher.Layout messages) {
-    return publish(loopPublisher, topic, "", PartitionChoice.ANY, messages);
+  public CompletionStage<Published> publish(TopicName topic, FramedMessages messages) {
+    return loopPublisher.publish(topic, "", PartitionChoice.ANY, messages, Waiting.IMPOSSIBLE);
   }
 
   @Override
   public CompletionStage<Published> publishTo(
       TopicName topic, int partition, List<byte[]> bodies, PublishMetadata metadata) {
-    return publish(publisher, topic, "", partition, Publisher.layOut(bodies, 0, metadata));
+    return publisher.publish(
+        topic, "", partition, FramedMessages.of(bodies, 0, metadata), Waiting.IMPOSSIBLE);
   }
 
   @Override
@@ -475,56 +478,8 @@ public final class LocalBroker implements Broker {
       long deferMillis,
       PublishMetadata metadata) {
     PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
-    Publisher.Layout layout = Publisher.layOut(bodies, deferMillis, keyed);
-    return publish(publisher, topic, key, partition, layout, Waiting.TOO_LATE);
-  }
-
-  private CompletionStage<Published> publish(
-      Publisher through, TopicName topic, String key, int partition, Publisher.Layout layout) {
-    return publish(through, topic, key, partition, layout, Waiting.IMPOSSIBLE);
-  }
-
-  private CompletionStage<Published> publish(
-      Publisher through,
-      TopicName topic,
-      String key,
-      int partition,
-      Publisher.Layout messages,
-      Waiting waiting) {
-    Verdict verdict = admit(topic, messages, waiting);
-    if (verdict.kind() == Verdict.Kind.REFUSE) {
-      return CompletableFuture.failedFuture(new PublishLimitException(verdict));
-    }
-    Publisher.Layout layout =
-        verdict.kind() == Verdict.Kind.OVERFLOW ? messages.asExcess() : messages;
-    return through.publish(
-        topic,
-        key,
-        partition,
-        layout,
-        () ->
-            topicRequests.change(
-                replyTo -> new TopicsProtocol.Publish(topic, key, partition, layout, replyTo)));
-  }
-
-  /** Applies the topic's publish limit. Redriven messages have no publisher, and are exempt. */
-  private Verdict admit(TopicName name, Publisher.Layout layout, Waiting waiting) {
-    TopicTraffic topic = stats.traffic().find(name);
-    String client = layout.metadata().publisherName();
-    if (topic == null || client.isEmpty()) {
-      return Verdict.ADMIT;
-    }
-    String address = layout.metadata().publisherAddress();
-    OpenTopic open = directory.find(name);
-    Verdict verdict =
-        topic.hasLimit() && (open == null || !layout.isLowPriority(open))
-            ? topic.admit(layout.demand(), address, waiting)
-            : Verdict.ADMIT;
-    if (verdict.kind() != Verdict.Kind.REFUSE) {
-      topic.published(
-          client, address, layout.metadata().headers(), layout.count(), layout.bodyBytes());
-    }
-    return verdict;
+    FramedMessages layout = FramedMessages.of(bodies, deferMillis, keyed);
+    return publisher.publish(topic, key, partition, layout, Waiting.TOO_LATE);
   }
 
   @Override

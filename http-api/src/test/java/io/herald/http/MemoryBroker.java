@@ -6,7 +6,7 @@ import static io.herald.broker.stats.Count.MESSAGE_BYTES;
 
 import akka.Done;
 import io.herald.broker.Broker;
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
@@ -92,7 +92,7 @@ final class MemoryBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Published> publish(TopicName topic, Publisher.Layout messages) {
+  public CompletionStage<Published> publish(TopicName topic, FramedMessages messages) {
     List<byte[]> bodies = new ArrayList<>();
     byte[] frames = messages.frames();
     for (int at = 0; at < frames.length; at = MessageFrame.next(frames, at)) {

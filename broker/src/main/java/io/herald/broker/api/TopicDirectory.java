@@ -2,6 +2,7 @@ package io.herald.broker.api;
 
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
+import io.herald.broker.request.BrokerException;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.persistence.topic.TopicSpec;
@@ -163,8 +164,15 @@ public final class TopicDirectory {
   }
 
   /** Whether the node is stopping and accepts no more requests. */
-  boolean isDraining() {
+  public boolean isDraining() {
     return isDraining;
+  }
+
+  /** The error for a request whose topic cannot be used. Nothing was stored. */
+  public BrokerException notOpen(String reason) {
+    return isDraining
+        ? new BrokerException(BrokerException.Reason.EXITING, "the node is stopping")
+        : BrokerException.notStored(reason);
   }
 
   public void drain() {

@@ -39,7 +39,7 @@ public final class TopicsProtocol {
       TopicName topic,
       String key,
       int partition,
-      Publisher.Layout layout,
+      FramedMessages layout,
       ActorRef<StatusReply<Published>> replyTo)
       implements Command {}
 

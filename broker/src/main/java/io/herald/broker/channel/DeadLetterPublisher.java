@@ -4,7 +4,7 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.delivery.ChannelLedger;
@@ -244,8 +244,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
    * other consumers. Dead letters from one partition stay in order.
    */
   private CompletionStage<Published> publish(TopicName to, List<byte[]> bodies) {
-    Publisher.Layout layout =
-        Publisher.layOut(bodies, 0, PublishMetadata.UNKNOWN.with(headers.build()));
+    FramedMessages layout =
+        FramedMessages.of(bodies, 0, PublishMetadata.UNKNOWN.with(headers.build()));
     var keep = new CreateChannel(DeadLetterTopic.REDRIVE, List.of());
     String key = spec.partition().toString();
     return this.<Done>ask(

@@ -2,6 +2,8 @@ package io.herald.broker.connection;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.herald.broker.publish.AppendSender;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.frame.FrameEncoder;
@@ -49,23 +51,23 @@ public final class OutboundQueue {
   private long replyBytes;
 
   /** The outcome of one append. */
-  public static final class Ticket {
+  public static final class Ticket implements AppendSender.Outcome {
     private boolean settled;
     private String failure;
     private long firstId;
     private boolean isDuplicate;
 
-    /** The append was stored, either now or earlier under the same deduplication key. */
+    @Override
     public void stored(long id, boolean wasStoredBefore) {
       settled = true;
       firstId = id;
       isDuplicate = wasStoredBefore;
     }
 
-    /** The append has failed; {@code reason} also states whether it may have been stored. */
-    public void failed(String reason) {
+    @Override
+    public void failed(BrokerException error) {
       settled = true;
-      failure = reason;
+      failure = error.getMessage();
     }
   }
 

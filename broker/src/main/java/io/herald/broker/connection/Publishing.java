@@ -10,9 +10,11 @@ import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
-import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.connection.OutboundQueue.Ticket;
 import io.herald.broker.limit.Verdict;
+import io.herald.broker.publish.AppendSender;
+import io.herald.broker.publish.AppendSender.Destination;
+import io.herald.broker.publish.PublishAdmission;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.ClientStats;
 import io.herald.config.ClientMemory;
@@ -29,34 +31,23 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.function.Predicate;
 
 /**
  * The publishing half of a connection. The PUBs, MPUBs and DPUBs of one chunk of input become one
  * {@link Append} per topic, and the append replies become the client's OKs.
  *
  * <pre>
- *   accept ──► Collector ── send ──► Append ──► TopicPartition ──► Appended ──► OK
- *                                       ▲              │
- *                                       └─ TopicGone ◄─┘  the partition has moved: resent
+ *   accept ──► Throttle ──► Collector ── send ──► AppendSender ──► OK
  * </pre>
  *
- * <p>Messages from one connection to one partition keep their order ({@link Destination}), even if
- * the partition moves. New publishes wait until the partition's old actor has replied to all
- * earlier appends. Any that it did not store are then resent to the new actor in order. A publish
- * with a deduplication key always becomes a separate append, because it may be a duplicate that
- * must not be stored again.
+ * <p>A publish that cannot be sent yet is held, and blocks the later ones. A publish with a
+ * deduplication key always becomes a separate append, because it may be a duplicate that must not
+ * be stored again.
  */
 final class Publishing {
   /** Reading from the socket pauses when unacknowledged publishes exceed this size. */
   private static final int UNANSWERED_BYTES_MAX = 1 << 20;
-
-  /** Estimated memory overhead of an append, excluding its messages, here and in the partition. */
-  private static final int APPEND_BYTES = 512;
 
   /**
    * Ticks after which a publish to an unavailable partition is rejected, if a different
@@ -66,13 +57,14 @@ final class Publishing {
   private static final int UNAVAILABLE_TICKS_MAX = 25;
 
   private final TopicDirectory directory;
-  private final ActorRef<TopicsProtocol.Command> topics;
   private final ClientMemory memory;
   private final long connection;
   private final ActorRef<ConnectionMessage> self;
   private final OutboundQueue outbound;
   private final ClientStats stats;
+  private final PublishAdmission admission;
   private final Throttle throttle;
+  private final AppendSender sender;
   private PublishMetadata metadata;
 
   private String clientId = ""; // on an ordered topic, clients with the same ID share a partition
@@ -92,21 +84,7 @@ final class Publishing {
   /** The unavailable partition, if a different deduplication key could avoid it; otherwise null. */
   private PartitionUnavailable unavailable;
 
-  /** In-flight appends by token, in send order. */
-  private final Map<Long, Unanswered> unanswered = new LinkedHashMap<>();
-
-  private final Map<Destination, Route> routes = new HashMap<>();
-  private long lastToken;
-  private long unansweredBytes;
   private long collectedBytes; // bytes that the collectors will add to unansweredBytes
-  private int outdatedRoutes;
-
-  /**
-   * The first append that failed. Its error closes the connection, but only after the earlier
-   * publishes have been answered. Until then, no later publish may be sent or resent, because it
-   * would overtake the client's retry.
-   */
-  private long failedToken = Long.MAX_VALUE;
 
   /** The event that the held command is waiting for. */
   private enum WaitsFor {
@@ -120,58 +98,6 @@ final class Publishing {
     PARTITION
   }
 
-  /**
-   * The target of a publish. Publishes to the same destination are stored in order.
-   *
-   * @param partition the result of {@link PartitionChoice}, which may be {@link
-   *     PartitionChoice#ANY}
-   */
-  private record Destination(TopicName topic, int partition) {}
-
-  /** The partition that a destination's in-flight appends were sent to. */
-  private static final class Route {
-    final Destination destination;
-    final int keyPartitions; // of the topic, when the destination was chosen
-    ActorRef<PartitionProtocol.Command> partition;
-    int unanswered;
-    int toResend; // appends that the partition rejected with TopicGone
-    RouteState state = RouteState.IN_USE;
-
-    Route(Collector first) {
-      this.destination = first.destination;
-      this.keyPartitions = first.keyPartitions;
-      this.partition = first.partition;
-    }
-
-    /** Whether the destination is wrong, because the topic was re-created or its keys remapped. */
-    boolean isObsolete(OpenTopic topic) {
-      return (destination.partition() != PartitionChoice.ANY
-              && !topic.spec().has(destination.partition()))
-          || (topic.ordersByKey() && keyPartitions != topic.spec().keyPartitions());
-    }
-  }
-
-  private enum RouteState {
-    IN_USE,
-    /** The partition reported that it is gone, and the topic is being reopened. */
-    REOPENING,
-    /** The directory still lists the stopped partition. Checked on every tick. */
-    OUTDATED
-  }
-
-  private static final class Unanswered {
-    final Route route;
-    final Ticket ticket;
-    final Append append;
-    boolean needsResend;
-
-    Unanswered(Route route, Ticket ticket, Append append) {
-      this.route = route;
-      this.ticket = ticket;
-      this.append = append;
-    }
-  }
-
   Publishing(
       ConnectionContext context,
       long connection,
@@ -179,20 +105,21 @@ final class Publishing {
       OutboundQueue outbound,
       ClientStats stats) {
     this.directory = context.directory();
-    this.topics = context.topics();
+    this.sender = new AppendSender(directory, context.topics(), connection, self.narrow());
     this.memory = context.connections().memory();
     this.connection = connection;
     this.self = self;
     this.outbound = outbound;
     this.stats = stats;
     this.metadata = PublishMetadata.of(stats.remoteAddress());
-    this.throttle = new Throttle(context.stats().traffic(), memory, metadata);
+    this.admission = new PublishAdmission(context.stats().traffic(), directory, metadata);
+    this.throttle = new Throttle(admission, memory);
   }
 
   void identified(NegotiatedSettings client) {
     clientId = client.identity().clientId();
     metadata = PublishMetadata.of(stats.remoteAddress(), clientId);
-    throttle.identified(metadata);
+    admission.identified(metadata);
     warnsUser =
         client.headers() == Headers.Layout.IF_ANY || client.headers() == Headers.Layout.WITH_KEY;
     wantsIds = client.messageIds();
@@ -208,11 +135,7 @@ final class Publishing {
       throttle.release();
       return;
     }
-    boolean isLow = isLowPriority(command);
-    if (isLow) {
-      throttle.release(); // it does not count against the limit
-    }
-    Verdict verdict = hasFailed() || isLow ? Verdict.ADMIT : throttle.check(command, wasHeld);
+    Verdict verdict = sender.hasFailed() ? Verdict.ADMIT : throttle.check(command, wasHeld);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
       send(); // the earlier publishes must get lower tokens than the failure
       refuse(command, verdict.reason());
@@ -222,7 +145,7 @@ final class Publishing {
     if (verdict.kind() == Verdict.Kind.WAIT) {
       heldFor = WaitsFor.LIMIT;
     } else {
-      collector = collector(command, isLow || verdict.kind() == Verdict.Kind.OVERFLOW);
+      collector = collector(command, verdict.kind() == Verdict.Kind.OVERFLOW);
     }
     if (collector == null) {
       held = wasHeld ? command : command.copied();
@@ -234,18 +157,8 @@ final class Publishing {
       collector.deferNext(command.delayMillis());
     }
     command.forEachBody(collector);
-    collectedBytes += sizeBytes(command) + (first == 0 ? APPEND_BYTES : 0);
+    collectedBytes += sizeBytes(command) + (first == 0 ? AppendSender.APPEND_BYTES : 0);
     answer(command, collector, first);
-  }
-
-  private boolean isLowPriority(Publish command) {
-    boolean hasHeaders = !command.headers().jsonByOffset().isEmpty(); // not just a key
-    OpenTopic topic = hasHeaders ? directory.find(command.topic()) : null;
-    return topic != null && topic.isLowPriority(command.headers(), command.count());
-  }
-
-  private boolean hasFailed() {
-    return failedToken != Long.MAX_VALUE;
   }
 
   /** Rejects the publish if its topic is open and lacks the partition that it names. */
@@ -256,7 +169,7 @@ final class Publishing {
       return false;
     }
     Ticket refused = new Ticket();
-    refused.failed(BrokerException.noPartition(partition, topic.spec().partitions()).getMessage());
+    refused.failed(BrokerException.noPartition(partition, topic.spec().partitions()));
     outbound.publish(refused, ErrorCode.E_TOPIC_NOT_EXIST);
     return true;
   }
@@ -295,7 +208,7 @@ final class Publishing {
    * null.
    */
   private Collector collector(Publish command, boolean isLow) {
-    if (hasFailed()) {
+    if (sender.hasFailed()) {
       heldFor = WaitsFor.ANSWERS;
       return null;
     }
@@ -313,14 +226,13 @@ final class Publishing {
     if (open != null) {
       return open;
     }
-    Route route = routes.get(destination);
-    if (route != null && route.toResend > 0) {
+    if (sender.isResending(destination)) {
       heldFor = WaitsFor.ANSWERS;
       return null;
     }
     if (topic == null) {
       heldFor = WaitsFor.TOPIC;
-      topics.tell(new TopicsProtocol.Open(name, self.narrow()));
+      sender.open(name);
       return null;
     }
     PartitionRef partition = topic.partition(index, connection);
@@ -332,8 +244,7 @@ final class Publishing {
               : null;
       return null;
     }
-    if (route != null && !route.partition.equals(partition.actor())) {
-      // The partition has moved, but its old actor may still store messages.
+    if (sender.hasMoved(destination, partition.actor())) {
       heldFor = WaitsFor.ANSWERS;
       return null;
     }
@@ -382,7 +293,7 @@ final class Publishing {
       Headers headers = collector.headers.build();
       Append append =
           new Append(
-              ++lastToken,
+              sender.nextToken(),
               collector.layOutFrames(),
               collector.count,
               collector.bodyBytes,
@@ -391,28 +302,25 @@ final class Publishing {
               collector.target,
               PartitionProtocol.Forwarder.NONE,
               self.narrow());
-      Route route =
-          routes.computeIfAbsent(collector.destination, destination -> new Route(collector));
-      route.unanswered++;
-      unanswered.put(append.token(), new Unanswered(route, collector.ticket, append));
-      unansweredBytes += append.sizeBytes() + APPEND_BYTES;
-      route.partition.tell(append);
+      sender.send(
+          collector.destination, collector.topic, collector.partition, append, collector.ticket);
       stats.published(collector.destination.topic(), collector.count);
-      throttle.sent(collector.destination.topic(), headers, collector.count, collector.bodyBytes);
+      admission.sent(collector.destination.topic(), headers, collector.count, collector.bodyBytes);
     }
-    throttle.endChunk();
+    admission.endChunk();
     collectors.clear();
     collectedBytes = 0;
   }
 
   /** Estimated memory of all accepted publishes that have not been acknowledged. */
   long unansweredBytes() {
-    return unansweredBytes + collectedBytes + (held == null ? 0 : sizeBytes(held));
+    return sender.unansweredBytes() + collectedBytes + (held == null ? 0 : sizeBytes(held));
   }
 
   /** Whether so much data is unacknowledged that reading from the socket must pause. */
   boolean isFull() {
-    return unansweredBytes > UNANSWERED_BYTES_MAX || (unansweredBytes > 0 && memory.isHalfFull());
+    long bytes = sender.unansweredBytes();
+    return bytes > UNANSWERED_BYTES_MAX || (bytes > 0 && memory.isHalfFull());
   }
 
   /** Whether a command is held, in which case later commands must not be executed. */
@@ -442,137 +350,33 @@ final class Publishing {
     return held == null;
   }
 
-  /** Handles a reply after the connection has closed. Nothing is resent. */
-  void forget(AppendReply reply) {
-    Unanswered answered = unanswered.get(reply.token());
-    if (answered != null) {
-      settle(answered, reply);
-    }
-  }
-
   /** Drops the held command when the connection closes. */
   void ended() {
     held = null;
     throttle.release();
-    for (Unanswered waiting : List.copyOf(unanswered.values())) {
-      if (waiting.needsResend) {
-        settle(waiting, new AppendReply.TopicGone(waiting.append.token()));
-      }
-    }
+    sender.ended();
   }
 
   void replied(AppendReply reply) {
-    Unanswered answered = unanswered.get(reply.token());
-    if (answered == null) {
-      return;
-    }
-    Route route = answered.route;
-    if (reply instanceof AppendReply.TopicGone) {
-      // The partition is moving or the topic was deleted. As in nsqd, publishing re-creates it.
-      route.toResend += answered.needsResend ? 0 : 1;
-      answered.needsResend = true;
-      if (route.state == RouteState.IN_USE) {
-        reopen(route);
-      }
-    } else {
-      settle(answered, reply);
-    }
-    resendIfDue(route);
+    sender.replied(reply);
   }
 
-  private void settle(Unanswered answered, AppendReply reply) {
-    unanswered.remove(reply.token());
-    unansweredBytes -= answered.append.sizeBytes() + APPEND_BYTES;
-    Route route = answered.route;
-    route.toResend -= answered.needsResend ? 1 : 0;
-    if (--route.unanswered == 0) {
-      enter(route, RouteState.IN_USE);
-      routes.remove(route.destination);
-    }
-    if (reply instanceof AppendReply.Failed failed) {
-      answered.ticket.failed(failed.refusal().getMessage());
-      failedToken = Math.min(failedToken, reply.token());
-    } else if (reply instanceof AppendReply.Appended appended) {
-      answered.ticket.stored(appended.firstId(), appended.isDuplicate());
-    }
-  }
-
-  private void enter(Route route, RouteState next) {
-    outdatedRoutes -= route.state == RouteState.OUTDATED ? 1 : 0;
-    outdatedRoutes += next == RouteState.OUTDATED ? 1 : 0;
-    route.state = next;
-  }
-
-  private void reopen(Route route) {
-    enter(route, RouteState.REOPENING);
-    topics.tell(new TopicsProtocol.Open(route.destination.topic(), self.narrow()));
-  }
-
-  /**
-   * Resends appends once the old actor has replied to all of them. Resending earlier could reorder
-   * them.
-   */
-  private void resendIfDue(Route route) {
-    boolean isDue = route.toResend > 0 && route.toResend == route.unanswered;
-    if (isDue && route.state != RouteState.REOPENING) {
-      resend(route, false);
-    }
-  }
-
-  /**
-   * Sends the route's appends to the current actor of their partition.
-   *
-   * @param allowSameActor whether to send them even to the actor that already rejected them
-   */
-  private void resend(Route route, boolean allowSameActor) {
-    OpenTopic topic = directory.find(route.destination.topic());
-    if (topic == null) {
-      reopen(route);
-      return;
-    }
-    if (route.isObsolete(topic)) {
-      rejectResends(
-          waiting -> waiting.route == route, "the topic's partitions have changed; publish again");
-      return;
-    }
-    PartitionRef partition = topic.partition(route.destination.partition(), connection);
-    if (partition == null || (partition.actor().equals(route.partition) && !allowSameActor)) {
-      enter(route, RouteState.OUTDATED);
-      return;
-    }
-    enter(route, RouteState.IN_USE);
-    route.partition = partition.actor();
-    rejectResends(
-        waiting -> waiting.route == route && waiting.append.token() > failedToken,
-        "an earlier publish has failed");
-    route.toResend = 0;
-    for (Unanswered waiting : unanswered.values()) {
-      if (waiting.route == route) {
-        waiting.needsResend = false;
-        route.partition.tell(waiting.append);
-      }
-    }
+  /** Handles a reply after the connection has closed. Nothing is resent. */
+  void forget(AppendReply reply) {
+    sender.forget(reply);
   }
 
   void opened(TopicName topic) {
     unblock(topic);
-    routesTo(topic).forEach(this::resendIfDue);
+    sender.opened(topic);
   }
 
   /** Fails all publishes that are waiting for a topic that cannot be opened. */
   void openFailed(TopicName topic, String reason) {
     unblock(topic);
-    rejectResends(waiting -> waiting.route.destination.topic().equals(topic), reason);
+    sender.openFailed(topic, BrokerException.notStored(reason));
     if (held != null && held.topic().equals(topic)) {
       refuseHeld(reason);
-    }
-  }
-
-  private void rejectResends(Predicate<Unanswered> isRejected, String reason) {
-    for (Unanswered waiting : List.copyOf(unanswered.values())) {
-      if (waiting.needsResend && isRejected.test(waiting)) {
-        settle(waiting, new AppendReply.Rejected(waiting.append.token(), reason));
-      }
     }
   }
 
@@ -585,8 +389,8 @@ final class Publishing {
 
   private void refuse(Publish command, String reason) {
     Ticket refused = new Ticket();
-    refused.failed(reason);
-    failedToken = Math.min(failedToken, ++lastToken);
+    refused.failed(BrokerException.notStored(reason));
+    sender.failNext();
     outbound.publish(refused, command.failure());
   }
 
@@ -594,22 +398,11 @@ final class Publishing {
     if (held != null && held.topic().equals(topic) && heldFor == WaitsFor.TOPIC) {
       heldFor = WaitsFor.ANSWERS;
     }
-    for (Route route : routesTo(topic)) {
-      if (route.state == RouteState.REOPENING) {
-        enter(route, RouteState.IN_USE);
-      }
-    }
-  }
-
-  private List<Route> routesTo(TopicName topic) {
-    return routes.values().stream()
-        .filter(route -> route.destination.topic().equals(topic))
-        .toList();
   }
 
   /** Whether {@link #tick} must be called on the next tick. */
   boolean needsTick() {
-    return outdatedRoutes > 0 || (held != null && heldFor == WaitsFor.PARTITION);
+    return sender.needsTick() || (held != null && heldFor == WaitsFor.PARTITION);
   }
 
   /**
@@ -617,11 +410,7 @@ final class Publishing {
    * reply.
    */
   boolean tick() {
-    for (Route route : List.copyOf(routes.values())) {
-      if (route.state == RouteState.OUTDATED) {
-        resend(route, true);
-      }
-    }
+    sender.tick();
     if (held == null || heldFor != WaitsFor.PARTITION) {
       return false;
     }
@@ -641,7 +430,7 @@ final class Publishing {
    */
   private static final class Collector implements ClientCommand.BodyVisitor {
     final Destination destination;
-    final int keyPartitions;
+    final TopicSpec topic;
     final boolean isPlain; // whether publishes without options go here
     final boolean isLow;
     final AppendTarget target;
@@ -666,7 +455,7 @@ final class Publishing {
         PublishMetadata metadata,
         ActorRef<PartitionProtocol.Command> partition) {
       this.destination = destination;
-      this.keyPartitions = topic.keyPartitions();
+      this.topic = topic;
       this.isPlain = isPlain;
       this.isLow = isLow;
       this.target = PartitionChoice.target(topic, metadata.key().isPresent(), isLow);

@@ -1,19 +1,18 @@
 package io.herald.broker.connection;
 
 import io.herald.broker.limit.Demand;
-import io.herald.broker.limit.PublishTraffic;
-import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict;
+import io.herald.broker.publish.PublishAdmission;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.command.ClientCommand.Publish;
-import io.herald.protocol.message.Headers;
-import io.herald.protocol.message.PublishMetadata;
-import io.herald.protocol.name.TopicName;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Applies the publish limits of topics to one connection, and reports what it publishes. */
+/**
+ * Lets a connection's publish wait for its {@link PublishAdmission}: charges its memory, and times
+ * the retries.
+ */
 final class Throttle {
   private static final long RETRY_MILLIS_MIN = 10;
 
@@ -23,14 +22,9 @@ final class Throttle {
   /** Without jitter, the same connection would always be the first to ask for new tokens. */
   private static final long JITTER_MILLIS = 50;
 
-  private final PublishTraffic traffic;
+  private final PublishAdmission admission;
   private final HeapBudget heldBudget;
-  private final String address;
-  private String publisher;
   private boolean isStopping;
-
-  /** A topic that had no limit earlier in this chunk of input; null if there is none. */
-  private TopicName unlimited;
 
   /** The verdict on the latest publish; null if no limit has been applied to it. */
   private Verdict verdict;
@@ -39,15 +33,9 @@ final class Throttle {
   private long heldBytes; // charged to heldBudget
   private int inputBytes; // the part of heldBytes that follows the publish
 
-  Throttle(PublishTraffic traffic, ClientMemory memory, PublishMetadata client) {
-    this.traffic = traffic;
+  Throttle(PublishAdmission admission, ClientMemory memory) {
+    this.admission = admission;
     this.heldBudget = memory.throttled();
-    this.address = client.publisherAddress();
-    this.publisher = client.publisherName();
-  }
-
-  void identified(PublishMetadata client) {
-    publisher = client.publisherName();
   }
 
   /**
@@ -59,18 +47,16 @@ final class Throttle {
   Verdict check(Publish command, boolean isRetry) {
     boolean wasWaiting = isRetry && verdict != null && verdict.kind() == Verdict.Kind.WAIT;
     if (isRetry && verdict != null && !wasWaiting) {
-      return verdict;
+      return verdict.kind() == Verdict.Kind.ADMIT ? admitWithoutLimit(command) : verdict;
     }
-    TopicTraffic topic = command.topic().equals(unlimited) ? null : traffic.find(command.topic());
-    if (topic == null || !topic.hasLimit()) {
-      unlimited = topic == null ? unlimited : command.topic();
+    if (!admission.hasLimit(command.topic())) {
       release();
       verdict = null;
-      return Verdict.ADMIT;
+      return admitWithoutLimit(command);
     }
     held = wasWaiting && held == null ? demand(command) : held;
     Waiting waiting = wasWaiting ? Waiting.BEGUN : canHold(command);
-    verdict = topic.admit(wasWaiting ? held : demand(command), address, waiting);
+    verdict = admission.admit(command.topic(), wasWaiting ? held : demand(command), waiting);
     verdict = isStopping && verdict.kind() == Verdict.Kind.WAIT ? Verdict.ADMIT : verdict;
     if (verdict.kind() != Verdict.Kind.WAIT) {
       release();
@@ -81,9 +67,13 @@ final class Throttle {
     return verdict;
   }
 
+  private Verdict admitWithoutLimit(Publish command) {
+    return admission.admitWithoutLimit(command.topic(), command.headers(), command.count());
+  }
+
   private Demand demand(Publish command) {
     return new Demand(
-        publisher,
+        admission.publisher(),
         command.count(),
         command.messageBytes(),
         command.headers(),
@@ -113,19 +103,6 @@ final class Throttle {
   long retryMillis() {
     return Math.max(RETRY_MILLIS_MIN, Math.min(RETRY_MILLIS_MAX, verdict.waitMillis()))
         + ThreadLocalRandom.current().nextLong(JITTER_MILLIS);
-  }
-
-  /** Reports an append. */
-  void sent(TopicName name, Headers headers, int messages, int bodyBytes) {
-    TopicTraffic topic = traffic.find(name);
-    if (topic != null) {
-      topic.published(publisher, address, headers, messages, bodyBytes);
-    }
-  }
-
-  /** Ends a chunk of input, so that the next one sees new limits. */
-  void endChunk() {
-    unlimited = null;
   }
 
   /** Lets publishes through that would have to wait, because the node is stopping. */

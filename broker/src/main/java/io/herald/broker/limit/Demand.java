@@ -63,7 +63,11 @@ public final class Demand {
     return named.isEmpty() ? client : GroupTable.shortened(named);
   }
 
-  int messages() {
+  public Headers headers() {
+    return headers;
+  }
+
+  public int messages() {
     return messages;
   }
 

@@ -12,7 +12,6 @@ import io.herald.broker.api.ConnectionMessage.OpenFailed;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.ConnectionMessage.TopicOpened;
 import io.herald.broker.api.Countdown;
-import io.herald.broker.api.Publisher;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicProtocol;
@@ -37,6 +36,7 @@ import io.herald.broker.api.TopicsProtocol.Subscribe;
 import io.herald.broker.api.TopicsProtocol.Unavailable;
 import io.herald.broker.api.TopicsProtocol.Unreadable;
 import io.herald.broker.partition.TopicContext;
+import io.herald.broker.publish.WaitingPublish;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.CreateChannel;
@@ -352,12 +352,16 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     use(
         publish.topic(),
         TopicSpec.UNSPECIFIED,
-        () ->
-            getContext()
-                .spawnAnonymous(
-                    Publisher.retry(
-                        shared.directory(), publish, publishes++, getContext().getSelf())),
+        () -> send(publish),
         reason -> publish.replyTo().tell(notOpen(reason)));
+  }
+
+  private void send(Publish publish) {
+    OpenTopic topic = shared.directory().find(publish.topic());
+    ActorRef<Command> self = getContext().getSelf();
+    getContext()
+        .spawnAnonymous(
+            WaitingPublish.create(shared.directory(), self, topic, publish, publishes++));
   }
 
   private void subscribe(Subscribe subscribe, int attempts) {
@@ -645,10 +649,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private <T> StatusReply<T> notOpen(String reason) {
-    return StatusReply.error(
-        isDraining
-            ? new BrokerException(Reason.EXITING, "the node is stopping")
-            : BrokerException.notStored(reason));
+    return StatusReply.error(shared.directory().notOpen(reason));
   }
 
   private void onStored(List<TopicName> names) {

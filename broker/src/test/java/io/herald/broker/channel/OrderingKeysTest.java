@@ -3,7 +3,7 @@ package io.herald.broker.channel;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.config.OrderBy;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
@@ -30,7 +30,7 @@ class OrderingKeysTest {
   }
 
   private static MessageBatch batch(List<byte[]> bodies) {
-    byte[] frames = Publisher.layOut(bodies, 0, PublishMetadata.UNKNOWN).frames();
+    byte[] frames = FramedMessages.of(bodies, 0, PublishMetadata.UNKNOWN).frames();
     return MessageBatch.stamped(0, BASE, bodies.size(), frames, Deferrals.NONE, 0);
   }
 

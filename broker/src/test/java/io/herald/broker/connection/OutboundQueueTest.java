@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.connection.OutboundQueue.Ticket;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.frame.FrameEncoder;
@@ -121,7 +122,7 @@ class OutboundQueueTest {
     queue.publish(bad, ErrorCode.E_DPUB_FAILED);
     queue.publish(bad, ErrorCode.E_PUB_FAILED);
     queue.ok();
-    bad.failed("disk full");
+    bad.failed(BrokerException.notStored("disk full"));
     assertThat(sent(queue)).isEmpty();
     good.stored(0, false);
     assertThat(sent(queue)).containsExactly("OK", "OK", "E_DPUB_FAILED disk full");

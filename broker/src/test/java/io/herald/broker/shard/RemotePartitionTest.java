@@ -15,8 +15,8 @@ import io.herald.broker.api.ConnectionMessage.AppendReply.TopicGone;
 import io.herald.broker.api.ConnectionMessage.AppendReply.Unconfirmed;
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.api.Publisher;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TestConsumer.Received;
@@ -70,7 +70,7 @@ class RemotePartitionTest {
   }
 
   private void append(long token, List<byte[]> bodies, PublishMetadata metadata) {
-    Publisher.Layout laidOut = Publisher.layOut(bodies, 0, metadata);
+    FramedMessages laidOut = FramedMessages.of(bodies, 0, metadata);
     remote.tell(
         new PartitionProtocol.Append(
             token,

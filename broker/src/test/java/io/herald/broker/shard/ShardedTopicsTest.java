@@ -16,8 +16,8 @@ import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.api.Publisher;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
@@ -595,7 +595,7 @@ class ShardedTopicsTest {
 
   private StatusReply<Published> tryPublish(String body) {
     List<byte[]> bodies = List.of(body.getBytes(java.nio.charset.StandardCharsets.UTF_8));
-    Publisher.Layout layout = Publisher.layOut(bodies, 0, PublishMetadata.UNKNOWN);
+    FramedMessages layout = FramedMessages.of(bodies, 0, PublishMetadata.UNKNOWN);
     return ask(
         replyTo -> new TopicsProtocol.Publish(ORDERS, "", PartitionChoice.ANY, layout, replyTo));
   }

@@ -7,8 +7,8 @@ import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.HeaderFilter;
-import io.herald.broker.api.Publisher;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
@@ -306,7 +306,7 @@ class ConcurrentOperationsTest {
       case EMPTY -> ask.apply(new Change.EmptyTopic());
       case CONFIGURE -> ask.apply(new Change.ConfigChange(Optional.empty(), ttl));
       case PUBLISH -> {
-        var layout = Publisher.layOut(List.of(new byte[40]), 0, PublishMetadata.UNKNOWN);
+        var layout = FramedMessages.of(List.of(new byte[40]), 0, PublishMetadata.UNKNOWN);
         yield new TopicsProtocol.Publish(TOPIC, "", -1, layout, to.narrow());
       }
       case DESCRIBE -> ask.apply(new DescribePartition());

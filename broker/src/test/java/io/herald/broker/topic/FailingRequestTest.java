@@ -7,7 +7,7 @@ import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.PartitionWorld;
@@ -96,7 +96,7 @@ class FailingRequestTest {
   }
 
   private void publish(TopicName topic) {
-    var layout = Publisher.layOut(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
+    var layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
     StatusReply<Published> reply = ask(to -> new TopicsProtocol.Publish(topic, "", -1, layout, to));
     assertThat(reply.isSuccess()).as("published to %s: %s", topic, reply).isTrue();
   }

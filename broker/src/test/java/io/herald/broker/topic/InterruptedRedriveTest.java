@@ -10,7 +10,7 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
 import akka.stream.Materializer;
 import io.herald.broker.Broker;
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.inspect.PeekChannel;
@@ -232,7 +232,7 @@ class InterruptedRedriveTest {
   private CompletableFuture<Published> publish(
       TopicName topic, List<byte[]> bodies, PublishMetadata metadata) {
     return send(
-        to -> new TopicsProtocol.Publish(topic, "", 0, Publisher.layOut(bodies, 0, metadata), to));
+        to -> new TopicsProtocol.Publish(topic, "", 0, FramedMessages.of(bodies, 0, metadata), to));
   }
 
   private CompletableFuture<PartitionResults> ask(TopicName topic, TopicRequest request) {

@@ -19,9 +19,9 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.HeaderFilter;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.api.Publisher;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
@@ -208,7 +208,7 @@ class TopicsModelTest {
       }
       case 2, 3 -> ask("delete", name, to -> new TopicsProtocol.DeleteTopic(name, to.narrow()));
       case 4 -> {
-        var layout = Publisher.layOut(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
+        var layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
         ask("publish", name, to -> new TopicsProtocol.Publish(name, "", -1, layout, to.narrow()));
       }
       case 5 -> {

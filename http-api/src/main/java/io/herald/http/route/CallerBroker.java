@@ -2,7 +2,7 @@ package io.herald.http.route;
 
 import akka.Done;
 import io.herald.broker.Broker;
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.Change;
@@ -65,7 +65,7 @@ public final class CallerBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Published> publish(TopicName topic, Publisher.Layout messages) {
+  public CompletionStage<Published> publish(TopicName topic, FramedMessages messages) {
     return on(topic, () -> broker.publish(topic, messages));
   }
 

@@ -8,7 +8,7 @@ import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
 import akka.util.ByteString;
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.request.Published;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.config.ClientMemory;
@@ -186,7 +186,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     turns++;
     newBytes = connection.bodyRateMin();
     TopicName topic = run.topic();
-    Publisher.Layout messages = run.layOut(unread, metadata);
+    FramedMessages messages = run.layOut(unread, metadata);
     unread.skipBytes(run.bytes());
     if (!unread.isReadable()) {
       forgetUnread(); // an idle connection holds no buffer
@@ -200,7 +200,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
     }
   }
 
-  private void send(TopicName topic, Publisher.Layout messages) {
+  private void send(TopicName topic, FramedMessages messages) {
     fastPath
         .broker()
         .publish(topic, messages)

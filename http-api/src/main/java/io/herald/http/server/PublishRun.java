@@ -2,7 +2,7 @@ package io.herald.http.server;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.herald.broker.api.Publisher;
+import io.herald.broker.api.FramedMessages;
 import io.herald.config.ClientMemory;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -181,14 +181,14 @@ final class PublishRun {
   }
 
   /** Copies the messages into frames. The input buffer may be reused afterwards. */
-  Publisher.Layout layOut(ByteBuf input, PublishMetadata metadata) {
+  FramedMessages layOut(ByteBuf input, PublishMetadata metadata) {
     byte[] frames = new byte[messages * MessageFrame.HEADER_BYTES + bodyBytes];
     ByteBuffer bytes = input.nioBuffer(begin, taken - begin);
     int at = 0;
     for (int n = 0; n < messages; n++) {
       at = MessageFrame.layOut(frames, at, bytes.position(froms[n] - begin), lengths[n]);
     }
-    return new Publisher.Layout(frames, messages, bodyBytes, Deferrals.NONE, metadata);
+    return new FramedMessages(frames, messages, bodyBytes, Deferrals.NONE, metadata);
   }
 
   /** Releases the arrays of a large run, because there may be many idle connections. */

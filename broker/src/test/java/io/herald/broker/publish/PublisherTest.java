@@ -1,4 +1,4 @@
-package io.herald.broker.api;
+package io.herald.broker.publish;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -6,18 +6,24 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.FramedMessages;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Published;
+import io.herald.broker.stats.BrokerStats;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -31,7 +37,12 @@ class PublisherTest {
   private final ActorTestKit kit = ActorTestKit.create();
   private final TestProbe<PartitionProtocol.Command> partition = kit.createTestProbe();
   private final TopicDirectory directory = new TopicDirectory();
-  private final Publisher publisher = Publisher.start(kit.system(), directory);
+  private final Publisher publisher =
+      Publisher.start(
+          kit.system(),
+          directory,
+          new BrokerStats(Instant.EPOCH, 0).traffic(),
+          command -> CompletableFuture.completedFuture(BY_DETOUR));
 
   @AfterEach
   void stop() {
@@ -108,16 +119,11 @@ class PublisherTest {
   }
 
   private CompletableFuture<Published> publish(String body) {
-    Publisher.Layout layout =
-        Publisher.layOut(
+    FramedMessages layout =
+        FramedMessages.of(
             List.of(body.getBytes(StandardCharsets.UTF_8)), 0, PublishMetadata.UNKNOWN);
     return publisher
-        .publish(
-            ORDERS,
-            "",
-            PartitionChoice.ANY,
-            layout,
-            () -> CompletableFuture.completedFuture(BY_DETOUR))
+        .publish(ORDERS, "", PartitionChoice.ANY, layout, Waiting.IMPOSSIBLE)
         .toCompletableFuture();
   }
 
