@@ -11,9 +11,9 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.Change.ConfigChange;
-import io.herald.broker.request.Change.PauseChannel;
-import io.herald.broker.request.Change.PauseTopic;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.request.TopicRequest;
@@ -81,7 +81,9 @@ public record TopicSettingsSync(
                 if (orderBy != null) {
                   changes.add(new ConfigChange(Optional.of(channel), Map.of(ORDER_BY, orderBy)));
                 }
-                changes.add(new ConfigChange(Optional.of(channel), others));
+                if (!others.isEmpty()) {
+                  changes.add(new ConfigChange(Optional.of(channel), others));
+                }
               });
       return changes;
     }

@@ -41,6 +41,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.Reconfiguration.ExpandTopic;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.shard.LoadMeter;
 import io.herald.broker.shard.Shards;
@@ -491,8 +492,8 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<Expanded> expandTopic(
       TopicName topic, int partitions, boolean remapsKeys) {
-    return topicRequests.change(
-        replyTo -> new TopicsProtocol.ExpandTopic(topic, partitions, remapsKeys, replyTo));
+    return ask(topic, new ExpandTopic(partitions, remapsKeys))
+        .thenApply(results -> results.as(Expanded.class).get(0));
   }
 
   @Override

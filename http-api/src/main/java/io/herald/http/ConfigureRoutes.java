@@ -8,9 +8,9 @@ import static io.herald.http.route.Access.READ_TOPIC;
 import io.herald.broker.Broker;
 import io.herald.broker.redrive.DeadLetterPath;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.Change.ConfigChange;
-import io.herald.broker.request.Change.DeclareTopic;
 import io.herald.broker.request.OrderingRules;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.ChannelSettings;
@@ -26,7 +26,6 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
 import io.herald.protocol.deadletter.DeadLetterTopic;
-import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
@@ -154,12 +153,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
                     .createTopic(topic, partitions, wanted.isOrdered())
                     .thenCompose(done -> broker.ask(topic, wanted.request()))
                     .thenCompose(
-                        answers ->
-                            expand(
-                                topic,
-                                wanted,
-                                answers.byPartition().headMap(MessageId.OVERFLOW_PARTITION).size(),
-                                before)))
+                        answers -> BrokerException.afterStoring(expand(topic, wanted, before))))
         .thenCompose(declared -> BrokerException.afterStoring(withWarnings(declared, wanted)));
   }
 
@@ -205,6 +199,13 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
                 HttpError.of(failure).code().equals("TOPIC_NOT_FOUND")
                     ? CompletableFuture.completedFuture(Optional.empty())
                     : CompletableFuture.failedStage(failure));
+  }
+
+  private CompletionStage<Declared> expand(
+      TopicName topic, DeclarationBody wanted, Optional<ConfigShown> before) {
+    return wanted.partitions() <= 1
+        ? expand(topic, wanted, 1, before)
+        : shown(topic).thenCompose(now -> expand(topic, wanted, now.partitions(), before));
   }
 
   private CompletionStage<Declared> expand(

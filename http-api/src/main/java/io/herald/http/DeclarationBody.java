@@ -1,7 +1,7 @@
 package io.herald.http;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.broker.request.Change.DeclareTopic;
+import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.SettingException;

@@ -62,9 +62,9 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.JsonPath;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -73,7 +73,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
-import java.util.stream.Stream;
 
 /** Read-only queries of a topic's partitions, on whichever nodes they run. */
 record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasIndependentNodes) {
@@ -291,7 +290,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
     }
     int end = Math.min(peek.limit(), entries.size());
     List<ChannelPeek.Entry> left = entries.subList(end, entries.size()); // for the next page
-    int[] seen = seen(partitions, left);
+    SortedMap<Integer, Integer> seen = seen(partitions, left);
     return new Peek(
         channel,
         partitions.values().stream().mapToLong(ChannelPeek::total).sum(),
@@ -305,35 +304,44 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
             .map(MessageId::toString)
             .toList(),
         partitions.values().stream().anyMatch(ChannelPeek::isTruncated),
-        Arrays.stream(seen).mapToObj(String::valueOf).collect(joining(",")),
-        Arrays.stream(seen).allMatch(each -> each < PeekChannel.SKIP_MAX)
+        next(seen),
+        seen.values().stream().allMatch(each -> each < PeekChannel.SKIP_MAX)
             && (!left.isEmpty() || partitions.values().stream().anyMatch(ChannelPeek::hasMore)));
   }
 
   /** How many messages of each partition have been shown or skipped. */
-  private static int[] seen(
+  private static SortedMap<Integer, Integer> seen(
       SortedMap<Integer, ChannelPeek> partitions, List<ChannelPeek.Entry> left) {
-    SortedMap<Integer, ChannelPeek> normal = partitions.headMap(MessageId.OVERFLOW_PARTITION);
-    int overflowAt = normal.isEmpty() ? 1 : normal.lastKey() + 1;
-    int[] seen = new int[overflowAt + partitions.size() - normal.size()];
-    partitions.forEach((partition, peek) -> seen[Math.min(partition, overflowAt)] = peek.seen());
-    for (ChannelPeek.Entry entry : left) {
-      int partition = Math.min(MessageId.partition(entry.message().id()), overflowAt);
-      seen[partition] = Math.min(seen[partition], entry.before());
-    }
+    SortedMap<Integer, Integer> seen = new TreeMap<>();
+    partitions.forEach((partition, peek) -> seen.put(partition, peek.seen()));
+    left.forEach(
+        entry -> seen.merge(MessageId.partition(entry.message().id()), entry.before(), Math::min));
     return seen;
   }
 
-  /** The numbers in {@code skip}, one for each partition. */
-  private static List<Integer> skip(QueryParameters query) {
+  /** One number for each partition, with the partition's index after a gap: {@code 5,0,7-3}. */
+  private static String next(SortedMap<Integer, Integer> seen) {
+    return seen.keySet().stream()
+        .map(
+            index ->
+                (index == 0 || seen.containsKey(index - 1) ? "" : index + "-") + seen.get(index))
+        .collect(joining(","));
+  }
+
+  /** Parses the result of {@link #next}. */
+  private static Map<Integer, Integer> skip(QueryParameters query) {
+    Map<Integer, Integer> skip = new TreeMap<>();
+    int index = -1;
     // Split first, because a regex with a repeated group recurses for each repetition.
-    String[] numbers = query.find("skip").orElse("0").split(",", PARTITION_MAX + 1);
-    if (!Stream.of(numbers).allMatch(number -> number.matches("[0-9]{1,6}"))) {
-      throw invalidSkip();
+    for (String entry : query.find("skip").orElse("0").split(",", PARTITION_MAX + 1)) {
+      if (!entry.matches("([0-9]{1,4}-)?[0-9]{1,6}")) {
+        throw invalidSkip();
+      }
+      int dash = entry.indexOf('-');
+      index = dash < 0 ? index + 1 : Integer.parseInt(entry.substring(0, dash));
+      skip.put(index, Math.min(Integer.parseInt(entry.substring(dash + 1)), PeekChannel.SKIP_MAX));
     }
-    return Stream.of(numbers)
-        .map(number -> Math.min(Integer.parseInt(number), PeekChannel.SKIP_MAX))
-        .toList();
+    return skip;
   }
 
   static HttpError invalidSkip() {

@@ -165,7 +165,7 @@ abstract class OverflowScenario extends ClientScenario {
             "the overflow is full",
             () -> broker.http().post("/pub?topic=" + topic + LOW, body),
             response -> response.status() == 503);
-    assertThat(refused.text()).contains("the overflow has", "overflow-limit-bytes");
+    assertThat(refused.text()).contains("partition 1024 has", "overflow-limit-bytes");
     pub("&once=a", "normal");
     configure("overflow-when-full=drop-oldest");
     for (int n = 0; n < 10; n++) {

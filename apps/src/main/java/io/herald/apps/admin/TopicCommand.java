@@ -15,6 +15,7 @@ import io.herald.http.response.ResponseBodies.LostSkipped;
 import io.herald.http.response.ResponseBodies.TopicDescription;
 import io.herald.http.response.TopicPublishers;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.Priority;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -437,18 +438,22 @@ public final class TopicCommand extends CommandGroup {
   private static int partitions(JsonNode described) {
     int count = 0;
     for (JsonNode row : described.path("partitions")) {
-      count += row.path("partition").asInt() == MessageId.OVERFLOW_PARTITION ? 0 : 1;
+      count += row.path("priority").asText().equals(Priority.LOW.toString()) ? 0 : 1;
     }
     return count;
   }
 
+  private static boolean isOverflow(Row<PartitionContents> row) {
+    return row.answer().priority().equals(Priority.LOW.toString());
+  }
+
   private static List<Row<PartitionContents>> normalPartitions(TopicDescription topic) {
-    return topic.partitions().stream().filter(row -> !Row.ofOverflow(row)).toList();
+    return topic.partitions().stream().filter(row -> !isOverflow(row)).toList();
   }
 
   private static Optional<String> overflow(TopicDescription topic) {
     return topic.partitions().stream()
-        .filter(Row::ofOverflow)
+        .filter(TopicCommand::isOverflow)
         .map(row -> row.answer().messages())
         .reduce(Long::sum)
         .map(
@@ -513,7 +518,7 @@ public final class TopicCommand extends CommandGroup {
           String prefix = areSeveral ? "  " + partition.node() + "/" : "  ";
           String name =
               prefix
-                  + (Row.ofOverflow(partition)
+                  + (isOverflow(partition)
                       ? "overflow"
                       : (areSeveral ? "" : "partition ") + partition.partition());
           partition.answer().channels().stream()

@@ -10,6 +10,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.node.NodeMessage;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -155,8 +156,8 @@ public final class PartitionProtocol {
   public record Ask(PartitionRequest request, long revision, ActorRef<PartitionReply> replyTo)
       implements Command, NodeMessage {}
 
-  /** Carries the current state of the topic, which the partition applies. */
-  public record Agree(TopicOutline outline) implements Command, NodeMessage {}
+  /** Carries the state of the topic. The partition replies with {@link TopicProtocol.Converged}. */
+  public record Converge(TopicState topic) implements Command, NodeMessage {}
 
   public record Delete(ActorRef<Done> replyTo) implements Command, NodeMessage {}
 

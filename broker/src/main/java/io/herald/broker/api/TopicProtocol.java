@@ -2,10 +2,8 @@ package io.herald.broker.api;
 
 import akka.Done;
 import akka.actor.typed.ActorRef;
-import akka.pattern.StatusReply;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.OrderingRules;
-import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.TopicRequest;
 import io.herald.cluster.node.NodeMessage;
@@ -13,6 +11,7 @@ import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
+import java.util.Set;
 
 /** The messages to and from the actor of a topic, which holds its configuration. */
 public final class TopicProtocol {
@@ -20,30 +19,11 @@ public final class TopicProtocol {
 
   public interface Command {}
 
-  /** A command whose sender expects a reply. */
-  public sealed interface Asked extends Command {
-    void refuse(BrokerException reason);
-  }
-
   /** Sends a request to the topic and its partitions, which reply directly. */
   public record Ask(TopicRequest request, ActorRef<PartitionReply> replyTo)
-      implements Asked, NodeMessage {
-    @Override
+      implements Command, NodeMessage {
     public void refuse(BrokerException reason) {
       replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));
-    }
-  }
-
-  /**
-   * Adds partitions, up to a total of {@code partitions}.
-   *
-   * @param remapsKeys whether keys are spread over all partitions even if that can reorder them
-   */
-  public record Expand(int partitions, boolean remapsKeys, ActorRef<StatusReply<Expanded>> replyTo)
-      implements Asked, NodeMessage {
-    @Override
-    public void refuse(BrokerException reason) {
-      replyTo.tell(StatusReply.error(reason));
     }
   }
 
@@ -67,6 +47,14 @@ public final class TopicProtocol {
 
   /** A partition that is starting cannot be read. Resent until {@link PartitionReady} is sent. */
   public record PartitionUnreadable(String reason) implements Command {}
+
+  /**
+   * A partition reports which state of the topic it has.
+   *
+   * @param absent the paused ephemeral channels of that state that it does not have
+   */
+  public record Converged(int partition, long incarnation, long revision, Set<ChannelName> absent)
+      implements Command, NodeMessage {}
 
   /** A partition's last channel was removed. */
   public record ChannelsGone(int partition) implements Command, NodeMessage {}
@@ -124,13 +112,8 @@ public final class TopicProtocol {
   /** The reply to {@link Describe}. */
   public sealed interface Description extends NodeMessage {}
 
-  /**
-   * The description of the topic.
-   *
-   * @param isLive false if the topic is being deleted, together with the partition
-   */
-  public record Described(long incarnation, TopicOutline outline, boolean isLive)
-      implements Description {}
+  /** The state of the topic. Unless it is live, the partition is being deleted with it. */
+  public record Described(TopicState topic) implements Description {}
 
   /** The topic does not exist, or the partition has been removed. */
   public enum NotDescribed implements Description {

@@ -5,13 +5,11 @@ import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
-import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
-import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
@@ -64,21 +62,6 @@ public final class TopicsProtocol {
       this(topic, channel, ClientCommand.NO_PARTITION, consumer, reserve);
     }
 
-    /**
-     * The partitions that a consumer gets. One that names partition 0 gets the overflow too,
-     * because clients that subscribe to each partition do not know of it.
-     *
-     * @param named the partition that it names, or {@link ClientCommand#NO_PARTITION}
-     */
-    public static int[] partitionsOf(TopicSpec topic, int named) {
-      if (named == ClientCommand.NO_PARTITION) {
-        return topic.indexes();
-      }
-      return named == 0 && topic.hasOverflow()
-          ? new int[] {0, MessageId.OVERFLOW_PARTITION}
-          : new int[] {named};
-    }
-
     public boolean isForAll() {
       return partition == ClientCommand.NO_PARTITION;
     }
@@ -117,11 +100,6 @@ public final class TopicsProtocol {
   }
 
   public record DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo)
-      implements Command {}
-
-  /** Adds partitions to an existing topic, up to this total; see {@link TopicProtocol.Expand}. */
-  public record ExpandTopic(
-      TopicName topic, int partitions, boolean remapsKeys, ActorRef<StatusReply<Expanded>> replyTo)
       implements Command {}
 
   /** Sends a request to an existing topic and its partitions. */

@@ -93,7 +93,7 @@ public final class UndeliveredResponder {
   }
 
   private static void refuse(Object message, BrokerException reason) {
-    if (message instanceof TopicProtocol.Asked asked) {
+    if (message instanceof TopicProtocol.Ask asked) {
       asked.refuse(reason);
     } else if (message instanceof PartitionProtocol.Ask ask) {
       ask.replyTo().tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));

@@ -340,7 +340,7 @@ public final class Subscription {
 
   /** The partitions of the topic that the client consumes. */
   int[] partitionsOf(TopicSpec topic) {
-    return TopicsProtocol.Subscribe.partitionsOf(topic, sub.partition());
+    return topic.consumedWith(sub.partition());
   }
 
   /** Schedules a retry after a partition has rejected the subscription. */

@@ -4,6 +4,7 @@ import static io.herald.config.TopicSettings.WhenFull.DROP_OLDEST;
 
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
+import io.herald.protocol.message.Priority;
 
 /**
  * The retention settings of a partition. Unfinished messages are retained, unless the topic is
@@ -24,31 +25,26 @@ public record Retention(long ageMillis, long bytesMax, Limit limit) {
   public record Limit(String setting, long bytes, boolean dropsOldest) {}
 
   /**
-   * The retention policy for a topic, from its own settings or else the node's. The node has a
-   * single size limit, whereas a topic has two: one for finished messages and one for all.
+   * The retention policy for a partition, from its topic's settings or else the node's. The node
+   * has a single size limit, whereas a topic has two: one for finished messages and one for all.
    */
-  public static Retention of(StoreSettings node, TopicSettings topic) {
+  public static Retention of(StoreSettings node, TopicSettings topic, Priority priority) {
+    Limit own =
+        switch (priority) {
+          case NORMAL ->
+              new Limit("limit-bytes", topic.limitBytes(), topic.whenFull() == DROP_OLDEST);
+          case LOW ->
+              new Limit(
+                  "overflow-limit-bytes",
+                  topic.overflowLimitBytes(),
+                  topic.overflowWhenFull() == DROP_OLDEST);
+        };
     Limit limit =
-        topic.limitBytes() > 0
-            ? new Limit("limit-bytes", topic.limitBytes(), topic.whenFull() == DROP_OLDEST)
-            : new Limit("retention-bytes", node.retentionBytes(), false);
+        own.bytes() > 0 ? own : new Limit("retention-bytes", node.retentionBytes(), false);
     return new Retention(
         topic.retentionAge().orElse(node.retentionAge()).toMillis(),
         topic.retentionBytes().orElse(node.retentionBytes()),
         limit);
-  }
-
-  /** The retention policy for a topic's overflow partition, which has a separate size limit. */
-  public static Retention ofOverflow(StoreSettings node, TopicSettings topic) {
-    Retention normal = of(node, topic);
-    Limit limit =
-        topic.overflowLimitBytes() > 0
-            ? new Limit(
-                "overflow-limit-bytes",
-                topic.overflowLimitBytes(),
-                topic.overflowWhenFull() == DROP_OLDEST)
-            : new Limit("retention-bytes", node.retentionBytes(), false);
-    return new Retention(normal.ageMillis, normal.bytesMax, limit);
   }
 
   public boolean isFull(long bytes) {

@@ -9,10 +9,9 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
-import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenFull;
 import io.herald.persistence.partition.Restores;
-import io.herald.persistence.topic.TopicState;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.time.Instant;
@@ -28,19 +27,8 @@ import java.util.stream.LongStream;
  * Queries what a partition has stored and how far its channels lag; returns {@link
  * PartitionDescription}. Reads one batch for the oldest message, and one for each channel with
  * unfinished messages.
- *
- * @param order filled in by the topic
  */
-public record DescribePartition(TopicOrder order) implements PartitionRequest, Retryable {
-  public DescribePartition() {
-    this(new TopicOrder(false, 0));
-  }
-
-  @Override
-  public PartitionRequest inPartitions(TopicState topic) {
-    return new DescribePartition(
-        new TopicOrder(topic.spec().isOrdered(), topic.spec().keyPartitions()));
-  }
+public record DescribePartition() implements PartitionRequest, Retryable {
 
   public record PartitionDescription(
       boolean isPaused, TopicOrder order, AppliedSettings settings, PartitionContents contents)
@@ -51,7 +39,11 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
    *
    * @param keyPartitions number of partitions that receive messages with a key
    */
-  public record TopicOrder(boolean isOrdered, int keyPartitions) {}
+  public record TopicOrder(boolean isOrdered, int keyPartitions) {
+    private static TopicOrder of(TopicSpec spec) {
+      return new TopicOrder(spec.isOrdered(), spec.keyPartitions());
+    }
+  }
 
   /**
    * The effective settings: the topic's overrides, or else the node's defaults.
@@ -72,13 +64,14 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
           retention.bytesMax(),
           limit.bytes(),
           (limit.dropsOldest() ? WhenFull.DROP_OLDEST : WhenFull.REJECT).toString(),
-          TopicSettings.of(partition.config().topic().byName()).ttl().toMillis());
+          partition.topic().settings().ttl().toMillis());
     }
   }
 
   /**
    * The contents of a partition.
    *
+   * @param priority {@code normal}, or {@code low} for the overflow
    * @param firstOffset offset of the oldest retained message; the next offset if there is none
    * @param nextOffset offset that the next message will get
    * @param messages number of retained messages; after a restore, smaller than the offset range
@@ -91,6 +84,7 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
    * @param channels sorted by name
    */
   public record PartitionContents(
+      String priority,
       long firstOffset,
       long nextOffset,
       long messages,
@@ -219,6 +213,7 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
               LogExtent extent = partition.extent();
               PartitionContents contents =
                   new PartitionContents(
+                      partition.id().priority().toString(),
                       first,
                       tail,
                       messages,
@@ -233,7 +228,10 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
                           .toList());
               replyTo.answer(
                   new PartitionDescription(
-                      partition.isPaused(), order, AppliedSettings.of(partition), contents));
+                      partition.topic().paused(),
+                      TopicOrder.of(partition.topic().spec()),
+                      AppliedSettings.of(partition),
+                      contents));
             });
   }
 
@@ -248,7 +246,7 @@ public record DescribePartition(TopicOrder order) implements PartitionRequest, R
     return new ChannelLag(
         seen.name(),
         seen.isPaused(),
-        partition.orderBy(seen.name()).toString(),
+        partition.topic().orderBy(seen.name()).toString(),
         seen.depth(),
         seen.inFlight(),
         seen.deferred(),

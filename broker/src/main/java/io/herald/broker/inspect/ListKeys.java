@@ -75,7 +75,7 @@ public record ListKeys(int partition, ChannelName channel, int limit)
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
     int index = access.id().index();
-    String orderBy = access.orderBy(channel).toString();
+    String orderBy = access.topic().orderBy(channel).toString();
     access.when(
         access.<KeysListed>visit(
             channel, replyTo, (inChannel, seen) -> seen.complete(list(index, orderBy, inChannel))),
@@ -112,7 +112,7 @@ public record ListKeys(int partition, ChannelName channel, int limit)
   private void name(PartitionAccess access, KeysListed listed, ReplyTarget replyTo) {
     long[] offsets =
         listed.keys().stream().mapToLong(key -> MessageId.offset(key.id())).sorted().toArray();
-    OrderingKeys keys = OrderingKeys.of(access.orderBy(channel));
+    OrderingKeys keys = OrderingKeys.of(access.topic().orderBy(channel));
     Map<Long, String> texts = new HashMap<>();
     new MessageReader(access, offsets, 0, Long.MAX_VALUE)
         .toleratingOutage()

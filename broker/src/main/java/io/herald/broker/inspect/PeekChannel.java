@@ -24,7 +24,7 @@ import java.util.Map;
  * @param limit maximum number of messages per partition, 0 to {@value #LIMIT_MAX}
  * @param bodyBytesMax number of bytes to return of each body
  * @param skip number of messages to skip, 0 to {@value #SKIP_MAX} per partition, by partition
- *     index; 0 for partitions beyond the end of the list. The overflow's number is last
+ *     index; 0 for the others
  */
 public record PeekChannel(
     int partition,
@@ -32,7 +32,7 @@ public record PeekChannel(
     PeekState state,
     int limit,
     int bodyBytesMax,
-    List<Integer> skip)
+    Map<Integer, Integer> skip)
     implements MessageQuery, Retryable {
 
   /**
@@ -102,7 +102,11 @@ public record PeekChannel(
 
   /** Peeks into all partitions. */
   public static PeekChannel all(
-      ChannelName channel, PeekState state, int limit, int bodyBytesMax, List<Integer> skip) {
+      ChannelName channel,
+      PeekState state,
+      int limit,
+      int bodyBytesMax,
+      Map<Integer, Integer> skip) {
     return new PeekChannel(ALL, channel, state, limit, bodyBytesMax, skip);
   }
 
@@ -113,8 +117,7 @@ public record PeekChannel(
 
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
-    int index = access.id().isOverflow() ? Math.max(1, skip.size() - 1) : access.id().index();
-    int passed = index < skip.size() ? skip.get(index) : 0;
+    int passed = skip.getOrDefault(access.id().index(), 0);
     access.when(
         access.<Listed>visit(
             channel,

@@ -32,6 +32,11 @@ import java.util.Map;
  * arrive after the new leader's query. The overflow therefore rejects the messages of a leader once
  * it has heard from a later one.
  *
+ * <p>That memory is lost if the overflow fails over too. Each side therefore proves with a write
+ * that it is still the leader whenever its counterpart is a new one. A former leader of one
+ * partition can then not deal with the new leader of the other, while its successor deals with the
+ * former one: each proof would have to come after the other.
+ *
  * <p>Each partition stores only the keys of the messages in it, so nothing more has to be
  * recovered. The publishers hold the memory for the appends until they have a reply. Not
  * thread-safe.
@@ -60,6 +65,12 @@ final class OverflowDedup {
     /** The topic's overflow; null if it is not available now. */
     ActorRef<PartitionProtocol.Command> overflow();
 
+    /**
+     * Runs {@code proved} if this is still the leader after the call, and otherwise at most {@code
+     * failed}.
+     */
+    void proveLeadership(Runnable proved, Runnable failed);
+
     /** Arranges a call of {@link OverflowDedup#proceed}. */
     void retrySoon();
 
@@ -71,6 +82,9 @@ final class OverflowDedup {
     FORWARDING,
     STORING
   }
+
+  /** The leader of another partition. Its actor is a new proxy whenever the route has changed. */
+  private record Counterpart(long epoch, ActorRef<?> actor) {}
 
   private static final class Attempt {
     final Append append;
@@ -94,6 +108,11 @@ final class OverflowDedup {
   private final Map<Long, Attempt> sent = new LinkedHashMap<>(); // by token
   private final Deque<Attempt> due = new ArrayDeque<>(); // each is the oldest with its key
   private final Map<Integer, Long> epochs = new HashMap<>(); // the latest of each forwarder
+
+  /** By partition, the counterpart that this leader has proved its leadership for. */
+  private final Map<Integer, Counterpart> proved = new HashMap<>();
+
+  private boolean isProving;
   private long lastToken;
 
   /** The messages to {@code replies} must be passed to {@link #replied}. */
@@ -153,6 +172,10 @@ final class OverflowDedup {
     } else if (!partition.isOverflow()) {
       return sendToOverflow(attempt);
     } else if (append.target() == AppendTarget.NORMAL) {
+      Forwarder from = append.forwarder();
+      if (!hasProved(from.partition(), new Counterpart(from.epoch(), append.replyTo()))) {
+        return false;
+      }
       finish(attempt, new AppendReply.Appended(0, 0, false));
     } else {
       store(attempt);
@@ -160,9 +183,27 @@ final class OverflowDedup {
     return true;
   }
 
+  /** Whether this partition has been the leader since it met the counterpart; starts the proof. */
+  private boolean hasProved(int index, Counterpart counterpart) {
+    if (counterpart.equals(proved.get(index))) {
+      return true;
+    }
+    if (!isProving) {
+      isProving = true;
+      partition.proveLeadership(
+          () -> {
+            isProving = false;
+            proved.put(index, counterpart);
+          },
+          () -> isProving = false);
+    }
+    return counterpart.equals(proved.get(index));
+  }
+
   private boolean sendToOverflow(Attempt attempt) {
     ActorRef<PartitionProtocol.Command> overflow = partition.overflow();
-    if (overflow == null) {
+    if (overflow == null
+        || !hasProved(MessageId.OVERFLOW_PARTITION, new Counterpart(0, overflow))) {
       return false;
     }
     if (attempt.append.target() == AppendTarget.OVERFLOW) {

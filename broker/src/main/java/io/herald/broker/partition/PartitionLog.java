@@ -193,10 +193,7 @@ final class PartitionLog {
 
   /** Applies the topic's settings; unset values fall back to the node's. */
   void configure(TopicSettings topic) {
-    Retention retention =
-        id.isOverflow()
-            ? Retention.ofOverflow(shared.store(), topic)
-            : Retention.of(shared.store(), topic);
+    Retention retention = Retention.of(shared.store(), topic, id.priority());
     StoreSettings node = shared.store();
     rules =
         new SegmentPlanner.Rules(

@@ -120,13 +120,9 @@ final class SegmentLifecycle {
     Retention.Limit limit = retention.limit();
     return limit.dropsOldest()
         ? null
-        : "topic %s is full: %s has %d bytes, its %s is %d"
+        : "topic %s is full: partition %d has %d bytes, its %s is %d"
             .formatted(
-                log.id.topic(),
-                log.id.isOverflow() ? "the overflow" : "partition " + log.id.index(),
-                log.storedBytes(),
-                limit.setting(),
-                limit.bytes());
+                log.id.topic(), log.id.index(), log.storedBytes(), limit.setting(), limit.bytes());
   }
 
   private void postponeFullCheck() {

@@ -17,13 +17,13 @@ import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.Countdown;
-import io.herald.broker.api.PartitionProtocol.Agree;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.PartitionProtocol.Appends;
 import io.herald.broker.api.PartitionProtocol.Ask;
 import io.herald.broker.api.PartitionProtocol.ChannelDeserted;
 import io.herald.broker.api.PartitionProtocol.ChannelInUse;
 import io.herald.broker.api.PartitionProtocol.Command;
+import io.herald.broker.api.PartitionProtocol.Converge;
 import io.herald.broker.api.PartitionProtocol.Delete;
 import io.herald.broker.api.PartitionProtocol.Drain;
 import io.herald.broker.api.PartitionProtocol.Forwarder;
@@ -32,7 +32,6 @@ import io.herald.broker.api.PartitionProtocol.PausedInCursor;
 import io.herald.broker.api.PartitionProtocol.Read;
 import io.herald.broker.api.PartitionProtocol.Subscribe;
 import io.herald.broker.api.TopicDirectory;
-import io.herald.broker.api.TopicOutline;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.ArchiveAudit;
@@ -50,23 +49,23 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.PartitionAccess;
-import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.MessageTimes;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.config.NodeClock;
-import io.herald.config.OrderBy;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.SegmentState;
-import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.PartitionOffset;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.List;
@@ -196,7 +195,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       TimerScheduler<Command> timers,
       TopicContext shared,
       PartitionId id,
-      TopicOutline outline,
+      TopicState state,
       Ownership ownership,
       ActorRef<TopicProtocol.Command> topic) {
     super(context);
@@ -219,7 +218,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     Consumer<EventKeeper.Reply<ManifestState>> manifestReplies =
         EventKeeper.replies(context, ManifestReplied::new);
     this.log = new PartitionLog(context, shared, id, ownership, keys, manifestReplies);
-    this.channels = new PartitionChannels(log, ownership, topic, outline);
+    this.channels = new PartitionChannels(log, topic, state);
     HistoryReader history =
         new HistoryReader(
             shared.history(), shared.archive(), Materializer.matFromSystem(context.getSystem()));
@@ -233,21 +232,21 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   /**
    * Creates the actor.
    *
-   * @param outline the properties of the topic
+   * @param state the state of the topic
    * @param ownership stored messages are acknowledged only while this is valid
    * @param topic is notified when the partition accepts publishes
    */
   public static Behavior<Command> create(
       TopicContext shared,
       PartitionId id,
-      TopicOutline outline,
+      TopicState state,
       Ownership ownership,
       ActorRef<TopicProtocol.Command> topic) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
                 timers ->
-                    new TopicPartition(context, timers, shared, id, outline, ownership, topic)));
+                    new TopicPartition(context, timers, shared, id, state, ownership, topic)));
   }
 
   /** Replies to all waiting requests, whatever the reason for the stop. */
@@ -309,8 +308,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       onManifestReplied(replied.reply());
     } else if (command instanceof Subscribe subscribe) {
       channels.subscribe(subscribe.channel(), subscribe.consumer());
-    } else if (command instanceof Agree agree) {
-      channels.agree(agree.outline());
+    } else if (command instanceof Converge converge) {
+      channels.converge(converge.topic());
     } else if (command instanceof Drain drain) {
       channels.drain(drain.replyTo());
     } else if (command instanceof ChannelStopped stopped) {
@@ -536,8 +535,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       channels.restartAll();
     }
     space.changed();
-    channels.expireHeld();
-    channels.expireUnused(now);
+    if (isReady) {
+      channels.housekeep(now);
+    }
     log.housekeep();
     lifecycle.housekeep();
   }
@@ -641,7 +641,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private final class Keys implements OverflowDedup.Partition {
     @Override
     public boolean isOverflow() {
-      return id.isOverflow();
+      return id.priority() == Priority.LOW;
     }
 
     @Override
@@ -667,6 +667,15 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     @Override
     public ActorRef<Command> overflow() {
       return directory.overflowOf(id.topic(), getContext().getSystem().ignoreRef());
+    }
+
+    @Override
+    public void proveLeadership(Runnable proved, Runnable failed) {
+      if (ownership.epoch() == 0) {
+        proved.run(); // the embedded store has no other leader
+      } else {
+        log.manifest.fence(proved, failed);
+      }
     }
 
     @Override
@@ -701,7 +710,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         replyTo.refuse(BrokerException.noTopic());
       } else if (!ownership.isValid()) {
         replyTo.refuse(Reason.NOT_AVAILABLE, "this node may no longer own partition " + id.index());
-      } else if (!channels.advanceTo(ask.revision()) && ask.request().isChange()) {
+      } else if (ask.revision() > topic().revision()) {
+        channels.report();
+        replyTo.refuse(
+            Reason.NOT_AVAILABLE,
+            "partition " + id.index() + " has not received the topic's latest change");
+      } else if (ask.revision() < channels.revision() && ask.request().isChange()) {
         replyTo.refuse(Reason.NOT_AVAILABLE, "the topic has changed since the request was sent");
       } else {
         ask.request().handle(this, replyTo);
@@ -739,21 +753,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
 
     @Override
-    public boolean isPaused() {
-      return channels.isPaused();
-    }
-
-    @Override
-    public boolean isPaused(ChannelName channel) {
-      return channels.isPaused(channel);
-    }
-
-    @Override
-    public OrderBy orderBy(ChannelName channel) {
-      return channels.orderBy(channel);
-    }
-
-    @Override
     public LogExtent extent() {
       return log.extent();
     }
@@ -770,34 +769,18 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
 
     @Override
-    public TopicConfig config() {
-      return channels.config();
+    public TopicState topic() {
+      return channels.state();
     }
 
     @Override
-    public void open(
-        ChannelName channel, List<PartitionOffset> from, Consumer<StatusReply<Done>> done) {
-      channels.open(channel, from, done);
+    public void open(Set<ChannelName> names, List<PartitionOffset> from, ReplyTarget replyTo) {
+      channels.open(names, from, replyTo);
     }
 
     @Override
-    public void openAll(Set<ChannelName> names, Consumer<StatusReply<Done>> done) {
-      channels.openAll(names, done);
-    }
-
-    @Override
-    public void close(ChannelName channel, Consumer<StatusReply<Done>> done) {
-      channels.close(channel, done);
-    }
-
-    @Override
-    public void pause(boolean paused) {
-      channels.pause(paused);
-    }
-
-    @Override
-    public void pause(ChannelName channel, boolean paused) {
-      channels.pause(channel, paused);
+    public void close(ChannelName channel, ReplyTarget replyTo) {
+      channels.close(channel, replyTo);
     }
 
     @Override
@@ -806,20 +789,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
 
     @Override
-    public void configure(TopicConfig config) {
-      channels.configure(config);
-    }
-
-    @Override
     public void ask(ChannelTask task, ReplyTarget replyTo) {
-      PartitionChannels.PartitionChannel channel = channels.find(task.channel());
-      BrokerException ending = channels.ending();
-      if (channel == null || ending != null) {
-        replyTo.refuse(ending != null ? ending : BrokerException.noChannel());
-      } else {
-        channel.afterwards(
-            () -> ask(task, replyTo), () -> channel.tell(new ChannelProtocol.Ask(task, replyTo)));
-      }
+      channels.with(
+          task.channel(),
+          channel -> channel.tell(new ChannelProtocol.Ask(task, replyTo)),
+          replyTo::refuse);
     }
 
     @Override
@@ -865,11 +839,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
     @Override
     public void seek(MoveChannel move, ReplyTarget replyTo) {
-      PartitionChannels.PartitionChannel channel = channels.find(move.channel());
+      channels.with(move.channel(), channel -> seek(channel, move, replyTo), replyTo::refuse);
+    }
+
+    private void seek(PartitionChannel channel, MoveChannel move, ReplyTarget replyTo) {
       if (move.to().offset() < log.firstKept()) {
         replyTo.refuse(log.positionDeleted());
-      } else if (channel == null) {
-        replyTo.refuse(BrokerException.noChannel());
       } else {
         channel.seeksTo(move.to().offset());
         ask(move, new ReplyTarget(id.index(), andThen(replyTo.replyTo(), channel::seekCompleted)));

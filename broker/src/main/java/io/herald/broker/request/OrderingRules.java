@@ -1,7 +1,6 @@
 package io.herald.broker.request;
 
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.cluster.node.NodeMessage;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.OnFailure;
 import io.herald.config.OrderBy;
@@ -112,7 +111,7 @@ public final class OrderingRules {
    * @param warnings what the expansion means for ordering, as sentences
    */
   public record Expanded(int partitions, int keyPartitions, List<String> warnings)
-      implements NodeMessage {
+      implements PartitionResult {
     public static Expanded of(TopicState topic) {
       TopicSpec spec = topic.spec();
       List<String> warnings = new ArrayList<>();

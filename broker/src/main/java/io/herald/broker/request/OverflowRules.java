@@ -2,7 +2,6 @@ package io.herald.broker.request;
 
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.config.ChannelSettings;
-import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicState;
@@ -32,9 +31,7 @@ final class OverflowRules {
       }
     }
     boolean exists = topic.spec().hasOverflow();
-    if (!exists
-        && TopicSettings.of(after.config().topic().byName()).whenLimited()
-            != WhenLimited.OVERFLOW) {
+    if (!exists && after.settings().whenLimited() != WhenLimited.OVERFLOW) {
       return events;
     }
     after = topic;

@@ -7,11 +7,11 @@ import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
-import io.herald.config.OrderBy;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
-import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.PartitionOffset;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
@@ -43,14 +43,6 @@ public interface PartitionAccess {
 
   Set<ChannelName> channels();
 
-  boolean isPaused();
-
-  /** Whether a channel has been told to pause. */
-  boolean isPaused(ChannelName channel);
-
-  /** What a channel is ordered by: its own setting, or the default of an ordered topic. */
-  OrderBy orderBy(ChannelName channel);
-
   LogExtent extent();
 
   /** The space that the messages take on this node's disk; 0 if the store does not use it. */
@@ -58,31 +50,23 @@ public interface PartitionAccess {
 
   Retention retention();
 
-  TopicConfig config();
+  /** The latest state of the topic, at least as new as the request. */
+  TopicState topic();
 
   /**
-   * Opens a channel unless it exists.
+   * Opens those of the channels that are ephemeral and missing, and waits for the others.
    *
-   * @param from first offset of the channel, which must not exist yet, if this partition is listed
+   * @param from their first offset in each partition; empty = the next message
    */
-  void open(ChannelName channel, List<PartitionOffset> from, Consumer<StatusReply<Done>> done);
+  void open(Set<ChannelName> channels, List<PartitionOffset> from, ReplyTarget replyTo);
 
-  /** Opens the missing channels, all at the same message; {@code done} receives the result. */
-  void openAll(Set<ChannelName> channels, Consumer<StatusReply<Done>> done);
-
-  /** Deletes a channel with all its data; {@code done} receives the result. */
-  void close(ChannelName channel, Consumer<StatusReply<Done>> done);
-
-  void pause(boolean paused);
-
-  /** Pauses or unpauses a channel that exists or is about to be opened. Stores nothing. */
-  void pause(ChannelName channel, boolean paused);
+  /**
+   * Deletes an ephemeral channel, or waits for the deletion of a durable one, with all its data.
+   */
+  void close(ChannelName channel, ReplyTarget replyTo);
 
   /** Drops the messages that a paused topic holds; completes once the change is persisted. */
   CompletableFuture<StatusReply<Done>> dropHeld();
-
-  /** Applies new settings to the topic and its channels. */
-  void configure(TopicConfig config);
 
   /** Runs a task in a channel, or replies with an error if the channel does not exist. */
   void ask(ChannelTask task, ReplyTarget replyTo);

@@ -1,8 +1,7 @@
 package io.herald.broker.request;
 
 import io.herald.cluster.node.NodeMessage;
-import io.herald.protocol.message.MessageId;
-import java.util.stream.IntStream;
+import java.util.List;
 
 /** A message to a {@link ReplyCollector}. */
 public sealed interface PartitionReply extends NodeMessage {
@@ -10,25 +9,11 @@ public sealed interface PartitionReply extends NodeMessage {
   int TOPIC = -1;
 
   /**
-   * The topic has forwarded the request to these partitions.
+   * The topic has forwarded the request to the partitions with these indexes.
    *
-   * @param to the end index, exclusive
    * @param isStored whether the topic has already stored a change
-   * @param withOverflow whether the overflow partition has received it too
    */
-  record Expected(int from, int to, boolean isStored, boolean withOverflow)
-      implements PartitionReply {
-    public Expected(int from, int to, boolean isStored) {
-      this(from, to, isStored, false);
-    }
-
-    public IntStream partitions() {
-      IntStream range = IntStream.range(from, to);
-      return withOverflow
-          ? IntStream.concat(range, IntStream.of(MessageId.OVERFLOW_PARTITION))
-          : range;
-    }
-  }
+  record Expected(List<Integer> partitions, boolean isStored) implements PartitionReply {}
 
   record Answered(int partition, PartitionResult answer) implements PartitionReply {}
 

@@ -1,6 +1,8 @@
 package io.herald.broker.request;
 
-import io.herald.persistence.topic.TopicState;
+import io.herald.broker.request.OrderingRules.Expanded;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.name.ChannelName;
 
 /** A request to the partitions of a topic. */
 public interface PartitionRequest extends TopicRequest {
@@ -12,6 +14,11 @@ public interface PartitionRequest extends TopicRequest {
     return ALL;
   }
 
+  /** The indexes of the partitions that receive the request. */
+  default int[] partitionsIn(TopicSpec topic) {
+    return partition() == ALL ? topic.indexes() : new int[] {partition()};
+  }
+
   /**
    * Handles the request and replies exactly once, possibly asynchronously. Called in the
    * partition's actor, so it must not block.
@@ -19,7 +26,7 @@ public interface PartitionRequest extends TopicRequest {
   void handle(PartitionAccess partition, ReplyTarget replyTo);
 
   @Override
-  default PartitionRequest inPartitions(TopicState topic) {
+  default PartitionRequest inPartitions() {
     return this;
   }
 
@@ -29,6 +36,22 @@ public interface PartitionRequest extends TopicRequest {
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       replyTo.answer(Applied.INSTANCE);
+    }
+  }
+
+  /** Waits until a channel has applied its latest settings. The reply is {@link Applied}. */
+  record AwaitChannel(ChannelName channel) implements ChannelRequest {
+    @Override
+    public void handle(ChannelAccess access, ReplyTarget replyTo) {
+      replyTo.answer(Applied.INSTANCE);
+    }
+  }
+
+  /** Requests the topic's number of partitions. The reply is {@link Expanded}. */
+  record ShowExpansion() implements PartitionRequest {
+    @Override
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+      replyTo.answer(Expanded.of(partition.topic()));
     }
   }
 

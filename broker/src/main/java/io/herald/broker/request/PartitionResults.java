@@ -2,7 +2,6 @@ package io.herald.broker.request;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import io.herald.protocol.message.MessageId;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
@@ -29,12 +28,7 @@ public record PartitionResults(SortedMap<Integer, PartitionResult> byPartition) 
   public record Row<A>(
       @JsonInclude(JsonInclude.Include.NON_NULL) String node,
       int partition,
-      @JsonUnwrapped A answer) {
-    /** Whether the row describes the topic's overflow. */
-    public static boolean ofOverflow(Row<?> row) {
-      return row.partition == MessageId.OVERFLOW_PARTITION;
-    }
-  }
+      @JsonUnwrapped A answer) {}
 
   /** All results as rows. They must be of the given type. */
   public <A extends PartitionResult> List<Row<A>> rows(Class<A> kind) {

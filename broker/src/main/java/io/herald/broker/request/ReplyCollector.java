@@ -121,7 +121,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   }
 
   private boolean hasAllReplies() {
-    return expected != null && answers.size() + refusals.size() >= expected.partitions().count();
+    return expected != null && answers.size() + refusals.size() >= expected.partitions().size();
   }
 
   /** Whether a partition that rejected the request may be moving to a node where it can respond. */
@@ -167,7 +167,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
       return "the topic did not respond within " + timeout.toSeconds() + " s";
     }
     List<String> missing = new ArrayList<>();
-    for (int partition : expected.partitions().toArray()) {
+    for (int partition : expected.partitions()) {
       if (!answers.containsKey(partition) && !refusals.containsKey(partition)) {
         missing.add(Integer.toString(partition));
       }

@@ -2,26 +2,13 @@ package io.herald.broker.request;
 
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicSpec;
-import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/**
- * Requests the settings of a topic and its channels. The reply is {@link ConfigShown}.
- *
- * @param spec supplied by the topic, because its partitions do not know it
- */
-public record ShowConfig(TopicSpec spec) implements PartitionRequest, Retryable {
-  public ShowConfig() {
-    this(TopicSpec.UNSPECIFIED);
-  }
-
-  @Override
-  public PartitionRequest inPartitions(TopicState topic) {
-    return new ShowConfig(topic.spec());
-  }
+/** Requests the settings of a topic and its channels. The reply is {@link ConfigShown}. */
+public record ShowConfig() implements PartitionRequest, Retryable {
 
   /** Queries only one partition, because all have the same settings. */
   @Override
@@ -31,12 +18,19 @@ public record ShowConfig(TopicSpec spec) implements PartitionRequest, Retryable 
 
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
-    replyTo.answer(new ConfigShown(partition.channels(), partition.config(), spec));
+    replyTo.answer(
+        new ConfigShown(
+            partition.channels(), partition.topic().config(), partition.topic().spec()));
   }
 
   /** The settings of a topic and its channels, with the names of all channels. */
   public record ConfigShown(Set<ChannelName> channels, TopicConfig config, TopicSpec spec)
       implements PartitionResult {
+
+    /** See {@link TopicSpec#partitions}. */
+    public int partitions() {
+      return spec.partitions();
+    }
 
     public boolean hasOrderedTopic() {
       return spec.isOrdered();

@@ -35,10 +35,6 @@ public interface TopicRequest extends NodeMessage {
     return false;
   }
 
-  /**
-   * The request to send to the partitions.
-   *
-   * @param topic the state after the events have been stored
-   */
-  PartitionRequest inPartitions(TopicState topic);
+  /** The request for the partitions, which have the resulting state of the topic by then. */
+  PartitionRequest inPartitions();
 }

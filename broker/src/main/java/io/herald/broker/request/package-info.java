@@ -2,14 +2,13 @@
  * Requests to the partitions and channels of a topic, on any node, and their replies.
  *
  * <pre>
- *   Broker.ask ─► TopicsProtocol.Ask ─► TopicProtocol.Ask ─► PartitionProtocol.Ask ─► (ChannelProtocol.Ask)
- *        ▲           │              │                │                  │
- *        │           ▼              │ Expected       │ Answered, Refused│
- *        └──── ReplyCollector ◄────┴────────────────┴──────────────────┘
+ *   Broker.ask ─► Topics ─► Topic ─────► TopicPartition ─────► (Channel)
+ *        ▲                    │ Expected       │ Answered, Refused │
+ *        └── ReplyCollector ◄─┴────────────────┴───────────────────┘
  * </pre>
  *
- * <p>A {@link io.herald.broker.request.TopicRequest} specifies what the topic has to store first,
- * if anything. Its {@link io.herald.broker.request.PartitionRequest} carries the logic that runs in
- * each partition, so a new request needs only one new record.
+ * <p>A {@link io.herald.broker.request.Reconfiguration} specifies what the topic has to store. A
+ * {@link io.herald.broker.request.PartitionRequest} carries the logic that runs in each partition.
+ * Either way, a new request needs only one new record.
  */
 package io.herald.broker.request;

@@ -4,27 +4,22 @@ import akka.Done;
 import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
-import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition.Position;
-import io.herald.protocol.message.MessageId;
+import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.List;
 import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import java.util.function.IntFunction;
 
 /**
  * Seeks channels to a position among their topic's retained messages, and creates channels that
@@ -55,11 +50,8 @@ public final class ChannelSeek {
             found -> {
               Function<DiscardPolicy, CompletionStage<PartitionResults>> move =
                   how ->
-                      ask(
-                          topic,
-                          target,
-                          partition,
-                          index -> new SeekChannel(channel, index, found.destinations(), how));
+                      broker.ask(
+                          topic, new SeekChannel(channel, partition, found.destinations(), how));
               if (policy != DiscardPolicy.REFUSE) {
                 return move.apply(policy);
               }
@@ -75,34 +67,6 @@ public final class ChannelSeek {
   /** The number of unfinished messages that a seek with these results discards. */
   public static long skipped(PartitionResults results) {
     return results.as(SeekResult.class).values().stream().mapToLong(SeekResult::skipped).sum();
-  }
-
-  /** Sends a request to the partitions that a seek affects. */
-  private CompletionStage<PartitionResults> ask(
-      TopicName topic, SeekTarget target, int partition, IntFunction<PartitionRequest> request) {
-    CompletionStage<PartitionResults> named = broker.ask(topic, request.apply(partition));
-    if (partition != 0 || target.isOffset()) {
-      return named;
-    }
-    PartitionRequest inOverflow = request.apply(MessageId.OVERFLOW_PARTITION);
-    return named.thenCompose(
-        first ->
-            broker
-                .ask(topic, inOverflow)
-                .handle(
-                    (overflow, failure) -> {
-                      SortedMap<Integer, PartitionResult> all = new TreeMap<>(first.byPartition());
-                      if (failure == null) {
-                        all.putAll(overflow.byPartition());
-                      } else if (!(BrokerException.unwrap(failure)
-                          instanceof BrokerException refusal)) {
-                        throw new CompletionException(failure);
-                      } else if (refusal.reason() != Reason.PARTITION_NOT_FOUND
-                          && refusal.reason() != Reason.CHANNEL_NOT_FOUND) {
-                        throw inOverflow.isChange() ? refusal.afterStoring() : refusal;
-                      }
-                      return new PartitionResults(all);
-                    }));
   }
 
   /** The {@link Position} in each partition that {@link #seek} would move; fails as it would. */
@@ -145,7 +109,8 @@ public final class ChannelSeek {
     return dated(topic, target)
         .thenCompose(
             dated ->
-                ask(topic, dated, partition, index -> new FindPosition(dated, index))
+                broker
+                    .ask(topic, new FindPosition(dated, partition))
                     .thenApply(
                         answers ->
                             new Found(SeekRule.check(dated, answers.as(Position.class)), answers)));

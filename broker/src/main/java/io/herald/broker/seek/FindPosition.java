@@ -8,6 +8,7 @@ import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
 import io.herald.persistence.partition.Restores;
+import io.herald.persistence.topic.TopicSpec;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -22,6 +23,14 @@ import java.util.function.LongUnaryOperator;
  */
 public record FindPosition(SeekTarget target, int partition)
     implements PartitionRequest, Retryable {
+  /** An offset is meaningful in only one partition. */
+  @Override
+  public int[] partitionsIn(TopicSpec topic) {
+    return target.isOffset()
+        ? PartitionRequest.super.partitionsIn(topic)
+        : topic.consumedWith(partition);
+  }
+
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
     if (access.id().topic().isEphemeral()) {
@@ -29,7 +38,7 @@ public record FindPosition(SeekTarget target, int partition)
       return;
     }
     // The first channel may start at any message, including those held back for it.
-    boolean awaitsChannel = access.channels().isEmpty() && !access.isPaused();
+    boolean awaitsChannel = access.channels().isEmpty() && !access.topic().paused();
     long end = awaitsChannel ? access.tail() : access.releasedTo();
     int index = access.id().index();
     long heldFrom = Math.max(access.releasedTo(), access.firstOffset());

@@ -1,7 +1,6 @@
 package io.herald.broker.seek;
 
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.MoveChannel.Destination;
@@ -10,17 +9,16 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.SeekResult;
 import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * Seeks a channel; returns {@link SeekResult}.
  *
  * @param partition the partition index, or {@link PartitionRequest#ALL}
- * @param destinations new position in each partition; partitions that are not listed reject the
- *     request
+ * @param destinations new position in each partition that is to move
  */
 public record SeekChannel(
     ChannelName channel, int partition, List<Destination> destinations, DiscardPolicy policy)
@@ -40,15 +38,16 @@ public record SeekChannel(
   }
 
   @Override
+  public int[] partitionsIn(TopicSpec topic) {
+    return destinations.stream().mapToInt(Destination::partition).toArray();
+  }
+
+  @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
     int index = access.id().index();
-    Optional<Destination> to =
-        destinations.stream().filter(each -> each.partition() == index).findFirst();
-    if (to.isEmpty()) {
-      replyTo.refuse(Reason.INVALID, "partition " + index + " was added in the meantime");
-      return;
-    }
-    MoveChannel move = new MoveChannel(channel, to.get(), policy);
+    Destination to =
+        destinations.stream().filter(each -> each.partition() == index).findFirst().orElseThrow();
+    MoveChannel move = new MoveChannel(channel, to, policy);
     if (policy == DiscardPolicy.DRY_RUN) {
       access.ask(move, replyTo);
     } else {

@@ -24,6 +24,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -43,11 +44,6 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   /** Commands, which may come from any node. */
   public sealed interface Command {}
-
-  /** Starts the partition if it is not running. */
-  public enum Wake implements Command, NodeMessage {
-    INSTANCE
-  }
 
   /** Replies with {@link TopicGateway.Located} as soon as the partition is ready. */
   public record Locate(long incarnation, ActorRef<TopicGateway.Located> replyTo)
@@ -105,7 +101,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private final List<ActorRef<Done>> deleters =
       new ArrayList<>(); // deletion is retried until it succeeds
   private ActorRef<PartitionProtocol.Command> partition;
-  private TopicProtocol.Described described; // null while ASKING
+  private TopicState described; // null while ASKING
   private Phase phase = Phase.ASKING;
 
   private PartitionEntity(
@@ -178,8 +174,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return Behaviors.stopped();
     } else if (isReady()) {
       onReadyCommand(command);
-    } else if (command != Wake.INSTANCE
-        && !early.contains(command)) { // skips duplicates caused by retries
+    } else if (!early.contains(command)) { // skips duplicates caused by retries
       stash(command);
     }
     return this;
@@ -191,9 +186,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return endWithTopic();
     }
     if (phase == Phase.ASKING) {
-      start(answer);
+      start(answer.topic());
     }
-    return answer.incarnation() == described.incarnation() ? this : endWithTopic();
+    return answer.topic().incarnation() == described.incarnation() ? this : endWithTopic();
   }
 
   private void passivate() {
@@ -239,7 +234,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     getContext().scheduleOnce(ASK_AGAIN, getContext().getSelf(), AskAgain.INSTANCE);
   }
 
-  private void start(TopicProtocol.Described answer) {
+  private void start(TopicState answer) {
     phase = Phase.STARTING;
     described = answer;
     if (answer.isLive()) {
@@ -254,7 +249,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
                     TopicPartition.create(
                         shared,
                         new PartitionId(topic, described.incarnation(), index),
-                        described.outline(),
+                        described,
                         ownership,
                         fromPartition)),
                 "partition",
@@ -284,7 +279,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       }
     } else if (command instanceof Forward forward) {
       forward(forward.command(), isCurrent(forward.incarnation()));
-    } else if (command != Wake.INSTANCE) {
+    } else {
       throw new AssertionError("unhandled " + command);
     }
   }

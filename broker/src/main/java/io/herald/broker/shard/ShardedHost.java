@@ -4,7 +4,6 @@ import akka.actor.Address;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.api.TopicOutline;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.topic.Topic.Host;
@@ -36,25 +35,10 @@ final class ShardedHost implements Host {
     return false;
   }
 
-  /** Starts each partition by sending it a command. */
+  /** The first command to a partition starts it. */
   @Override
   public void startPartitions(TopicState state) {
     incarnation = state.incarnation();
-    if (state.isLive()) {
-      agree(state);
-      return;
-    }
-    for (int index : state.spec().indexes()) {
-      shards.tell(name, index, PartitionEntity.Wake.INSTANCE);
-    }
-  }
-
-  @Override
-  public void agree(TopicState state) {
-    PartitionProtocol.Command agree = new PartitionProtocol.Agree(TopicOutline.of(state));
-    for (int index : state.spec().indexes()) {
-      tell(index, agree);
-    }
   }
 
   @Override

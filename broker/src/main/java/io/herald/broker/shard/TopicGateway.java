@@ -222,7 +222,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       }
       early.forEach(
           command -> {
-            if (command instanceof TopicProtocol.Asked asked) {
+            if (command instanceof TopicProtocol.Ask asked) {
               asked.refuse(BrokerException.noTopic());
             }
           });
@@ -459,7 +459,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private void stash(TopicProtocol.Command command) {
     if (!early.isFull()) {
       early.stash(command);
-    } else if (command instanceof TopicProtocol.Asked asked) {
+    } else if (command instanceof TopicProtocol.Ask asked) {
       asked.refuse(
           new BrokerException(Reason.NOT_AVAILABLE, "topic " + name + " has not responded yet"));
     }

@@ -6,7 +6,6 @@ import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
-import io.herald.broker.api.TopicOutline;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
@@ -15,7 +14,6 @@ import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.topic.Topic.Host;
 import io.herald.cluster.leadership.SoleLeader;
-import io.herald.config.TopicSettings;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
@@ -73,7 +71,7 @@ public final class LocalHost implements Host {
               TopicPartition.create(
                   shared,
                   new PartitionId(name, state.incarnation(), index),
-                  TopicOutline.of(state),
+                  state,
                   SoleLeader.INSTANCE,
                   context.getSelf()),
               "partition-" + index,
@@ -101,7 +99,7 @@ public final class LocalHost implements Host {
             name,
             state.spec(),
             OrderingRules.ordersByKey(state),
-            TopicSettings.of(state.config().topic().byName()),
+            state.settings(),
             List.copyOf(partitions.values()));
     topics.tell(new TopicsProtocol.Opened(topic, context.getSelf()));
   }

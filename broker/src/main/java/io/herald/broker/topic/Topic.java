@@ -10,20 +10,17 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.StashBuffer;
-import akka.pattern.StatusReply;
 import io.herald.broker.api.Countdown;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.api.TopicOutline;
 import io.herald.broker.api.TopicProtocol.Ask;
-import io.herald.broker.api.TopicProtocol.Asked;
 import io.herald.broker.api.TopicProtocol.Attach;
 import io.herald.broker.api.TopicProtocol.ChannelsGone;
 import io.herald.broker.api.TopicProtocol.Command;
+import io.herald.broker.api.TopicProtocol.Converged;
 import io.herald.broker.api.TopicProtocol.Delete;
 import io.herald.broker.api.TopicProtocol.Describe;
 import io.herald.broker.api.TopicProtocol.Described;
 import io.herald.broker.api.TopicProtocol.Drain;
-import io.herald.broker.api.TopicProtocol.Expand;
 import io.herald.broker.api.TopicProtocol.Gone;
 import io.herald.broker.api.TopicProtocol.Leave;
 import io.herald.broker.api.TopicProtocol.NotDescribed;
@@ -39,14 +36,12 @@ import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.Change.DeclareTopic;
-import io.herald.broker.request.Change.DeleteChannel;
-import io.herald.broker.request.Change.PauseChannel;
+import io.herald.broker.request.Change.OpenChannels;
 import io.herald.broker.request.OrderingRules;
-import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.LeadershipLostException;
@@ -60,6 +55,7 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -72,6 +68,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * Manages a topic's partitions, channels, settings and paused state. Messages do not pass through
@@ -82,6 +79,9 @@ import java.util.function.Function;
  *                                  ▲           │
  *                                  └───────────┘ more partitions
  * </pre>
+ *
+ * <p>Every change takes one path: store its events, send the new {@link TopicState} to the
+ * partitions, and let them reply. The state is resent until each partition has reported it.
  *
  * <p>Commands are stashed until the topic is open, so none reaches a partition that is still
  * starting.
@@ -103,6 +103,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private enum Announce implements Command {
     INSTANCE
   }
+
+  private record ResendState(int retries) implements Command {}
 
   private enum DeletePartitions implements Command {
     INSTANCE
@@ -132,6 +134,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private static final List<Duration> REANNOUNCE_DELAYS =
       List.of(Duration.ofSeconds(1), Duration.ofSeconds(5), Duration.ofSeconds(30));
 
+  private static final Backoff RESEND_BACKOFF =
+      new Backoff(Duration.ofSeconds(3), Duration.ofSeconds(30));
+
   /** Determines where a topic's partitions run and who uses the topic. */
   public interface Host {
     /**
@@ -142,12 +147,6 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
     /** Starts the partitions that are not running. The topic exists or is being deleted. */
     void startPartitions(TopicState state);
-
-    /**
-     * Sends the current state of the topic to the partitions, because some may have missed a
-     * change.
-     */
-    default void agree(TopicState state) {}
 
     /** Forwards a late command to the next actor of this topic. */
     void forward(Command command);
@@ -181,17 +180,19 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private final Host host;
   private final KeptState<TopicEvent, TopicState> kept;
   private final StashBuffer<Command> early;
-  private final List<Expand> expanding = new ArrayList<>();
-  private final Deque<Ask> changes = new ArrayDeque<>(); // wait for the write in progress
+
+  private final Convergence convergence = new Convergence();
+  private final Deque<Command> changes = new ArrayDeque<>(); // wait for the write in progress
   private final BitSet ready = new BitSet();
   private final BitSet withoutChannels = new BitSet();
   private final BitSet deleted = new BitSet();
-  private Optional<Ask> addingOverflow = Optional.empty(); // until the partition has started
 
+  private TopicState current = TopicState.NONE; // as the partitions and users were last told
+  private Optional<Ask> stored = Optional.empty(); // a change, until its partitions have started
+  private boolean isResending;
   private Phase phase = Phase.RECOVERING;
   private boolean isLeaving;
-  private boolean ordersByKey; // as last announced
-  private SettingValues settings = SettingValues.NONE; // as last announced
+
   private Optional<Listing> firstListing = Optional.empty(); // from creation until the topic opens
   private Optional<ActorRef<ChannelDiscovery.Command>> discovery = Optional.empty();
 
@@ -246,14 +247,14 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
-      List<Command> waiting = new ArrayList<>(expanding);
-      addingOverflow.ifPresent(waiting::add);
+      List<Command> waiting = new ArrayList<>();
+      stored.ifPresent(waiting::add);
       waiting.addAll(changes);
       early.forEach(waiting::add);
       for (Command command : waiting) {
         if (phase != Phase.GONE) {
           host.forward(command);
-        } else if (command instanceof Asked asked) {
+        } else if (command instanceof Ask asked) {
           asked.refuse(BrokerException.noTopic());
         } else {
           getContext().getSystem().deadLetters().tell(command); // UndeliveredResponder rejects it
@@ -269,7 +270,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     Phase before = phase;
     attempt(command, this::execute);
     while (phase == Phase.OPEN && !isLeaving && !kept.isWriting() && !changes.isEmpty()) {
-      attempt(changes.remove(), this::onAsk);
+      attempt(changes.remove(), this::onOpenCommand);
     }
     if (phase == Phase.GONE || (isLeaving && !kept.isWriting() && !isPurging())) {
       return Behaviors.stopped();
@@ -294,9 +295,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
         onRecovered();
       } else if (reply.reply() instanceof EventKeeper.Unreadable<TopicState> unreadable) {
         host.unreadable(unreadable.reason());
-      } else if (phase == Phase.OPEN && isAnnouncementStale()) {
-        announce();
-        announceAgainLater();
+      } else if (phase == Phase.OPEN
+          && (stored.isPresent() || kept.state().revision() != current.revision())) {
+        start(); // a write that has failed may have changed the state too
       }
     } else if (command instanceof ChannelsKnown known) {
       createTopic(known.spec(), known.listing());
@@ -318,13 +319,15 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       isLeaving = true;
     } else if (isLeaving) {
       host.forward(command);
-    } else if (command == Announce.INSTANCE || command == Wake.INSTANCE) {
-      // Ignored unless the topic is open, because a starting topic does both anyway.
-      if (phase == Phase.OPEN && command == Announce.INSTANCE) {
-        announce();
-      } else if (phase == Phase.OPEN) {
-        host.startPartitions(kept.state());
+    } else if (command instanceof Converged report) {
+      convergence.add(report);
+      if (phase == Phase.OPEN) {
+        onConverged(report);
       }
+    } else if (command == Announce.INSTANCE
+        || command == Wake.INSTANCE
+        || command instanceof ResendState) {
+      repeat(command);
     } else if (command instanceof Attach attach && phase != Phase.RECOVERING) {
       onAttach(attach);
     } else if (command instanceof Describe describe && phase != Phase.RECOVERING) {
@@ -336,6 +339,22 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
   }
 
+  /** Repeats what another node may have missed. A starting topic does all of this anyway. */
+  private void repeat(Command command) {
+    isResending &= !(command instanceof ResendState);
+    if (phase != Phase.OPEN) {
+      return;
+    }
+    if (command == Announce.INSTANCE) {
+      host.opened(current);
+    } else if (command instanceof ResendState resend) {
+      sendState(indexes(), resend.retries());
+    } else {
+      convergence.clear(); // the state also starts a partition that has moved
+      sendState(indexes(), 0);
+    }
+  }
+
   private void onOpenCommand(Command command) {
     if (command instanceof Ask ask) {
       onAsk(ask);
@@ -344,12 +363,14 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
           subscribe.partition(),
           new PartitionProtocol.Subscribe(
               subscribe.channel(), subscribe.partition(), subscribe.consumer()));
-    } else if (command instanceof Expand expand) {
-      onExpand(expand);
     } else if (command instanceof Drain drain) {
       onDrain(drain);
     } else if (command instanceof Delete delete) {
-      if (delete.incarnation() == 0 || delete.incarnation() == kept.state().incarnation()) {
+      if (kept.isWriting()) { // the write may add partitions
+        if (!changes.contains(delete)) {
+          changes.add(delete);
+        }
+      } else if (delete.incarnation() == 0 || delete.incarnation() == kept.state().incarnation()) {
         onDelete();
       }
     } else if (command instanceof ChannelsGone gone) {
@@ -365,7 +386,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
     if (!early.isFull()) {
       early.stash(command);
-    } else if (command instanceof Asked asked) {
+    } else if (command instanceof Ask asked) {
       asked.refuse(
           new BrokerException(
               Reason.NOT_AVAILABLE, "topic " + name + " is starting and has too many requests"));
@@ -471,38 +492,71 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       phase = Phase.OPEN;
       discoverChannels();
       announce();
-      expanding.forEach(this::confirm);
-      expanding.clear();
-      addingOverflow.ifPresent(ask -> askPartitions(ask, true));
-      addingOverflow = Optional.empty();
+      sendState(indexes(), 0);
+      stored.ifPresent(ask -> askPartitions(ask, true));
+      stored = Optional.empty();
+      unpauseVanished();
     } else if (phase == Phase.DELETING && areReady) {
       deletePartitions();
     }
   }
 
-  private boolean isAnnouncementStale() {
-    return ordersByKey != OrderingRules.ordersByKey(kept.state())
-        || !settings.equals(visibleSettings());
-  }
-
-  private SettingValues visibleSettings() {
-    return kept.state().config().topic().with(TopicSettings.discovering(false));
-  }
-
+  /** Makes the stored state the current one, and tells the users if it concerns them. */
   private void announce() {
-    settings = visibleSettings();
-    ordersByKey = OrderingRules.ordersByKey(kept.state());
-    host.opened(kept.state());
+    TopicState before = current;
+    current = kept.state();
+    if (!before.spec().equals(current.spec())
+        || OrderingRules.ordersByKey(before) != OrderingRules.ordersByKey(current)
+        || !visibleSettings(before).equals(visibleSettings(current))) {
+      host.opened(current);
+      if (before.isLive() && !host.isLocal()) {
+        REANNOUNCE_DELAYS.forEach(after -> tellSelf(after, Announce.INSTANCE));
+      }
+    }
   }
 
-  private void announceAgainLater() {
-    if (!host.isLocal()) {
-      REANNOUNCE_DELAYS.forEach(after -> tellSelf(after, Announce.INSTANCE));
+  private static SettingValues visibleSettings(TopicState state) {
+    return state.config().topic().with(TopicSettings.discovering(false));
+  }
+
+  /** Sends the state to those of the partitions that have not reported it. */
+  private void sendState(int[] partitions, int retries) {
+    for (int index : partitions) {
+      if (convergence.lags(index, current)) {
+        host.tell(index, new PartitionProtocol.Converge(current));
+        resendLater(retries);
+      }
+    }
+  }
+
+  private void resendLater(int retries) {
+    if (!isResending) {
+      isResending = true;
+      tellSelf(RESEND_BACKOFF.delay(retries), new ResendState(retries + 1));
+    }
+  }
+
+  private void onConverged(Converged report) {
+    if (convergence.lags(report.partition(), current)) {
+      resendLater(0);
+    } else if (!report.absent().isEmpty()) {
+      unpauseVanished();
+    }
+  }
+
+  /** A new ephemeral channel must not inherit the pause of one that has lost its consumers. */
+  private void unpauseVanished() {
+    List<TopicEvent> events =
+        convergence.vanished(current).stream()
+            .map(channel -> PauseChannel.event(channel, false))
+            .toList();
+    if (!events.isEmpty() && !kept.isWriting()) {
+      kept.persist(events, () -> {}, this::readStored);
     }
   }
 
   private boolean isDiscovering() {
-    return TopicSettings.of(kept.state().config().topic().byName()).discovering();
+    return kept.state().settings().discovering();
   }
 
   /** Starts or resumes the discovery of channels, if the topic needs it. */
@@ -526,13 +580,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
   /**
    * Stores the changes that the request makes to the topic, and then forwards it to the partitions.
-   * If a partition missed an earlier change, it receives that change first. Otherwise, a re-created
-   * channel could receive the backlog of a deleted one with the same name.
-   *
-   * <p>Changes are stored one at a time, and each is checked against the result of the one before.
+   * Changes are stored one at a time, and each is checked against the result of the one before.
    */
   private void onAsk(Ask ask) {
-    if (ask.request() instanceof CreateChannel || ask.request() instanceof DeclareTopic) {
+    if (ask.request().inPartitions() instanceof OpenChannels open && !open.channels().isEmpty()) {
       withoutChannels.clear();
     }
     if (ask.request() instanceof DeleteChannel delete && isDiscovering()) {
@@ -542,10 +593,13 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     try {
       events = ask.request().events(kept.state());
       if (!events.isEmpty() && kept.isWriting()) {
-        awaitTurn(ask);
+        if (changes.size() >= STASH_MAX) {
+          throw BrokerException.notStored("topic " + name + " has too many changes in progress");
+        }
+        changes.add(ask);
         return;
       }
-      requireHeap(0, newChannels(ask.request(), events) * indexes().length);
+      requireRoom(ask.request(), events);
     } catch (BrokerException refusal) {
       ask.refuse(refusal);
       return;
@@ -554,44 +608,41 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       askPartitions(ask, false);
       return;
     }
-    host.agree(kept.state());
-    if (!events.contains(TopicEvent.OverflowAdded.INSTANCE)) {
-      kept.persist(
-          events,
-          () -> askPartitions(ask, true),
-          () -> ask.refuse(BrokerException.unknown(NOT_CONFIRMED)));
-    } else if (name.isEphemeral()) {
-      ask.refuse(
-          new BrokerException(
-              Reason.INVALID,
-              "an ephemeral topic cannot use when-limited=overflow, because it has one partition"));
-    } else {
-      whenSettled(ask, () -> addOverflow(ask));
+    kept.persist(
+        events,
+        () -> stored = Optional.of(ask),
+        () -> {
+          ask.refuse(BrokerException.unknown(NOT_CONFIRMED));
+          readStored();
+        });
+  }
+
+  /** Determines the outcome of a failed write with an empty one. Further changes wait for it. */
+  private void readStored() {
+    kept.persist(List.of(), () -> {}, this::readStored);
+  }
+
+  /** Reserves memory for the partitions and channels that a request adds, or rejects it. */
+  private void requireRoom(TopicRequest request, List<TopicEvent> events) {
+    TopicSpec spec = current.spec();
+    for (TopicEvent event : events) {
+      spec = spec.apply(event);
+    }
+    long total = spec.indexes().length;
+    long added = total - indexes().length;
+    if (added > 0 && name.isEphemeral()) {
+      throw new BrokerException(
+          Reason.INVALID,
+          "an ephemeral topic has one partition, so it can neither expand nor use when-limited=overflow");
+    }
+    long existing = Math.max(current.channels().size(), running().size());
+    String refusal =
+        shared.heap().refusal(name, added, added * existing + total * newChannels(request, events));
+    if (refusal != null) {
+      throw BrokerException.notStored(refusal);
     }
   }
 
-  private void awaitTurn(Ask ask) {
-    if (changes.size() >= STASH_MAX) {
-      throw BrokerException.notStored("topic " + name + " has too many changes in progress");
-    }
-    changes.add(ask);
-  }
-
-  /** Stores a change that adds the overflow partition, and starts that partition. */
-  private void addOverflow(Ask ask) {
-    List<TopicEvent> events;
-    try {
-      events = ask.request().events(kept.state()); // an earlier change may have set order-by
-      requireHeap(1, Math.max(kept.state().channels().size(), running().size()));
-    } catch (BrokerException refusal) {
-      ask.refuse(refusal);
-      start();
-      return;
-    }
-    addPartitions(ask, events, () -> addingOverflow = Optional.of(ask));
-  }
-
-  /** The indexes of all partitions, including the overflow. */
   private int[] indexes() {
     return kept.state().spec().indexes();
   }
@@ -599,9 +650,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   /** The channels that a request would add. Ephemeral channels are tracked only by partitions. */
   private long newChannels(TopicRequest request, List<TopicEvent> events) {
     Set<ChannelName> named =
-        request instanceof CreateChannel create
-            ? Set.of(create.channel())
-            : request instanceof DeclareTopic declare ? declare.channels().keySet() : Set.of();
+        request.inPartitions() instanceof OpenChannels open ? open.channels() : Set.of();
     return events.stream().filter(TopicEvent.ChannelCreated.class::isInstance).count()
         + named.stream().filter(each -> each.isEphemeral() && !running().contains(each)).count();
   }
@@ -612,111 +661,23 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     return stats == null ? Set.of() : stats.channels().keySet();
   }
 
-  private void requireHeap(long partitions, long channels) {
-    String refusal = shared.heap().refusal(name, partitions, channels);
-    if (refusal != null) {
-      throw BrokerException.notStored(refusal);
-    }
-  }
-
   private void askPartitions(Ask ask, boolean isStored) {
-    PartitionRequest request = ask.request().inPartitions(kept.state());
-    TopicSpec spec = kept.state().spec();
-    int only = request.partition();
-    boolean isForAll = only == PartitionRequest.ALL;
-    if (!isForAll && !spec.has(only)) {
-      ask.refuse(BrokerException.noPartition(only, spec.partitions()));
-      return;
+    PartitionRequest request = ask.request().inPartitions();
+    int[] partitions = request.partitionsIn(current.spec());
+    for (int index : partitions) {
+      if (!current.spec().has(index)) {
+        ask.refuse(BrokerException.noPartition(index, current.partitions()));
+        return;
+      }
     }
-    PartitionReply.Expected expected =
-        isForAll
-            ? new PartitionReply.Expected(0, spec.partitions(), isStored, spec.hasOverflow())
-            : new PartitionReply.Expected(only, only + 1, isStored);
-    ask.replyTo().tell(expected);
-    for (int index : expected.partitions().toArray()) {
-      host.tell(index, new PartitionProtocol.Ask(request, kept.state().revision(), ask.replyTo()));
+    ask.replyTo()
+        .tell(new PartitionReply.Expected(IntStream.of(partitions).boxed().toList(), isStored));
+    if (!isStored) { // otherwise the state has just been sent
+      sendState(partitions, 0);
     }
-  }
-
-  /** Adds partitions. Publishers and consumers use the old ones until the new ones are ready. */
-  private void onExpand(Expand expand) {
-    int partitions = kept.state().partitions();
-    if (name.isEphemeral()) {
-      expand.refuse(new BrokerException(Reason.INVALID, "an ephemeral topic has one partition"));
-    } else if (expand.partitions() < partitions) {
-      expand.refuse(
-          new BrokerException(
-              Reason.INVALID, "a topic cannot shrink: it has " + partitions + " partitions"));
-    } else if (expand.partitions() == partitions
-        && (!expand.remapsKeys() || kept.state().spec().keyPartitions() == partitions)) {
-      confirm(expand);
-    } else {
-      whenSettled(expand, () -> expand(expand));
+    for (int index : partitions) {
+      host.tell(index, new PartitionProtocol.Ask(request, current.revision(), ask.replyTo()));
     }
-  }
-
-  /**
-   * Runs a change that adds partitions once the outcome of all earlier changes is known. Later
-   * requests wait: a deletion could reach partitions that are still starting, and an order-by
-   * setting must be checked against the new partitions.
-   */
-  private void whenSettled(Asked asked, Runnable change) {
-    phase = Phase.STARTING;
-    kept.persist(
-        List.of(),
-        change,
-        () -> {
-          asked.refuse(BrokerException.notStored("the topic cannot be read from the store"));
-          start();
-        });
-  }
-
-  private void expand(Expand expand) {
-    TopicState state = kept.state();
-    try {
-      OrderingRules.requireOnePartition(state.config().channels(), expand.partitions());
-      long more = (long) expand.partitions() - state.partitions();
-      requireHeap(more, more * Math.max(state.channels().size(), running().size()));
-    } catch (BrokerException refusal) {
-      expand.refuse(refusal);
-      start();
-      return;
-    }
-    boolean keepsKeys = !expand.remapsKeys() && OrderingRules.ordersByKey(state);
-    addPartitions(
-        expand,
-        List.of(new TopicEvent.PartitionsAdded(expand.partitions(), keepsKeys)),
-        () -> expanding.add(expand));
-  }
-
-  private void addPartitions(Asked asked, List<TopicEvent> events, Runnable whenStored) {
-    kept.persist(
-        events,
-        () -> {
-          whenStored.run();
-          startAdded();
-        },
-        () -> {
-          asked.refuse(BrokerException.unknown(NOT_CONFIRMED));
-          startWhatIsStored();
-        });
-  }
-
-  private void confirm(Expand expand) {
-    expand.replyTo().tell(StatusReply.success(Expanded.of(kept.state())));
-  }
-
-  /**
-   * Starts the stored partitions. A failed write may still have added partitions, so an empty write
-   * is used to determine the stored state.
-   */
-  private void startWhatIsStored() {
-    kept.persist(List.of(), this::startAdded, this::startWhatIsStored);
-  }
-
-  private void startAdded() {
-    start();
-    announceAgainLater();
   }
 
   private void onDrain(Drain drain) {
@@ -773,12 +734,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
     TopicState state = kept.state();
     boolean isGone = state.phase() == TopicState.Phase.NONE || deleted.get(describe.partition());
-    describe
-        .replyTo()
-        .tell(
-            isGone
-                ? NotDescribed.INSTANCE
-                : new Described(state.incarnation(), TopicOutline.of(state), state.isLive()));
+    describe.replyTo().tell(isGone ? NotDescribed.INSTANCE : new Described(state));
   }
 
   // ---- deletion

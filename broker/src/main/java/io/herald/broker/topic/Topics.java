@@ -21,7 +21,6 @@ import io.herald.broker.api.TopicsProtocol.Command;
 import io.herald.broker.api.TopicsProtocol.CreateTopic;
 import io.herald.broker.api.TopicsProtocol.DeleteTopic;
 import io.herald.broker.api.TopicsProtocol.Drain;
-import io.herald.broker.api.TopicsProtocol.ExpandTopic;
 import io.herald.broker.api.TopicsProtocol.Failed;
 import io.herald.broker.api.TopicsProtocol.FindSpec;
 import io.herald.broker.api.TopicsProtocol.Load;
@@ -39,10 +38,10 @@ import io.herald.broker.partition.TopicContext;
 import io.herald.broker.publish.WaitingPublish;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.ReplyCollector.Retry;
 import io.herald.broker.request.TopicRequest;
@@ -206,10 +205,6 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       onCreate(create);
     } else if (command instanceof DeleteTopic delete) {
       onDelete(delete);
-    } else if (command instanceof ExpandTopic expand) {
-      toTopic(
-          expand.topic(),
-          new TopicProtocol.Expand(expand.partitions(), expand.remapsKeys(), expand.replyTo()));
     } else if (command instanceof Ask ask) {
       toTopic(ask.topic(), new TopicProtocol.Ask(ask.request(), collector(ask)));
     } else if (command instanceof FindSpec find) {
@@ -403,7 +398,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** Rejects a subscriber that has no memory for all partitions of an open topic. */
   private boolean hasMemory(Subscribe subscribe) {
     TopicSpec spec = entries.get(subscribe.topic()).spec();
-    int partitions = Subscribe.partitionsOf(spec, subscribe.partition()).length;
+    int partitions = spec.consumedWith(subscribe.partition()).length;
     boolean fits = subscribe.reserve().test(partitions);
     if (!fits) {
       subscribe
@@ -492,7 +487,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     } else if (entry == null || entry.partitions() == 0) { // deleted in the meantime
       subscribe(subscribe, opened.attemptsLeft());
     } else if (hasPartition(subscribe) && hasMemory(subscribe)) {
-      for (int index : Subscribe.partitionsOf(entry.spec(), subscribe.partition())) {
+      for (int index : entry.spec().consumedWith(subscribe.partition())) {
         entry.tell(new TopicProtocol.Subscribe(subscribe.channel(), index, subscribe.consumer()));
       }
     }
@@ -640,7 +635,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         .spawnAnonymous(ReplyCollector.create(isChange, timeout, again, ask.replyTo()));
   }
 
-  private void toTopic(TopicName name, TopicProtocol.Asked command) {
+  private void toTopic(TopicName name, TopicProtocol.Ask command) {
     useExisting(
         name,
         entry -> entry.tell(command),

@@ -4,8 +4,7 @@ import akka.Done;
 import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change;
-import io.herald.broker.request.Change.CreateChannel;
+import io.herald.broker.request.Change.OpenChannels;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelRequest;
 import io.herald.broker.request.DiscardPolicy;
@@ -13,11 +12,13 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.Reconfiguration;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
 import io.herald.broker.seek.ChannelSeek;
 import io.herald.broker.seek.SeekTarget;
-import io.herald.config.ChannelSettings;
 import io.herald.config.HttpSettings;
 import io.herald.config.OrderBy;
 import io.herald.config.Settings;
@@ -26,7 +27,6 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.CreateTopic;
 import io.herald.protocol.command.ClientCommand.Sub;
-import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.Map;
@@ -107,17 +107,10 @@ public final class YouzanCommands {
     return openTopic(sub)
         .thenCompose(exists -> new ChannelSeek(broker).check(sub.topic(), target, partition(sub)))
         .thenCompose(
-            positions -> {
-              boolean hasOwnOverflow = partition(sub) == 0 && positions.byPartition().size() > 1;
-              CompletionStage<Done> created = create(sub, partition(sub));
-              return hasOwnOverflow
-                  ? created.thenCompose(done -> create(sub, MessageId.OVERFLOW_PARTITION))
-                  : created;
-            });
-  }
-
-  private CompletionStage<Done> create(Sub sub, int partition) {
-    return broker.change(sub.topic(), new CreateChannel(sub.channel(), List.of(), partition));
+            positions ->
+                broker.change(
+                    sub.topic(),
+                    new OpenChannels(Set.of(sub.channel()), List.of(), partition(sub))));
   }
 
   private CompletionStage<?> openTopic(Sub sub) {
@@ -179,25 +172,19 @@ public final class YouzanCommands {
    * get the setting too, because it keeps older messages from being repeated after a failover.
    * Youzan's Java client rejects those.
    */
-  public record OrderChannel(ChannelName channel) implements Change, Retryable {
+  public record OrderChannel(ChannelName channel) implements Reconfiguration {
     @Override
     public List<TopicEvent> events(TopicState topic) {
       if (channel.isEphemeral() && !topic.spec().isOrdered()) {
         throw new BrokerException(
             Reason.INVALID, "an ephemeral channel is ordered only if its topic is ordered");
       }
-      if (channel.isEphemeral()
-          || ChannelSettings.of(topic.config().of(channel).byName()).orderBy().isSet()) {
+      if (channel.isEphemeral() || topic.settings(channel).orderBy().isSet()) {
         return List.of();
       }
       return new ConfigChange(
               Optional.of(channel), Map.of("order-by", OrderBy.PARTITION.toString()))
           .events(topic);
-    }
-
-    @Override
-    public PartitionRequest inPartitions(TopicState topic) {
-      return new ApplyConfig(Set.of(), topic.config());
     }
   }
 

@@ -21,7 +21,6 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
-import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.PartitionReply;
@@ -40,7 +39,6 @@ import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -98,7 +96,7 @@ class TimelineRecorderTest {
   private TestConsumer tracedConsumer() {
     world.start(false, NAME.toString());
     SettingValues tracing = SettingValues.of(Map.of("trace-one-in", "1"));
-    world.apply(new ApplyConfig(Set.of(), new TopicConfig(tracing, Map.of())));
+    world.configure(new TopicConfig(tracing, Map.of()));
     TestConsumer consumer = world.subscribe(NAME.toString(), 600_000);
     world.publish("traced");
     return consumer.ready(1);

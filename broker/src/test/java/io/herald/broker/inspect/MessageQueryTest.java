@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.inspect.PeekChannel.PeekState;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.protocol.name.ChannelName;
-import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -20,7 +20,7 @@ class MessageQueryTest {
   private record Found(boolean mayHaveMore, long shownBytes) implements MessageQuery.Messages {}
 
   private static SortedMap<Integer, Found> peek(long bytesOfEachOddPartition) {
-    return PeekChannel.all(new ChannelName("c"), PeekState.READY, 10, Integer.MAX_VALUE, List.of())
+    return PeekChannel.all(new ChannelName("c"), PeekState.READY, 10, Integer.MAX_VALUE, Map.of())
         .collect(query -> answer(query, bytesOfEachOddPartition))
         .toCompletableFuture()
         .join();

@@ -7,7 +7,6 @@ import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.partition.PartitionWorld.Limits;
-import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.PartitionReply;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -18,7 +17,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -124,7 +122,7 @@ class AudienceTest {
   void droppingThemFromAFullTopicIsNotALossForOtherChannels() {
     start(new Limits(4_000, 1 << 26, Duration.ofDays(1), 0)); // small segments
     var settings = SettingValues.of(Map.of("limit-bytes", "20000", "when-full", "drop-oldest"));
-    world.apply(new ApplyConfig(Set.of(), new TopicConfig(settings, Map.of())));
+    world.configure(new TopicConfig(settings, Map.of()));
     for (int n = 0; n < 300; n++) {
       world.publish(n + "x".repeat(100));
       publishForC(n + "y".repeat(100));

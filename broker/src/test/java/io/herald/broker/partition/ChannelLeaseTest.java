@@ -7,19 +7,17 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.api.TopicOutline;
 import io.herald.broker.partition.PartitionWorld.Limits;
-import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
-import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.PartitionReply;
-import io.herald.persistence.topic.TopicConfig;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -69,13 +67,13 @@ class ChannelLeaseTest {
   void aDeposedTopicLeaderCannotMakeAStartingPartitionDeleteANewerChannel() {
     try (PartitionWorld world = world()) {
       world.start(false);
-      world.askAt(2, new CreateChannel(CHANNEL, List.of()));
+      TopicState stale = world.store();
+      TopicState alsoStale = world.store(new PauseTopic(false));
+      world.open("c");
       world.publish("kept");
       world.stop();
-      world.start(false);
-      world.tell(
-          new PartitionProtocol.Agree(
-              new TopicOutline(1, Set.of(), false, false, TopicConfig.NONE)));
+      world.start(stale);
+      world.tell(new PartitionProtocol.Converge(alsoStale));
       assertThat(world.subscribe("c", LONG).ready(5).consume(1)).containsExactly("kept");
     }
   }
@@ -84,12 +82,13 @@ class ChannelLeaseTest {
   void aDeposedTopicLeaderCannotMakeAStartingPartitionReopenADeletedChannel() {
     try (PartitionWorld world = world()) {
       world.start(false, "d");
-      world.askAt(1, new DeleteChannel(new ChannelName("d")));
+      TopicState stale = world.store();
+      world.apply(new DeleteChannel(new ChannelName("d")));
       world.publish("held");
-      assertThat(world.askedOfTopic()).isEmpty(); // skips the notice that no channel is left
+
       world.stop();
-      world.start(false, "d");
-      world.askAt(2, new CreateChannel(CHANNEL, List.of()));
+      world.start(stale);
+      world.open("c");
       assertThat(world.subscribe("c", LONG).ready(5).consume(1)).containsExactly("held");
     }
   }

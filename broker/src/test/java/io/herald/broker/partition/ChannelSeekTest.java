@@ -5,6 +5,7 @@ import static io.herald.broker.stats.Count.DEFERRED;
 import static io.herald.broker.stats.Count.DEPTH;
 import static io.herald.broker.stats.Count.IN_FLIGHT;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
 import io.herald.broker.api.PartitionProtocol;
@@ -12,20 +13,20 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
-import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
-import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
+import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
@@ -310,8 +311,8 @@ class ChannelSeekTest {
     world.start(false, "c", "new");
     assertThat(world.subscribe("new", LONG).ready(100).consume(30))
         .containsExactlyInAnyOrderElementsOf(bodies(170, 200)); // some were already in flight
-    PartitionReply again = world.ask(new CreateChannel(new ChannelName("new"), from));
-    assertThat(((PartitionReply.Refused) again).reason().reason()).isEqualTo(Reason.CHANNEL_EXISTS);
+    assertThatThrownBy(() -> world.store(new CreateChannel(new ChannelName("new"), from)))
+        .hasMessageContaining("already exists");
   }
 
   /** Until there is a channel, messages wait. */
@@ -401,7 +402,7 @@ class ChannelSeekTest {
     Runnable backToBack =
         () -> {
           world.tell(new TopicPartition.DiskLow(1, pressure, diskKeeper.ref()));
-          world.tell(new PartitionProtocol.Ask(seek, 0, replyTo.ref()));
+          world.tell(new PartitionProtocol.Ask(seek, world.store().revision(), replyTo.ref()));
         };
     world.tell(new TopicPartition.Resumed(backToBack));
     replyTo.expectMessageClass(PartitionReply.Answered.class);

@@ -10,9 +10,8 @@ import io.herald.broker.inspect.DescribePartition.PartitionContents;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
-import io.herald.broker.request.Change.ApplyConfig;
-import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.MessageFrame;
@@ -21,7 +20,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -140,7 +138,7 @@ class DescribePartitionTest {
     Map<String, String> values =
         Map.of(
             "retention-age", "1s", "limit-bytes", "5000", "when-full", "drop-oldest", "ttl", "7m");
-    world.apply(new ApplyConfig(Set.of(), new TopicConfig(SettingValues.of(values), Map.of())));
+    world.configure(new TopicConfig(SettingValues.of(values), Map.of()));
     assertThat(describe().settings())
         .isEqualTo(new AppliedSettings(1000, 0, 5000, "drop-oldest", 420_000));
   }

@@ -6,15 +6,15 @@ import static io.herald.broker.stats.Count.IN_FLIGHT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.TestConsumer.Received;
-import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
-import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.LatencyWindow.Summary;
+import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;

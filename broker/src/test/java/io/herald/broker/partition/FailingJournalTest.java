@@ -18,18 +18,16 @@ import akka.persistence.testkit.query.javadsl.PersistenceTestKitReadJournal;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
-import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.Persist;
 import io.herald.broker.keeper.EventKeeper.PersistFailed;
 import io.herald.broker.keeper.EventKeeper.Persisted;
 import io.herald.broker.keeper.EventKeeper.Recovered;
 import io.herald.broker.partition.PartitionWorld.Limits;
-import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.Change.PauseChannel;
-import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.stats.Count;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.partition.ManifestEvent;
@@ -121,9 +119,7 @@ class FailingJournalTest {
         });
     CompletableFuture<Long> depth;
     try {
-      world.tell(
-          new PartitionProtocol.Ask(
-              new CreateChannel(new ChannelName("c"), List.of()), 0, kit.system().ignoreRef()));
+      world.send(new CreateChannel(new ChannelName("c"), List.of()));
       started.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
       depth =
           world
@@ -383,18 +379,17 @@ class FailingJournalTest {
   }
 
   @Test
-  void aChannelThatIsNotStoredIsRejectedAndCanBeOpenedLater() {
+  void aChannelThatIsNotStoredIsNotConfirmedAndOpensLater() {
     PartitionWorld world = world(Limits.WIDE);
     world.start(false);
     world.publish("held");
-    journal.failNextPersisted(world.id.manifestPersistenceId());
+    journal.failNextNPersisted(world.id.manifestPersistenceId(), 1000);
     assertThat(world.ask(new CreateChannel(new ChannelName("c"), List.of())))
-        .isInstanceOfSatisfying(
-            PartitionReply.Refused.class,
-            refused ->
-                assertThat(refused.reason().reason())
-                    .isEqualTo(BrokerException.Reason.OUTCOME_UNKNOWN));
-    world.open("c");
+        .isInstanceOf(PartitionReply.Refused.class);
+    journal.resetPolicy();
+    Await.until(
+        "it opens without another request",
+        () -> !world.shared.stats().topic(world.id.topic()).channels().isEmpty());
     assertThat(world.subscribe("c", 60_000).ready(9).consume(1)).containsExactly("held");
   }
 

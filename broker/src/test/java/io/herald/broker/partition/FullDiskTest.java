@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.partition.PartitionWorld.Limits;
-import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
@@ -19,7 +18,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -58,7 +56,7 @@ class FullDiskTest {
   }
 
   private void configure(Map<String, String> values) {
-    world.apply(new ApplyConfig(Set.of(), new TopicConfig(SettingValues.of(values), Map.of())));
+    world.configure(new TopicConfig(SettingValues.of(values), Map.of()));
   }
 
   @Test

@@ -21,14 +21,14 @@ import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.PauseChannel;
-import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
@@ -37,6 +37,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -92,7 +93,7 @@ class InspectPartitionTest {
   }
 
   private ChannelPeek peek(PeekState state, int limit, int skip) {
-    return ask(PeekChannel.all(C, state, limit, 100, List.of(skip)), ChannelPeek.class);
+    return ask(PeekChannel.all(C, state, limit, 100, Map.of(0, skip)), ChannelPeek.class);
   }
 
   private List<String> bodies(PeekState state, int limit) {
@@ -338,7 +339,7 @@ class InspectPartitionTest {
     assertThat(trace(first).message().bodyBytes()).isEqualTo(100_000);
     ChannelPeek whole =
         ask(
-            PeekChannel.all(C, PeekState.READY, 10, Integer.MAX_VALUE, List.of()),
+            PeekChannel.all(C, PeekState.READY, 10, Integer.MAX_VALUE, Map.of()),
             ChannelPeek.class);
     assertThat(whole.isTruncated()).isTrue();
     assertThat(whole.entries()).hasSize(3); // the third one crosses 256 KiB
@@ -371,7 +372,7 @@ class InspectPartitionTest {
   @Test
   void aMissingChannelCannotBeInspected() {
     start(Limits.WIDE);
-    PartitionReply reply = world.ask(PeekChannel.all(C, PeekState.READY, 1, 1, List.of()));
+    PartitionReply reply = world.ask(PeekChannel.all(C, PeekState.READY, 1, 1, Map.of()));
     assertThat(((PartitionReply.Refused) reply).reason().reason())
         .isEqualTo(Reason.CHANNEL_NOT_FOUND);
     assertThat(ask(new CheckConsistency(), PartitionMessageCounts.class).channels()).isEmpty();

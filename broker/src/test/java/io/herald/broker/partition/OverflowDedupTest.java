@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 /** Delivers the messages between a normal partition and the overflow in a chosen order. */
 class OverflowDedupTest {
-  private final TestInbox<PartitionProtocol.Command> toOverflow = TestInbox.create("overflow");
+  private TestInbox<PartitionProtocol.Command> toOverflow = TestInbox.create("overflow");
   private final TestInbox<AppendReply> publisher = TestInbox.create("publisher");
   private final List<Append> stored = new ArrayList<>();
   private final Leader overflow = new Leader(new Forwarder(MessageId.OVERFLOW_PARTITION, 1));
@@ -49,11 +49,57 @@ class OverflowDedupTest {
     assertThat(stored).extracting(Append::target).containsExactly(AppendTarget.OVERFLOW);
   }
 
+  /** The overflow's new leader has never heard of the partition's new leader. */
+  @Test
+  void aFormerLeaderForwardsNothingToANewOverflow() {
+    Leader former = new Leader(new Forwarder(0, 1));
+    former.publish(AppendTarget.OVERFLOW);
+    Append first = (Append) toOverflow.receiveMessage();
+    former.dedup.replied(new AppendReply.Rejected(first.token(), "full"));
+    former.isDeposed = true;
+    toOverflow = TestInbox.create("successor");
+
+    former.publish(AppendTarget.OVERFLOW);
+
+    assertThat(toOverflow.getAllReceived()).isEmpty();
+  }
+
+  /** Its successor may have stored the key. */
+  @Test
+  void aFormerOverflowDoesNotTellANewLeaderThatAKeyIsUnknown() {
+    Leader former = new Leader(new Forwarder(0, 1));
+    former.publish(AppendTarget.NORMAL);
+    overflow.dedup.add((Append) toOverflow.receiveMessage());
+    assertThat(former.replies.getAllReceived()).hasSize(1);
+    overflow.isDeposed = true;
+
+    Leader next = new Leader(new Forwarder(0, 2));
+    next.publish(AppendTarget.NORMAL);
+    overflow.dedup.add((Append) toOverflow.receiveMessage());
+
+    assertThat(next.replies.getAllReceived()).isEmpty();
+  }
+
+  @Test
+  void leadershipIsProvedOncePerCounterpart() {
+    Leader leader = new Leader(new Forwarder(0, 1));
+    for (int n = 0; n < 3; n++) {
+      leader.publish(AppendTarget.NORMAL);
+      overflow.dedup.add((Append) toOverflow.receiveMessage());
+      leader.dedup.replied(leader.replies.receiveMessage());
+      leader.dedup.replied(new AppendReply.Rejected(stored.get(n).token(), "full"));
+    }
+    assertThat(List.of(leader.proofs, overflow.proofs)).containsOnly(1);
+  }
+
   /** A partition that has no keys. */
   private final class Leader implements OverflowDedup.Partition {
     private final Forwarder self;
     private final TestInbox<AppendReply> replies = TestInbox.create("replies");
     private final OverflowDedup dedup = new OverflowDedup(this, replies.getRef());
+
+    private boolean isDeposed; // without having noticed
+    private int proofs;
 
     Leader(Forwarder self) {
       this.self = self;
@@ -102,6 +148,12 @@ class OverflowDedupTest {
     @Override
     public ActorRef<PartitionProtocol.Command> overflow() {
       return toOverflow.getRef();
+    }
+
+    @Override
+    public void proveLeadership(Runnable proved, Runnable failed) {
+      proofs++;
+      (isDeposed ? failed : proved).run();
     }
 
     @Override

@@ -29,6 +29,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -169,7 +170,7 @@ class ParkedMessagesTest {
     expectOrdinaryMessage();
     assertThat(state(second)).isEqualTo(State.DEFERRED);
     ChannelPeek peek =
-        ask(PeekChannel.all(C, PeekState.DEFERRED, 1, 1, List.of()), ChannelPeek.class);
+        ask(PeekChannel.all(C, PeekState.DEFERRED, 1, 1, Map.of()), ChannelPeek.class);
     assertThat(peek.entries().get(0).message().id()).isEqualTo(id);
     assertThat(peek.entries().get(0).trace().state()).isEqualTo(State.DEFERRED);
     assertThat(peek.isTruncated()).isTrue();

@@ -11,7 +11,6 @@ import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
-import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.seek.FindPosition;
@@ -28,7 +27,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -72,8 +70,7 @@ class PartialOutageTest {
 
   private void configure(Map<String, String> channel) {
     SettingValues topic = SettingValues.of(Map.of("local-retention-age", "0"));
-    world.apply(
-        new ApplyConfig(Set.of(), new TopicConfig(topic, Map.of(C, SettingValues.of(channel)))));
+    world.configure(new TopicConfig(topic, Map.of(C, SettingValues.of(channel))));
   }
 
   /** Publishes messages without a key until all earlier ones are only in the archive. */
@@ -195,7 +192,7 @@ class PartialOutageTest {
     evict();
     world.publish("local");
     begin(Fault.DOWN);
-    var reply = world.ask(PeekChannel.all(C, PeekChannel.PeekState.READY, 10, 100, List.of()));
+    var reply = world.ask(PeekChannel.all(C, PeekChannel.PeekState.READY, 10, 100, Map.of()));
     var peek = (PeekChannel.ChannelPeek) ((PartitionReply.Answered) reply).answer();
     assertThat(peek.unreadable()).isNotEmpty().hasSize(FILLERS + 1 - peek.entries().size());
     assertThat(peek.entries()).isNotEmpty();

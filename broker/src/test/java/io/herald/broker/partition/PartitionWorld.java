@@ -6,6 +6,7 @@ import akka.Done;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.StatusReply;
 import akka.persistence.query.PersistenceQuery;
 import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
@@ -15,14 +16,13 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicDirectory;
-import io.herald.broker.api.TopicOutline;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.request.Applied;
-import io.herald.broker.request.Change.CreateChannel;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
@@ -44,6 +44,8 @@ import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PublishMetadata;
@@ -56,6 +58,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -80,8 +83,9 @@ public final class PartitionWorld implements AutoCloseable {
   public final TestProbe<StatusReply<Done>> admin;
   private final TestProbe<TopicProtocol.Command> topic;
   private ActorRef<PartitionProtocol.Command> partition;
-  private long latestRevision;
+  private TopicState state = TopicState.NONE;
   private Ownership ownership = SoleLeader.INSTANCE;
+  private ActorRef<TopicProtocol.Command> toTopic; // the probe, without reports
   private long lastToken;
   private boolean isOrdered;
 
@@ -249,15 +253,55 @@ public final class PartitionWorld implements AutoCloseable {
   /** Starts the partition with the channels that its topic has. */
   public void start(boolean paused, String... channels) {
     Set<ChannelName> names = Set.copyOf(List.of(channels).stream().map(ChannelName::new).toList());
-    partition =
+    start(
+        new TopicState(
+            TopicState.Phase.LIVE,
+            INCARNATION,
+            names,
+            paused,
+            new TopicSpec(1, isOrdered),
+            TopicConfig.NONE,
+            state.revision() + 1,
+            Map.of()));
+  }
+
+  /** Starts the partition with a state of its topic, which may be outdated. */
+  void start(TopicState described) {
+    state = described.revision() > state.revision() ? described : state;
+    toTopic =
         kit.spawn(
-            TopicPartition.create(
-                shared,
-                id,
-                new TopicOutline(0, names, paused, isOrdered, TopicConfig.NONE),
-                ownership,
-                topic.ref()));
+            Behaviors.receiveMessage(
+                command -> {
+                  if (!(command instanceof TopicProtocol.Converged)) {
+                    topic.ref().tell(command);
+                  }
+                  return Behaviors.same();
+                }));
+    partition = kit.spawn(TopicPartition.create(shared, id, described, ownership, toTopic));
     topic.expectMessage(TIMEOUT, new TopicProtocol.PartitionReady(0));
+  }
+
+  /** Applies changes to the topic without telling the partition, and returns the topic's state. */
+  public TopicState store(TopicRequest... changes) {
+    for (TopicRequest change : changes) {
+      change.events(state).forEach(event -> state = state.apply(event));
+    }
+    return state;
+  }
+
+  /** Replaces all settings of the topic and its channels, and waits until they apply. */
+  public void configure(TopicConfig config) {
+    state =
+        new TopicState(
+            state.phase(),
+            INCARNATION,
+            state.channels(),
+            state.paused(),
+            state.spec(),
+            config,
+            state.revision() + 1,
+            state.origins());
+    apply(new PartitionRequest.AwaitPartition(0));
   }
 
   public ActorRef<PartitionProtocol.Command> partition() {
@@ -265,11 +309,6 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   public void tell(PartitionProtocol.Command command) {
-    if (command instanceof PartitionProtocol.Agree agree) {
-      latestRevision = Math.max(latestRevision, agree.outline().revision());
-    } else if (command instanceof PartitionProtocol.Ask ask) {
-      latestRevision = Math.max(latestRevision, ask.revision());
-    }
     partition.tell(command);
   }
 
@@ -308,7 +347,7 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   /** Sends a request to the partition and waits until it completes. */
-  public void apply(PartitionRequest request) {
+  public void apply(TopicRequest request) {
     assertThat(ask(request)).isEqualTo(new PartitionReply.Answered(0, Applied.INSTANCE));
   }
 
@@ -319,7 +358,7 @@ public final class PartitionWorld implements AutoCloseable {
 
   /** The partition's requests to its topic since the last call. */
   List<TopicRequest> askedOfTopic() {
-    topic.ref().tell(TopicProtocol.Wake.INSTANCE);
+    toTopic.tell(TopicProtocol.Wake.INSTANCE);
     List<TopicRequest> asked = new ArrayList<>();
     for (var told = topic.receiveMessage(TIMEOUT);
         told != TopicProtocol.Wake.INSTANCE;
@@ -338,18 +377,19 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   /** Sends a request and returns the partition's reply. */
-  public PartitionReply ask(PartitionRequest request) {
-    return askAt(latestRevision, request);
+  public PartitionReply ask(TopicRequest request) {
+    return send(request).receiveMessage(TIMEOUT);
   }
 
-  /** Sends a request as the topic did at a revision. It starts the partition at revision 0. */
+  /** Sends a request as the topic did at a revision. */
   PartitionReply askAt(long revision, PartitionRequest request) {
     return send(revision, request).receiveMessage(TIMEOUT);
   }
 
   /** Sends a request without waiting for its reply. */
-  TestProbe<PartitionReply> send(PartitionRequest request) {
-    return send(latestRevision, request);
+  public TestProbe<PartitionReply> send(TopicRequest request) {
+    tell(new PartitionProtocol.Converge(store(request)));
+    return send(state.revision(), request.inPartitions());
   }
 
   private TestProbe<PartitionReply> send(long revision, PartitionRequest request) {

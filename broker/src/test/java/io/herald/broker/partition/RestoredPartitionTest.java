@@ -12,13 +12,12 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.redrive.ReadDeadLetters;
 import io.herald.broker.redrive.ReadDeadLetters.DeadLettersRead;
-import io.herald.broker.request.Change.ApplyConfig;
-import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekChannel;
@@ -34,7 +33,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -168,7 +166,7 @@ class RestoredPartitionTest {
     world.publish("two");
     SettingValues full =
         SettingValues.of(Map.of("limit-bytes", "1MiB", "when-full", "drop-oldest"));
-    world.apply(new ApplyConfig(Set.of(), new TopicConfig(full, Map.of())));
+    world.configure(new TopicConfig(full, Map.of()));
     world.publish("x".repeat(1 << 20));
     Await.until(
         "all are dropped",

@@ -24,7 +24,6 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.redrive.ReadDeadLetters;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.Change.ApplyConfig;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.seek.FindPosition;
@@ -110,7 +109,7 @@ class TieringTest {
   }
 
   private void configure(Map<String, String> values) {
-    world.apply(new ApplyConfig(Set.of(), new TopicConfig(SettingValues.of(values), Map.of())));
+    world.configure(new TopicConfig(SettingValues.of(values), Map.of()));
   }
 
   private static List<String> bodies(int from, int to) {

@@ -11,28 +11,26 @@ import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.api.TopicOutline;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.TestConsumer.Received;
-import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.Change.ApplyConfig;
-import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
-import io.herald.broker.request.Change.PauseChannel;
-import io.herald.broker.request.Change.PauseTopic;
-import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionReply;
-import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ChannelStats;
-import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
@@ -41,6 +39,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -48,10 +47,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests publishing, delivery and administration on one partition with the embedded store. */
 class TopicPartitionTest {
   private static final ChannelName C = new ChannelName("c");
+  private static final ChannelName D = new ChannelName("d");
   private static final long LONG = 60_000;
 
   @TempDir Path directory;
@@ -267,68 +269,92 @@ class TopicPartitionTest {
     c.next();
     assertThat(passing.consume(1)).containsExactly("one");
     world.tell(
-        new PartitionProtocol.Agree(
-            new TopicOutline(1, Set.of(new ChannelName("d")), true, false, TopicConfig.NONE)));
+        new PartitionProtocol.Converge(
+            world.store(new DeleteChannel(C), create(D), new PauseTopic(true))));
     assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     TestConsumer d = world.subscribe("d", LONG).ready(9);
     world.publish("two");
     d.expectNothing();
-    world.tell(
-        new PartitionProtocol.Agree(
-            new TopicOutline(1, Set.of(C, new ChannelName("d")), false, false, TopicConfig.NONE)));
+    world.tell(new PartitionProtocol.Converge(world.store(create(C), new PauseTopic(false))));
     assertThat(d.consume(1)).containsExactly("two");
     assertThat(passing.consume(1)).containsExactly("two");
     assertThat(world.subscribe("c", LONG).ready(9).consume(1)) // without c's earlier backlog
         .containsExactly("two");
   }
 
-  /**
-   * The outline was in flight while the partition moved and requested a newer one from the topic.
-   */
-  @Test
-  void aStaleOutlineDoesNotAffectANewerChannel() {
-    world.publish("one");
-    TopicConfig config = TopicConfig.NONE;
-    world.tell(new PartitionProtocol.Agree(new TopicOutline(2, Set.of(C), false, false, config)));
-    TestConsumer c = world.subscribe("c", LONG);
-    world.publish("two");
-    world.tell(new PartitionProtocol.Agree(new TopicOutline(1, Set.of(), false, false, config)));
-    world.open("c");
-    assertThat(c.ready(9).consume(2)).containsExactly("one", "two");
+  private static CreateChannel create(ChannelName channel) {
+    return new CreateChannel(channel, List.of());
   }
 
-  /** The requests were held on another node during a failover. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aChannelThatWasRecreatedUnnoticedLosesItsBacklog(boolean isRestarted) {
+    world.open("c");
+    world.open("d"); // stored after the release of the held messages
+    world.publish("old");
+    TopicState recreated = world.store(new DeleteChannel(C), create(C));
+    if (isRestarted) {
+      world.stop();
+      world.start(recreated);
+    } else {
+      world.tell(new PartitionProtocol.Converge(recreated));
+    }
+    world.publish("new");
+    assertThat(world.subscribe("c", LONG).ready(9).consume(1)).containsExactly("new");
+  }
+
   @Test
-  void lateRequestsDoNotUndoLaterChanges() {
-    world.askAt(5, new CreateChannel(C, List.of()));
-    world.publish("one");
-    world.tell(
-        new PartitionProtocol.Agree(new TopicOutline(4, Set.of(), false, false, TopicConfig.NONE)));
-    world.askAt(4, new DeleteChannel(C));
-    world.askAt(3, new PauseTopic(true));
-    var config = new TopicConfig(SettingValues.of(Map.of("ttl", "1ms")), Map.of());
-    world.askAt(2, new ApplyConfig(Set.of(), config));
-    assertThat(world.ask(new ShowConfig()))
-        .isEqualTo(
-            new PartitionReply.Answered(
-                0, new ConfigShown(Set.of(C), TopicConfig.NONE, TopicSpec.UNSPECIFIED)));
+  void aChannelStartsAtItsPositionEvenIfThePartitionCrashedBeforeItHeardOfIt() {
+    world.open("d");
+    long first = MessageId.offset(world.expectAppended(world.append(0, List.of("one"))).firstId());
+    world.stop();
+    world.start(world.store(new CreateChannel(C, List.of(new PartitionOffset(0, first)))));
     world.publish("two");
     assertThat(world.subscribe("c", LONG).ready(9).consume(2)).containsExactly("one", "two");
   }
 
   @Test
-  void lateRequestsNeitherReopenADeletedChannelNorDropNewerMessages() {
-    ChannelName deleted = new ChannelName("d");
-    world.askAt(5, new CreateChannel(deleted, List.of()));
-    world.askAt(6, new DeleteChannel(deleted));
-    world.publish("held");
-    expectSuperseded(world.askAt(5, new CreateChannel(deleted, List.of())));
-    expectSuperseded(world.askAt(5, new ApplyConfig(Set.of(deleted), TopicConfig.NONE)));
-    expectSuperseded(world.askAt(5, new EmptyTopic()));
-    world.askAt(7, new CreateChannel(C, List.of()));
-    expectSuperseded(world.askAt(4, new EmptyChannel(C)));
-    assertThat(world.askAt(4, new ShowConfig())).isInstanceOf(PartitionReply.Answered.class);
-    assertThat(world.subscribe("c", LONG).ready(9).consume(1)).containsExactly("held");
+  void aChangeIsNotConfirmedByAPartitionThatHasMissedIt() {
+    PauseTopic pause = new PauseTopic(true);
+    assertThat(world.askAt(world.store(pause).revision(), pause.inPartitions()))
+        .isInstanceOf(PartitionReply.Refused.class);
+  }
+
+  /** The state was held on another node during a failover. */
+  @Test
+  void aLateStateDoesNotUndoLaterChanges() {
+    TopicState late =
+        world.store(
+            create(D),
+            new PauseTopic(true),
+            new ConfigChange(Optional.empty(), Map.of("ttl", "1s")));
+    world.store(
+        new DeleteChannel(D),
+        new PauseTopic(false),
+        new ConfigChange(Optional.empty(), Map.of("ttl", "")));
+    world.open("c");
+    world.publish("one");
+
+    world.tell(new PartitionProtocol.Converge(late));
+
+    assertThat(world.askAt(late.revision(), new ShowConfig()))
+        .isEqualTo(
+            new PartitionReply.Answered(
+                0, new ConfigShown(Set.of(C), TopicConfig.NONE, TopicSpec.of(1))));
+    world.publish("two");
+    assertThat(world.subscribe("c", LONG).ready(9).consume(2)).containsExactly("one", "two");
+  }
+
+  @Test
+  void lateRequestsDoNotDropNewerMessages() {
+    long before = world.store().revision();
+    world.open("c");
+    world.publish("kept");
+
+    expectSuperseded(world.askAt(before, new EmptyTopic()));
+    expectSuperseded(world.askAt(before, new EmptyChannel(C)));
+
+    assertThat(world.subscribe("c", LONG).ready(9).consume(1)).containsExactly("kept");
   }
 
   private static void expectSuperseded(PartitionReply reply) {
@@ -342,11 +368,8 @@ class TopicPartitionTest {
   void aChannelRecreatedDuringItsDeletionOpensFresh() {
     world.open("c");
     for (int time = 0; time < 20; time++) {
-      for (Set<ChannelName> wanted : List.of(Set.<ChannelName>of(), Set.of(C))) {
-        world.tell(
-            new PartitionProtocol.Agree(
-                new TopicOutline(1, wanted, false, false, TopicConfig.NONE)));
-      }
+      world.tell(new PartitionProtocol.Converge(world.store(new DeleteChannel(C))));
+      world.tell(new PartitionProtocol.Converge(world.store(create(C))));
       world.subscribe("c", LONG);
     }
   }
@@ -358,13 +381,11 @@ class TopicPartitionTest {
     world.open("c");
     world.open("d");
     world.publish("old");
-    ChannelName d = new ChannelName("d");
+
     world.tell(
-        new PartitionProtocol.Agree(new TopicOutline(1, Set.of(d), true, false, TopicConfig.NONE)));
+        new PartitionProtocol.Converge(world.store(new DeleteChannel(C), new PauseTopic(true))));
     world.publish("held");
-    world.tell(
-        new PartitionProtocol.Agree(
-            new TopicOutline(1, Set.of(C, d), false, false, TopicConfig.NONE)));
+    world.tell(new PartitionProtocol.Converge(world.store(create(C), new PauseTopic(false))));
     world.publish("new");
     purged.complete(Done.getInstance());
     assertThat(world.subscribe("c", LONG).ready(9).consume(2)).containsExactly("held", "new");
@@ -374,10 +395,10 @@ class TopicPartitionTest {
   void administeringAMissingChannelFails() {
     expectNotFound(new PauseChannel(C, true));
     expectNotFound(new EmptyChannel(C));
-    expectNotFound(new DeleteChannel(C));
+    expectNotFound(new DeleteChannel(new ChannelName("c#ephemeral")));
   }
 
-  private void expectNotFound(PartitionRequest request) {
+  private void expectNotFound(TopicRequest request) {
     PartitionReply.Refused refused = (PartitionReply.Refused) world.ask(request);
     assertThat(refused.reason().reason()).isEqualTo(BrokerException.Reason.CHANNEL_NOT_FOUND);
   }
@@ -412,14 +433,12 @@ class TopicPartitionTest {
   /** The deletion arrives while the new channel is being stored. */
   @Test
   void aTopicCanBeDeletedWhileAChannelIsBeingCreated() {
-    TestProbe<PartitionReply> creator = world.kit.createTestProbe();
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new PartitionProtocol.Ask(new CreateChannel(C, List.of()), 0, creator.ref()));
+    TestProbe<PartitionReply> creator = world.send(create(C));
     world.tell(new PartitionProtocol.Delete(deleted.ref()));
-    world.tell(new PartitionProtocol.Ask(new PauseTopic(true), 0, creator.ref()));
-    assertThat(List.of(creator.receiveMessage(TIMEOUT), creator.receiveMessage(TIMEOUT)))
-        .hasAtLeastOneElementOfType(PartitionReply.Refused.class)
-        .contains(new PartitionReply.Answered(0, Applied.INSTANCE));
+
+    assertThat(world.ask(new PauseTopic(true))).isInstanceOf(PartitionReply.Refused.class);
+    creator.receiveMessage(TIMEOUT);
     deleted.expectMessage(TIMEOUT, Done.getInstance());
   }
 
@@ -429,8 +448,10 @@ class TopicPartitionTest {
     world.open("c");
     TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
     TestProbe<Done> deleted = world.kit.createTestProbe();
-    world.tell(new PartitionProtocol.Ask(new EmptyChannel(C), 0, replyTo.ref()));
-    world.tell(new PartitionProtocol.Ask(new EmptyTopic(), 0, replyTo.ref()));
+    world.tell(
+        new PartitionProtocol.Ask(new EmptyChannel(C), world.store().revision(), replyTo.ref()));
+    world.tell(
+        new PartitionProtocol.Ask(new EmptyTopic(), world.store().revision(), replyTo.ref()));
     world.tell(new PartitionProtocol.Delete(deleted.ref()));
     for (int n = 0; n < 2; n++) { // either may have been quicker than the deletion
       assertThat(replyTo.receiveMessage(TIMEOUT))
@@ -462,8 +483,7 @@ class TopicPartitionTest {
     world.drain();
     long failures = StoreErrorLog.count();
     world.purgeAfter(CompletableFuture.failedFuture(new IOException("the store is away")));
-    TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
-    world.tell(new PartitionProtocol.Ask(new DeleteChannel(C), 0, replyTo.ref()));
+    TestProbe<PartitionReply> replyTo = world.send(new DeleteChannel(C));
     Await.until("a deletion has failed", () -> StoreErrorLog.count() > failures);
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
     replyTo.receiveMessage(TIMEOUT);
@@ -480,8 +500,7 @@ class TopicPartitionTest {
     assertThat(c.consume(1)).containsExactly("one");
     world.drain();
     world.purgeAfter(new CompletableFuture<>()); // the node stops before the cursor is deleted
-    TestProbe<PartitionReply> replyTo = world.kit.createTestProbe();
-    world.tell(new PartitionProtocol.Ask(new DeleteChannel(C), 0, replyTo.ref()));
+    world.send(new DeleteChannel(C));
     assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);
     world.stop();
     world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));

@@ -16,12 +16,11 @@ import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.ApplyConfig;
-import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -39,7 +38,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -81,7 +79,7 @@ class TopicRetentionTest {
   }
 
   private void configure(String... namesAndValues) {
-    world.apply(new ApplyConfig(Set.of(), config(namesAndValues)));
+    world.configure(config(namesAndValues));
   }
 
   private void publish(int from, int to) {

@@ -4,9 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.UnusedChannel.Step;
-import io.herald.broker.request.Change.ApplyConfig;
-import io.herald.broker.request.Change.ConfigChange;
-import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.stats.Count;
 import io.herald.config.ChannelSettings;
 import io.herald.persistence.topic.SettingValues;
@@ -20,7 +19,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -105,8 +103,7 @@ class UnusedChannelTest {
   private static void configure(PartitionWorld world, String limit, Instant unusedSince) {
     SettingValues values =
         SettingValues.of(Map.of("expire-unused", limit, "unused-since", unusedSince.toString()));
-    world.apply(
-        new ApplyConfig(Set.of(), new TopicConfig(SettingValues.NONE, Map.of(NAME, values))));
+    world.configure(new TopicConfig(SettingValues.NONE, Map.of(NAME, values)));
   }
 
   @Test

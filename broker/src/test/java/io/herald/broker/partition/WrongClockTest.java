@@ -5,9 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.partition.PartitionWorld.Limits;
-import io.herald.broker.request.Change.ApplyConfig;
-import io.herald.broker.request.Change.ConfigChange;
-import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.stats.Count;
 import io.herald.config.NodeClock;
 import io.herald.persistence.journal.RestoreMark;
@@ -26,7 +25,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -77,10 +75,7 @@ class WrongClockTest {
     SettingValues unused =
         SettingValues.of(
             Map.of("expire-unused", expireUnused, "unused-since", unusedSince.toString()));
-    world.apply(
-        new ApplyConfig(
-            Set.of(),
-            new TopicConfig(SettingValues.of(Map.of("ttl", "5h")), Map.of(UNUSED, unused))));
+    world.configure(new TopicConfig(SettingValues.of(Map.of("ttl", "5h")), Map.of(UNUSED, unused)));
   }
 
   private void restart(Duration error) {

@@ -14,6 +14,7 @@ import io.herald.broker.request.PartitionReply.Expected;
 import io.herald.broker.request.PartitionReply.Refused;
 import io.herald.broker.request.ReplyCollector.Retry;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -51,11 +52,16 @@ class ReplyCollectorTest {
   @Test
   void theResultCombinesAllPartitionsInAnyOrder() {
     assertThat(
-            collected(answered(1), new Expected(0, 3, false), answered(2), answered(2), answered(0))
+            collected(
+                    answered(1),
+                    new Expected(List.of(0, 1, 2), false),
+                    answered(2),
+                    answered(2),
+                    answered(0))
                 .getValue()
                 .as(Applied.class))
         .containsOnlyKeys(0, 1, 2);
-    assertThat(collected(new Expected(4, 5, false), answered(4)).getValue().byPartition())
+    assertThat(collected(new Expected(List.of(4), false), answered(4)).getValue().byPartition())
         .containsOnlyKeys(4);
   }
 
@@ -64,7 +70,7 @@ class ReplyCollectorTest {
     expectError(
         Reason.NOT_STORED,
         collected(
-            new Expected(0, 3, false),
+            new Expected(List.of(0, 1, 2), false),
             refused(2, Reason.NOT_AVAILABLE),
             answered(0),
             refused(1, Reason.NOT_STORED)));
@@ -73,21 +79,24 @@ class ReplyCollectorTest {
   @Test
   void aChannelIsFoundIfAnyPartitionHasIt() {
     Refused first = refused(0, Reason.CHANNEL_NOT_FOUND);
-    assertThat(collected(new Expected(0, 2, false), first, answered(1)).getValue().byPartition())
+    assertThat(
+            collected(new Expected(List.of(0, 1), false), first, answered(1))
+                .getValue()
+                .byPartition())
         .containsOnlyKeys(1);
     expectError(
         Reason.CHANNEL_NOT_FOUND,
-        collected(new Expected(0, 2, false), first, refused(1, Reason.CHANNEL_NOT_FOUND)));
+        collected(new Expected(List.of(0, 1), false), first, refused(1, Reason.CHANNEL_NOT_FOUND)));
     expectError(
         Reason.NOT_STORED,
-        collected(new Expected(0, 2, false), first, refused(1, Reason.NOT_STORED)));
+        collected(new Expected(List.of(0, 1), false), first, refused(1, Reason.NOT_STORED)));
   }
 
   @Test
   void aPartitionThatSucceedsOnRetryDoesNotCountForAnother() {
     Refused first = refused(0, Reason.CHANNEL_NOT_FOUND);
     assertThat(
-            collected(new Expected(0, 2, false), first, answered(0), first, answered(1))
+            collected(new Expected(List.of(0, 1), false), first, answered(0), first, answered(1))
                 .getValue()
                 .byPartition())
         .containsOnlyKeys(0, 1);
@@ -103,15 +112,18 @@ class ReplyCollectorTest {
   @Test
   void aPartlyStoredChangeHasAnUnknownOutcome() {
     Refused moving = refused(0, Reason.NOT_AVAILABLE);
-    expectError(Reason.NOT_AVAILABLE, collected(true, new Expected(0, 1, false), moving));
-    expectError(Reason.OUTCOME_UNKNOWN, collected(true, new Expected(0, 1, true), moving));
-    expectError(
-        Reason.OUTCOME_UNKNOWN, collected(true, new Expected(0, 2, false), answered(1), moving));
+    expectError(Reason.NOT_AVAILABLE, collected(true, new Expected(List.of(0), false), moving));
+    expectError(Reason.OUTCOME_UNKNOWN, collected(true, new Expected(List.of(0), true), moving));
     expectError(
         Reason.OUTCOME_UNKNOWN,
-        collected(true, new Expected(0, 2, false), refused(1, Reason.OUTCOME_UNKNOWN), moving));
+        collected(true, new Expected(List.of(0, 1), false), answered(1), moving));
     expectError(
-        Reason.INVALID, collected(true, new Expected(0, 1, true), refused(0, Reason.INVALID)));
+        Reason.OUTCOME_UNKNOWN,
+        collected(
+            true, new Expected(List.of(0, 1), false), refused(1, Reason.OUTCOME_UNKNOWN), moving));
+    expectError(
+        Reason.INVALID,
+        collected(true, new Expected(List.of(0), true), refused(0, Reason.INVALID)));
   }
 
   @Test
@@ -121,7 +133,7 @@ class ReplyCollectorTest {
       TestProbe<StatusReply<PartitionResults>> late = kit.createTestProbe();
       ActorRef<PartitionReply> collector =
           kit.spawn(ReplyCollector.create(false, Duration.ofSeconds(1), late.ref()));
-      collector.tell(new Expected(0, 4, false));
+      collector.tell(new Expected(List.of(0, 1, 2, 3), false));
       collector.tell(answered(2));
       collector.tell(refused(0, Reason.NOT_STORED));
       Throwable error = late.receiveMessage(Duration.ofSeconds(20)).getError();
@@ -151,10 +163,10 @@ class ReplyCollectorTest {
                   Optional.of(new Retry(Duration.ofMillis(50), true, asked.ref()::tell)),
                   answer.ref()));
       collector.tell(refused(PartitionReply.TOPIC, Reason.NOT_AVAILABLE)); // it is moving
-      collector.tell(new Expected(0, 2, false));
+      collector.tell(new Expected(List.of(0, 1), false));
       collector.tell(answered(1)); // partition 0 did not receive the request
       ActorRef<PartitionReply> again = asked.receiveMessage(Duration.ofSeconds(20));
-      again.tell(new Expected(0, 2, false));
+      again.tell(new Expected(List.of(0, 1), false));
       again.tell(answered(1));
       again.tell(refused(0, Reason.NOT_AVAILABLE)); // it is also moving
       again.tell(refused(0, Reason.OUTCOME_UNKNOWN));

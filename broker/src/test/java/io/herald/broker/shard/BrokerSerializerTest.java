@@ -25,9 +25,9 @@ import io.herald.broker.inspect.StoredMessage;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.ConfigChange;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.Change.SettleMessages;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.NodeMessage;
@@ -153,7 +153,7 @@ class BrokerSerializerTest {
                 "request.Change$SettleMessages",
                 Map.of("channel", "c", "kind", 0, "ids", List.of(7), "unheard", true)))
         .isEqualTo(new SettleMessages(new ChannelName("c"), (byte) 0, List.of(7L), 0, 0));
-    assertThat(read("request.Change$ConfigChange", Map.of("values", Map.of())))
+    assertThat(read("request.Reconfiguration$ConfigChange", Map.of("values", Map.of())))
         .isEqualTo(new ConfigChange(Optional.empty(), Map.of()));
   }
 

@@ -28,7 +28,7 @@ import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -72,7 +72,7 @@ class RemoteInspectTest {
       assertThat(((PartitionReply.Refused) none).reason().reason())
           .isEqualTo(Reason.MESSAGE_NOT_FOUND);
       ChannelPeek peek =
-          ask(world, PeekChannel.all(C, PeekState.READY, 9, 3, List.of()), ChannelPeek.class);
+          ask(world, PeekChannel.all(C, PeekState.READY, 9, 3, Map.of()), ChannelPeek.class);
       assertThat(peek.entries())
           .extracting(entry -> new String(entry.message().body(), StandardCharsets.US_ASCII))
           .containsExactly("two", "thr");

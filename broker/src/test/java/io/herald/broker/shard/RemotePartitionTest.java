@@ -20,7 +20,7 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TestConsumer.Received;
-import io.herald.broker.request.Change.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
 import io.herald.protocol.message.MessageBatch.Deferrals;

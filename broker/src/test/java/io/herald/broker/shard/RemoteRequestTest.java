@@ -11,19 +11,20 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
-import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.SeekResult;
+import io.herald.broker.request.TopicRequest;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
 import java.util.List;
@@ -52,12 +53,15 @@ class RemoteRequestTest {
   }
 
   /** The result that the collector on the other node produces. */
-  private StatusReply<PartitionResults> ask(PartitionRequest request) {
+  private StatusReply<PartitionResults> ask(TopicRequest request) {
     TestProbe<StatusReply<PartitionResults>> replyTo = world.other.createTestProbe();
     ActorRef<PartitionReply> collector =
         world.other.spawn(ReplyCollector.create(request.isChange(), TIMEOUT, replyTo.ref()));
-    collector.tell(new PartitionReply.Expected(0, 1, false));
-    world.fromOther(world.owner.partition()).tell(new PartitionProtocol.Ask(request, 0, collector));
+    collector.tell(new PartitionReply.Expected(List.of(0), false));
+    TopicState topic = world.owner.store(request);
+    var partition = world.fromOther(world.owner.partition());
+    partition.tell(new PartitionProtocol.Converge(topic));
+    partition.tell(new PartitionProtocol.Ask(request.inPartitions(), topic.revision(), collector));
     return replyTo.receiveMessage(TIMEOUT);
   }
 

@@ -21,11 +21,12 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
-import io.herald.broker.api.TopicOutline;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.inspect.DescribePartition;
+import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.partition.RevocableOwnership;
@@ -35,12 +36,7 @@ import io.herald.broker.partition.TopicHeap;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Change.ConfigChange;
-import io.herald.broker.request.Change.CreateChannel;
-import io.herald.broker.request.Change.DeclareTopic;
-import io.herald.broker.request.Change.DeleteChannel;
 import io.herald.broker.request.Change.EmptyChannel;
-import io.herald.broker.request.Change.PauseChannel;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionReply;
@@ -48,6 +44,13 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
+import io.herald.broker.request.Reconfiguration.DeclareTopic;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.ExpandTopic;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
@@ -70,22 +73,28 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
+import io.herald.testkit.Volume;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -194,9 +203,7 @@ class ShardedTopicsTest {
             replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1024), replyTo)),
         Reason.NOT_STORED);
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
-    expectReason(
-        this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 1024, false, replyTo)),
-        Reason.NOT_STORED);
+    expectReason(answer(new ExpandTopic(1024, false)), Reason.NOT_STORED);
     Map<ChannelName, Map<String, String>> channels = new HashMap<>();
     for (int n = 0; n < 200; n++) {
       channels.put(new ChannelName(n % 2 == 0 ? "c" + n : "c" + n + "#ephemeral"), Map.of());
@@ -336,17 +343,12 @@ class ShardedTopicsTest {
 
   @Test
   void newPartitionsGetTheTopicsExistingChannels() {
-    expectReason(
-        this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 2, false, replyTo)),
-        Reason.TOPIC_NOT_FOUND);
+    expectReason(answer(new ExpandTopic(2, false)), Reason.TOPIC_NOT_FOUND);
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
     PartitionRef first = shared.directory().find(ORDERS).partitions().get(0);
 
-    assertThat(
-            this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 3, false, replyTo))
-                .getValue()
-                .partitions())
+    assertThat(answer(new ExpandTopic(3, false)).getValue().as(Expanded.class).get(0).partitions())
         .isEqualTo(3);
     kit.createTestProbe()
         .awaitAssert(
@@ -358,14 +360,9 @@ class ShardedTopicsTest {
     assertThat(answer(new PauseChannel(ARCHIVE, true)).getValue().as(Applied.class))
         .containsOnlyKeys(0, 1, 2);
 
-    assertThat(
-            this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 3, false, replyTo))
-                .getValue()
-                .partitions())
+    assertThat(answer(new ExpandTopic(3, false)).getValue().as(Expanded.class).get(0).partitions())
         .isEqualTo(3);
-    expectReason(
-        this.<Expanded>ask(replyTo -> new TopicsProtocol.ExpandTopic(ORDERS, 2, false, replyTo)),
-        Reason.INVALID);
+    expectReason(answer(new ExpandTopic(2, false)), Reason.INVALID);
     publish("still");
   }
 
@@ -385,7 +382,7 @@ class ShardedTopicsTest {
     for (int partition = 0; partition < 3; partition++) {
       assertThat(answer(new ConfigOf(partition)).getValue().as(ConfigShown.class))
           .isEqualTo(
-              Map.of(partition, new ConfigShown(Set.of(ARCHIVE), expected, TopicSpec.UNSPECIFIED)));
+              Map.of(partition, new ConfigShown(Set.of(ARCHIVE), expected, TopicSpec.of(3))));
     }
   }
 
@@ -512,6 +509,7 @@ class ShardedTopicsTest {
 
   private static ShardHost.Envelope nextEnvelope(TestProbe<DeadLetter> sent) {
     return sent.receiveMessage(TIMEOUT).message() instanceof ShardHost.Envelope envelope
+            && !(envelope.command() instanceof TopicProtocol.Converged)
         ? envelope
         : nextEnvelope(sent);
   }
@@ -521,8 +519,10 @@ class ShardedTopicsTest {
   }
 
   private static TopicProtocol.Described described(long incarnation, boolean isLive) {
-    var outline = new TopicOutline(1, Set.of(), false, false, TopicConfig.NONE);
-    return new TopicProtocol.Described(incarnation, outline, isLive);
+    TopicState topic =
+        TopicState.NONE.apply(new TopicEvent.TopicCreated(incarnation, TopicSpec.of(1)));
+    return new TopicProtocol.Described(
+        isLive ? topic : topic.apply(TopicEvent.TopicDeleted.INSTANCE));
   }
 
   /** One shard that has no leader unless the test elects one. */
@@ -582,6 +582,72 @@ class ShardedTopicsTest {
     TopicName name = new TopicName("passing#ephemeral");
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(name, TopicSpec.of(5), replyTo));
     assertThat(shared.directory().find(name).partitions()).hasSize(1);
+  }
+
+  /** {@code -Dherald.model.seed=N} repeats the changes, but not the thread scheduling. */
+  @Test
+  void afterAnyChangesAndCrashesEveryPartitionEqualsTheTopic() throws Exception {
+    long seed = Long.getLong("herald.model.seed", System.nanoTime());
+    SplittableRandom random = new SplittableRandom(seed);
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    for (int round = 0; round < Volume.of(12, 100); round++) {
+      TestProbe<PartitionReply> replies = kit.createTestProbe();
+      for (int left = random.nextInt(1, 12); left > 0; left--) {
+        shards.tell(ORDERS, new TopicProtocol.Ask(randomChange(random), replies.ref()));
+      }
+      replies.receiveMessage(TIMEOUT); // the other changes are still in progress
+      if (random.nextInt(3) == 0) {
+        leadership.ownership.valid(false);
+        leadership.resign().toCompletableFuture().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        leadership.elect();
+      }
+      Await.until("the partitions equal the topic; seed " + seed, this::differences, List::isEmpty);
+    }
+  }
+
+  private static TopicRequest randomChange(SplittableRandom random) {
+    ChannelName channel = new ChannelName("c" + random.nextInt(3));
+    return switch (random.nextInt(8)) {
+      case 0 -> new ExpandTopic(random.nextInt(1, 5), false);
+      case 1 -> new ConfigChange(Optional.empty(), Map.of("when-limited", "overflow"));
+      case 2 ->
+          new ConfigChange(Optional.empty(), Map.of("retention-age", random.nextInt(1, 9) + "h"));
+      case 3 -> new PauseTopic(random.nextBoolean());
+      case 4 -> new PauseChannel(channel, random.nextBoolean());
+      case 5 -> new DeleteChannel(channel);
+      default -> new CreateChannel(channel, List.of());
+    };
+  }
+
+  /** Asks the partitions directly, because a request through the topic would update them. */
+  private List<PartitionReply> differences() {
+    TestProbe<Object> probe = kit.createTestProbe();
+    shards.tell(ORDERS, new TopicProtocol.Describe(0, probe.ref().narrow()));
+    TopicState topic = probe.expectMessageClass(TopicProtocol.Described.class, TIMEOUT).topic();
+    List<PartitionReply> different = new ArrayList<>();
+    for (int index : topic.spec().indexes()) {
+      TestProbe<PartitionReply> replies = kit.createTestProbe();
+      var ask = new PartitionProtocol.Ask(new DescribePartition(), 0, replies.ref());
+      shards.tell(ORDERS, index, new PartitionEntity.Forward(topic.incarnation(), ask));
+      PartitionReply reply = replies.receiveMessage(TIMEOUT);
+      if (!(reply instanceof PartitionReply.Answered answered
+          && matches((PartitionDescription) answered.answer(), topic))) {
+        different.add(reply);
+      }
+    }
+    return different;
+  }
+
+  private boolean matches(PartitionDescription partition, TopicState topic) {
+    Map<ChannelName, Boolean> wanted = new HashMap<>();
+    Map<ChannelName, Boolean> running = new HashMap<>();
+    topic.channels().forEach(name -> wanted.put(name, topic.settings(name).paused().orElse(false)));
+    partition.contents().channels().forEach(each -> running.put(each.channel(), each.isPaused()));
+    Duration age = topic.settings().retentionAge().orElse(shared.store().retentionAge());
+    return running.equals(wanted)
+        && partition.isPaused() == topic.paused()
+        && partition.settings().retentionAgeMs() == age.toMillis()
+        && partition.order().keyPartitions() == topic.partitions();
   }
 
   private Object expectNothingAnnounced() {

@@ -33,7 +33,7 @@ class TopicLoaderTest {
   /** A starting topic, and the actor to notify when it has started. */
   private record Beginning(TopicName topic, ActorRef<PartitionReply> replyTo) {
     void hasBegun() {
-      replyTo.tell(new PartitionReply.Expected(0, 1, false));
+      replyTo.tell(new PartitionReply.Expected(List.of(0), false));
       replyTo.tell(new PartitionReply.Answered(0, Applied.INSTANCE));
     }
 

@@ -23,15 +23,17 @@ import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
-import io.herald.broker.request.OrderingRules.Expanded;
-import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.Reconfiguration;
+import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
+import io.herald.persistence.topic.PartitionOffset;
+import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
@@ -110,10 +112,9 @@ class ConcurrentOperationsTest {
   @Test
   void aTopicIsDeletedWhileItIsExpanded() {
     create();
-    var expanded = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 8, false, to.narrow()));
+    var expanded = send(to -> expansion(8, to));
     var deleted = send(to -> new TopicsProtocol.DeleteTopic(TOPIC, to.narrow()));
-    assertThat(expanded.receiveMessage(TIMEOUT))
-        .isEqualTo(StatusReply.success(new Expanded(8, 8, List.of())));
+    assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains("keyPartitions=8");
     assertThat(deleted.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
     assertThat(check()).hasSize(1);
   }
@@ -121,10 +122,9 @@ class ConcurrentOperationsTest {
   @Test
   void aSmallerExpansionDoesNotUndoALargerOne() {
     create();
-    var larger = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 4, false, to.narrow()));
-    var smaller = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()));
-    assertThat(larger.receiveMessage(TIMEOUT))
-        .isEqualTo(StatusReply.success(new Expanded(4, 4, List.of())));
+    var larger = send(to -> expansion(4, to));
+    var smaller = send(to -> expansion(2, to));
+    assertThat(larger.receiveMessage(TIMEOUT).toString()).contains("keyPartitions=4");
     assertThat(smaller.receiveMessage(TIMEOUT).toString()).contains("cannot shrink");
     assertThat(check()).hasSize(4);
   }
@@ -133,7 +133,7 @@ class ConcurrentOperationsTest {
   void anExpansionSeesAnOrderThatIsStillBeingStored() {
     create();
     send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy("key"), to.narrow()));
-    var pinned = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    var pinned = send(to -> expansion(2, to));
     assertThat(pinned.receiveMessage(TIMEOUT).toString()).contains("keyPartitions=1");
   }
 
@@ -141,10 +141,10 @@ class ConcurrentOperationsTest {
   void ofAnExpansionAndAnOrderThatNeedsOnePartitionTheLaterIsRejected() {
     create();
     send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
-    var expanded = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    var expanded = send(to -> expansion(2, to));
     assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains("one partition, not 2");
     send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy(""), to.narrow()));
-    send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 3, false, to.narrow()));
+    send(to -> expansion(3, to));
     var ordered = send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
     assertThat(ordered.receiveMessage(TIMEOUT).toString()).contains("one partition, not 3");
     assertThat(check()).hasSize(3);
@@ -154,23 +154,24 @@ class ConcurrentOperationsTest {
   void aDeclarationSeesADeletionThatIsStillBeingStored() {
     create();
     ChannelName channel = CHANNELS.get(0);
-    ask(new Change.CreateChannel(channel, List.of()));
-    send(to -> new TopicsProtocol.Ask(TOPIC, new Change.DeleteChannel(channel), to.narrow()));
-    ask(Change.DeclareTopic.of(1, Map.of(), Map.of(channel, Map.of("rate-limit", "5"))));
+    ask(new Reconfiguration.CreateChannel(channel, List.of()));
+    send(
+        to ->
+            new TopicsProtocol.Ask(TOPIC, new Reconfiguration.DeleteChannel(channel), to.narrow()));
+    ask(Reconfiguration.DeclareTopic.of(1, Map.of(), Map.of(channel, Map.of("rate-limit", "5"))));
 
-    send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()))
-        .receiveMessage(TIMEOUT);
+    send(to -> expansion(2, to)).receiveMessage(TIMEOUT);
     assertThat(check()).containsExactly(List.of(channel), List.of(channel));
   }
 
   @Test
   void aSeekThatMissesAnAddedPartitionIsRejectedAsAWhole() {
     create();
-    ask(new Change.CreateChannel(CHANNELS.get(0), List.of()));
+    ask(new Reconfiguration.CreateChannel(CHANNELS.get(0), List.of()));
     var old =
         List.of(
             new MoveChannel.Destination(0, ends().get(0).offset(), MoveChannel.Direction.EITHER));
-    send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 2, false, to.narrow()));
+    send(to -> expansion(2, to)).receiveMessage(TIMEOUT);
     var seek = new SeekChannel(CHANNELS.get(0), -1, old, DiscardPolicy.REFUSE);
     assertThat(
             send(to -> new TopicsProtocol.Ask(TOPIC, seek, to.narrow()))
@@ -183,13 +184,36 @@ class ConcurrentOperationsTest {
   void aMigratedPauseDoesNotUndoAnUnpause() {
     create();
     ChannelName channel = CHANNELS.get(0);
-    ask(new Change.CreateChannel(channel, List.of()));
-    ask(new Change.MigratePause(channel));
+    ask(new Reconfiguration.CreateChannel(channel, List.of()));
+    ask(new Reconfiguration.MigratePause(channel));
     assertThat(pauses(channel)).containsExactly(true);
 
-    send(to -> new TopicsProtocol.Ask(TOPIC, new Change.PauseChannel(channel, false), to.narrow()));
-    ask(new Change.MigratePause(channel));
+    send(
+        to ->
+            new TopicsProtocol.Ask(
+                TOPIC, new Reconfiguration.PauseChannel(channel, false), to.narrow()));
+    ask(new Reconfiguration.MigratePause(channel));
     Await.until("it is unpaused", () -> pauses(channel), List.of(false)::equals);
+  }
+
+  @Test
+  void thePauseOfAnEphemeralChannelEndsWithItsLastConsumer() {
+    create();
+    ChannelName channel = CHANNELS.get(2);
+    ask(new Reconfiguration.ExpandTopic(2, false));
+    var consumer =
+        send(to -> new TopicsProtocol.Subscribe(TOPIC, channel, 1, subscriber(to), any -> true));
+    consumer.receiveMessage(TIMEOUT);
+    ask(new Reconfiguration.PauseChannel(channel, true));
+    ask(new Reconfiguration.ExpandTopic(3, false));
+    assertThat(pauses(channel)).as("the other partitions lack the channel").containsExactly(true);
+
+    consumer.stop();
+
+    Await.until(
+        "nothing is left of it",
+        () -> ask(new ShowConfig()).as(ShowConfig.ConfigShown.class).get(0).config(),
+        TopicConfig.NONE::equals);
   }
 
   /** Whether a channel is paused, in each partition that has it. */
@@ -204,8 +228,14 @@ class ConcurrentOperationsTest {
         .toList();
   }
 
+  private static TopicsProtocol.Command expansion(int partitions, ActorRef<Object> to) {
+    return new TopicsProtocol.Ask(
+        TOPIC, new Reconfiguration.ExpandTopic(partitions, false), to.narrow());
+  }
+
   private static TopicRequest orderedBy(String key) {
-    return Change.DeclareTopic.of(1, Map.of(), Map.of(CHANNELS.get(0), Map.of("order-by", key)));
+    return Reconfiguration.DeclareTopic.of(
+        1, Map.of(), Map.of(CHANNELS.get(0), Map.of("order-by", key)));
   }
 
   @Test
@@ -215,9 +245,9 @@ class ConcurrentOperationsTest {
     for (int n = 0; n < 300; n++) { // 4.4 GiB in 1,024 partitions
       channels.put(new ChannelName("c" + n), Map.of());
     }
-    var declaration = Change.DeclareTopic.of(1, Map.of(), channels);
+    var declaration = Reconfiguration.DeclareTopic.of(1, Map.of(), channels);
     send(to -> new TopicsProtocol.Ask(TOPIC, declaration, to.narrow()));
-    var expanded = send(to -> new TopicsProtocol.ExpandTopic(TOPIC, 1024, false, to.narrow()));
+    var expanded = send(to -> expansion(1024, to));
     assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains(NO_ROOM);
   }
 
@@ -299,23 +329,25 @@ class ConcurrentOperationsTest {
     return switch (operation) {
       case CREATE -> new TopicsProtocol.CreateTopic(TOPIC, TopicSpec.of(2), to.narrow());
       case DELETE -> new TopicsProtocol.DeleteTopic(TOPIC, to.narrow());
-      case EXPAND ->
-          new TopicsProtocol.ExpandTopic(TOPIC, random.nextInt(2, 5), false, to.narrow());
-      case DECLARE -> ask.apply(Change.DeclareTopic.of(1, ttl, Map.of(CHANNELS.get(0), rate)));
-      case PAUSE -> ask.apply(new Change.PauseTopic(random.nextBoolean()));
+      case EXPAND -> expansion(random.nextInt(2, 5), to);
+      case DECLARE ->
+          ask.apply(Reconfiguration.DeclareTopic.of(1, ttl, Map.of(CHANNELS.get(0), rate)));
+      case PAUSE -> ask.apply(new Reconfiguration.PauseTopic(random.nextBoolean()));
       case EMPTY -> ask.apply(new Change.EmptyTopic());
-      case CONFIGURE -> ask.apply(new Change.ConfigChange(Optional.empty(), ttl));
+      case CONFIGURE -> ask.apply(new Reconfiguration.ConfigChange(Optional.empty(), ttl));
       case PUBLISH -> {
         var layout = FramedMessages.of(List.of(new byte[40]), 0, PublishMetadata.UNKNOWN);
         yield new TopicsProtocol.Publish(TOPIC, "", -1, layout, to.narrow());
       }
       case DESCRIBE -> ask.apply(new DescribePartition());
-      case CREATE_CHANNEL -> ask.apply(new Change.CreateChannel(channel, List.of()));
-      case CREATE_CHANNEL_IN_HISTORY -> ask.apply(new Change.CreateChannel(channel, ends));
-      case DELETE_CHANNEL -> ask.apply(new Change.DeleteChannel(channel));
-      case PAUSE_CHANNEL -> ask.apply(new Change.PauseChannel(channel, random.nextBoolean()));
+      case CREATE_CHANNEL -> ask.apply(new Reconfiguration.CreateChannel(channel, List.of()));
+      case CREATE_CHANNEL_IN_HISTORY -> ask.apply(new Reconfiguration.CreateChannel(channel, ends));
+      case DELETE_CHANNEL -> ask.apply(new Reconfiguration.DeleteChannel(channel));
+      case PAUSE_CHANNEL ->
+          ask.apply(new Reconfiguration.PauseChannel(channel, random.nextBoolean()));
       case EMPTY_CHANNEL -> ask.apply(new Change.EmptyChannel(channel));
-      case CONFIGURE_CHANNEL -> ask.apply(new Change.ConfigChange(Optional.of(channel), rate));
+      case CONFIGURE_CHANNEL ->
+          ask.apply(new Reconfiguration.ConfigChange(Optional.of(channel), rate));
       case SEEK ->
           ask.apply(
               new SeekChannel(

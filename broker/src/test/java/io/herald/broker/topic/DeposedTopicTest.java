@@ -19,6 +19,7 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -81,6 +82,22 @@ class DeposedTopicTest {
     }
   }
 
+  @Test
+  void theStateIsResentToAPartitionThatADeposedLeaderHasDescribed(@TempDir Path directory) {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
+      TestProbe<PartitionProtocol.Command> states = world.kit.createTestProbe();
+      var topic =
+          spawn(world, new RevocableOwnership(7), world.kit.createTestProbe(), states.ref());
+      TopicState sent =
+          states.expectMessageClass(PartitionProtocol.Converge.class, TIMEOUT).topic();
+
+      topic.tell(new TopicProtocol.Converged(0, sent.incarnation(), sent.revision(), Set.of()));
+      topic.tell(new TopicProtocol.Converged(0, sent.incarnation(), sent.revision() - 1, Set.of()));
+
+      states.expectMessage(TIMEOUT, new PartitionProtocol.Converge(sent));
+    }
+  }
+
   private enum Closed implements PartitionProtocol.Command {
     INSTANCE
   }
@@ -89,13 +106,21 @@ class DeposedTopicTest {
       PartitionWorld world,
       RevocableOwnership ownership,
       TestProbe<PartitionProtocol.Command> partition) {
+    return spawn(world, ownership, partition, world.kit.system().ignoreRef());
+  }
+
+  private static ActorRef<TopicProtocol.Command> spawn(
+      PartitionWorld world,
+      RevocableOwnership ownership,
+      TestProbe<PartitionProtocol.Command> partition,
+      ActorRef<PartitionProtocol.Command> states) {
     Behavior<TopicProtocol.Command> topic =
         LeadershipLostException.expectedBy(
             Topic.create(
                 world.shared,
                 world.id.topic(),
                 ownership,
-                context -> new ProbeHost(context.getSelf(), partition.ref())));
+                context -> new ProbeHost(context.getSelf(), partition.ref(), states)));
     var create = new TopicProtocol.Attach(true, TopicSpec.of(1), world.kit.system().ignoreRef());
     return world.kit.spawn(
         Behaviors.setup(
@@ -106,7 +131,9 @@ class DeposedTopicTest {
   }
 
   private record ProbeHost(
-      ActorRef<TopicProtocol.Command> topic, ActorRef<PartitionProtocol.Command> probe)
+      ActorRef<TopicProtocol.Command> topic,
+      ActorRef<PartitionProtocol.Command> probe,
+      ActorRef<PartitionProtocol.Command> states)
       implements Topic.Host {
     @Override
     public boolean isLocal() {
@@ -120,7 +147,7 @@ class DeposedTopicTest {
 
     @Override
     public void tell(int partition, PartitionProtocol.Command command) {
-      probe.tell(command);
+      (command instanceof PartitionProtocol.Converge ? states : probe).tell(command);
     }
 
     @Override

@@ -23,16 +23,16 @@ import io.herald.broker.redrive.DeadLetterScan;
 import io.herald.broker.redrive.FinishDeadLetters;
 import io.herald.broker.redrive.Redrive;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
-import io.herald.broker.request.Change;
-import io.herald.broker.request.PartitionOffset;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.Reconfiguration;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ObjectArchive;
+import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.PublishMetadata;
@@ -108,14 +108,17 @@ class InterruptedRedriveTest {
   @Test
   void theRemainingDeadLettersAreKeptIfTheirChannelIsDeleted() {
     addDeadLetters(300);
-    var delete = new Change.DeleteChannel(CHANNEL);
+    var delete = new Reconfiguration.DeleteChannel(CHANNEL);
     assertThat(redrive("m", 1000, () -> ask(TOPIC, delete))).failsWithin(TIMEOUT);
     assertThat(depth(DEAD, REDRIVE)).as("all but the first round").isEqualTo(50);
   }
 
   @Test
   void unreadableDeadLettersDelayTheOthersOnlyInAnOrderedChannel() throws Exception {
-    ask(DEAD, new Change.ConfigChange(Optional.empty(), Map.of("local-retention-age", "0"))).join();
+    ask(
+            DEAD,
+            new Reconfiguration.ConfigChange(Optional.empty(), Map.of("local-retention-age", "0")))
+        .join();
     addDeadLetters(300);
     addDeadLetters(2);
     addDeadLetters(1); // takes the place of the first ones in the cache
@@ -156,14 +159,15 @@ class InterruptedRedriveTest {
     var found = ask(DEAD, new FindPosition(SeekTarget.BEGINNING, 0)).join();
     var first = new PartitionOffset(0, found.as(FindPosition.Position.class).get(0).offset());
     for (int n = 0; n < 2; n++) {
-      ask(DEAD, new Change.DeleteChannel(REDRIVE)).join();
-      ask(DEAD, new Change.CreateChannel(REDRIVE, List.of(first))).join();
+      ask(DEAD, new Reconfiguration.DeleteChannel(REDRIVE)).join();
+      ask(DEAD, new Reconfiguration.CreateChannel(REDRIVE, List.of(first))).join();
       assertThat(redrive("m", 100, this::proceed).join().redriven()).isEqualTo(3);
     }
   }
 
   private void orderBy(String value) {
-    ask(TOPIC, new Change.ConfigChange(Optional.of(CHANNEL), Map.of("order-by", value))).join();
+    ask(TOPIC, new Reconfiguration.ConfigChange(Optional.of(CHANNEL), Map.of("order-by", value)))
+        .join();
   }
 
   private CompletableFuture<?> proceed() {
@@ -218,11 +222,11 @@ class InterruptedRedriveTest {
 
   private void create(TopicName topic, ChannelName channel) {
     this.<Done>send(to -> new TopicsProtocol.CreateTopic(topic, TopicSpec.of(1), to)).join();
-    ask(topic, new Change.CreateChannel(channel, List.of())).join();
+    ask(topic, new Reconfiguration.CreateChannel(channel, List.of())).join();
   }
 
   private long depth(TopicName topic, ChannelName channel) {
-    return ask(topic, PeekChannel.all(channel, PeekState.READY, 0, 0, List.of()))
+    return ask(topic, PeekChannel.all(channel, PeekState.READY, 0, 0, Map.of()))
         .join()
         .as(ChannelPeek.class)
         .get(0)

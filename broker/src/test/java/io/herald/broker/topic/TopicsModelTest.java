@@ -35,8 +35,8 @@ import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicHeap;
 import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.Applied;
-import io.herald.broker.request.Change.PauseTopic;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
@@ -378,7 +378,7 @@ class TopicsModelTest {
         isDeleting = true;
         store.put(name, Stored.HALF_DELETED);
       } else if (command instanceof TopicProtocol.Ask ask) {
-        ask.replyTo().tell(new PartitionReply.Expected(0, 1, true));
+        ask.replyTo().tell(new PartitionReply.Expected(List.of(0), true));
         late.add(() -> ask.replyTo().tell(new PartitionReply.Answered(0, Applied.INSTANCE)));
       } else if (command instanceof TopicProtocol.Subscribe subscribe) {
         subscribe.consumer().connection().tell(new Subscribed(0, null));

@@ -197,20 +197,17 @@ function loudest(traffic) {
 
 const ownParts = data => parts(data.parts, ['Published', part => rate(part.published_per_second)]);
 
-/** The index of the overflow, which does not count as one of the topic's partitions. */
-const OVERFLOW = 1024;
-
 function partitions(page, data) {
   const described = Object.entries(data.descriptions);
   const rows = described.flatMap(([node, description]) => description.partitions.map(each => ({node, ...each})));
-  const most = Math.max(0, ...described.map(([, description]) => description.partitions.filter(each => each.partition !== OVERFLOW).length));
+  const most = Math.max(0, ...described.map(([, description]) => description.partitions.filter(each => each.priority !== 'low').length));
   return html`
     ${ownParts(data)}
     <h2>Partitions</h2>
     <div class="scroll"><table>
       <thead><tr><th class="n">Partition</th><th>Reported by</th><th class="n">Messages</th><th class="n">Size</th><th class="n wide">First offset</th><th class="n wide">Next offset</th><th class="wide">Oldest message</th></tr></thead>
       <tbody>${rows.map(row => html`<tr>
-        <td class="n">${row.partition === OVERFLOW ? 'overflow' : row.partition}</td><td>${nodeLink(row.node)}</td>
+        <td class="n">${row.priority === 'low' ? 'overflow' : row.partition}</td><td>${nodeLink(row.node)}</td>
         <td class="n">${count(row.messages)}</td><td class="n">${bytes(row.bytes)}</td>
         <td class="n wide">${row.first_offset}</td><td class="n wide">${row.next_offset}</td>
         <td class="wide">${row.oldest_message_at ? time(row.oldest_message_at) : '–'}</td></tr>`)}</tbody>

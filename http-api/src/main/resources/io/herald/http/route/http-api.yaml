@@ -1066,6 +1066,7 @@ schemas:
   PartitionDescription:
     extends: [OfPartition]
     fields:
+      priority: string Either `normal`, or `low` for the overflow.
       first_offset: int64 The offset of the oldest retained message.
       next_offset: int64 The offset that the next message gets.
       segments: integer

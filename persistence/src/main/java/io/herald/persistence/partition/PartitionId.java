@@ -1,6 +1,6 @@
 package io.herald.persistence.partition;
 
-import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 
@@ -17,9 +17,8 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
   private static final String CURSOR = "cursor|";
   private static final String TOMBSTONE = "tombstone|";
 
-  /** Whether this partition holds the topic's low-priority messages. */
-  public boolean isOverflow() {
-    return index == MessageId.OVERFLOW_PARTITION;
+  public Priority priority() {
+    return Priority.of(index);
   }
 
   /** The persistence ID of the list of segments. */

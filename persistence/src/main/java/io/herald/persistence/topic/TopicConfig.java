@@ -9,7 +9,7 @@ import java.util.TreeMap;
  * The settings of a topic and its channels that differ from the defaults.
  *
  * @param topic the topic's own settings
- * @param channels the settings of durable channels that have any
+ * @param channels the settings of the channels that have any
  */
 public record TopicConfig(SettingValues topic, Map<ChannelName, SettingValues> channels) {
   public static final TopicConfig NONE = new TopicConfig(SettingValues.NONE, Map.of());

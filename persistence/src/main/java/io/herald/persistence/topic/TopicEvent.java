@@ -1,6 +1,7 @@
 package io.herald.persistence.topic;
 
 import io.herald.protocol.name.ChannelName;
+import java.util.List;
 
 /** A change to a topic, applied by {@link TopicState#apply}. */
 public sealed interface TopicEvent {
@@ -12,7 +13,19 @@ public sealed interface TopicEvent {
    */
   record TopicCreated(long incarnation, TopicSpec spec) implements TopicEvent {}
 
-  record ChannelCreated(ChannelName channel) implements TopicEvent {}
+  /** A durable channel was created. Has no effect on a channel that exists. */
+  record ChannelCreated(ChannelName channel, ChannelOrigin origin) implements TopicEvent {
+    /** A channel with which its topic is created. */
+    public ChannelCreated(ChannelName channel) {
+      this(channel, ChannelOrigin.NONE);
+    }
+
+    /** A channel that is added to a topic; see {@link ChannelOrigin#from}. */
+    public static ChannelCreated in(
+        TopicState topic, ChannelName channel, List<PartitionOffset> from) {
+      return new ChannelCreated(channel, new ChannelOrigin(topic.revision() + 1, from));
+    }
+  }
 
   record ChannelDeleted(ChannelName channel) implements TopicEvent {}
 

@@ -46,8 +46,14 @@ public record TopicSpec(
         : new TopicSpec(total, isOrdered, 0, true, hasOverflow);
   }
 
-  public TopicSpec withOverflow() {
-    return new TopicSpec(partitions, isOrdered, pinnedPartitions, hasMovedKeys, true);
+  /** The partitions after an event, which may add some. */
+  public TopicSpec apply(TopicEvent event) {
+    if (event instanceof TopicEvent.PartitionsAdded added) {
+      return expanded(added.partitions(), added.keepsKeys());
+    }
+    return event == TopicEvent.OverflowAdded.INSTANCE
+        ? new TopicSpec(partitions, isOrdered, pinnedPartitions, hasMovedKeys, true)
+        : this;
   }
 
   /** The indexes of all partitions in ascending order, including the overflow. */
@@ -55,6 +61,21 @@ public record TopicSpec(
     int[] all = new int[partitions + (hasOverflow ? 1 : 0)];
     Arrays.setAll(all, n -> n < partitions ? n : MessageId.OVERFLOW_PARTITION);
     return all;
+  }
+
+  /**
+   * The partitions that a consumer gets. One that names partition 0 gets the overflow too, because
+   * clients that subscribe to each partition do not know of it.
+   *
+   * @param named the partition that it names; negative for none
+   */
+  public int[] consumedWith(int named) {
+    if (named < 0) {
+      return indexes();
+    }
+    return named == 0 && hasOverflow
+        ? new int[] {0, MessageId.OVERFLOW_PARTITION}
+        : new int[] {named};
   }
 
   /** Whether a partition with this index exists; it may be the overflow. */

@@ -1,5 +1,8 @@
 package io.herald.persistence.topic;
 
+import io.herald.config.ChannelSettings;
+import io.herald.config.OrderBy;
+import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicEvent.ChannelConfigured;
 import io.herald.persistence.topic.TopicEvent.ChannelCreated;
 import io.herald.persistence.topic.TopicEvent.ChannelDeleted;
@@ -11,20 +14,27 @@ import io.herald.persistence.topic.TopicEvent.TopicPaused;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.Collections;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The durable state of a topic. Immutable.
+ * The whole configuration of a topic. The topic stores it, and its partitions converge on it.
+ * Immutable.
  *
  * @param phase whether it exists
  * @param incarnation changes each time the topic is re-created
- * @param channels by name
+ * @param channels the durable channels; ephemeral ones exist only in the partitions
  * @param paused whether its messages are withheld from the channels
  * @param spec the creation options, with the current number of partitions; {@link
  *     TopicSpec#UNSPECIFIED} before it was created
- * @param config the settings of the topic and its channels
+ * @param config the settings of the topic and its channels, including the pause of each channel
  * @param revision number of events so far; orders two states of the same topic
+ * @param origins those of the channels, unless they are {@link ChannelOrigin#NONE}
  */
 public record TopicState(
     Phase phase,
@@ -33,7 +43,8 @@ public record TopicState(
     boolean paused,
     TopicSpec spec,
     TopicConfig config,
-    long revision) {
+    long revision,
+    Map<ChannelName, ChannelOrigin> origins) {
 
   public enum Phase {
     /** There is no such topic. */
@@ -45,7 +56,8 @@ public record TopicState(
   }
 
   public static final TopicState NONE =
-      new TopicState(Phase.NONE, 0, Set.of(), false, TopicSpec.UNSPECIFIED, TopicConfig.NONE, 0);
+      new TopicState(
+          Phase.NONE, 0, Set.of(), false, TopicSpec.UNSPECIFIED, TopicConfig.NONE, 0, Map.of());
 
   private static final String PERSISTENCE_ID_PREFIX = "topic|";
 
@@ -73,6 +85,36 @@ public record TopicState(
     return phase == Phase.LIVE;
   }
 
+  public ChannelOrigin origin(ChannelName channel) {
+    return origins.getOrDefault(channel, ChannelOrigin.NONE);
+  }
+
+  /**
+   * Whether a channel that existed at an earlier revision has been deleted since, even if another
+   * one has its name now.
+   */
+  public boolean hasDeleted(ChannelName channel, long since) {
+    return !channels.contains(channel) || origin(channel).revision() > since;
+  }
+
+  /** The ephemeral channels that are paused, which is the only setting that they can have. */
+  public List<ChannelName> pausedEphemeral() {
+    return config.channels().keySet().stream().filter(ChannelName::isEphemeral).toList();
+  }
+
+  public TopicSettings settings() {
+    return TopicSettings.of(config.topic().byName());
+  }
+
+  public ChannelSettings settings(ChannelName channel) {
+    return ChannelSettings.of(config.of(channel).byName());
+  }
+
+  /** What a channel is ordered by: its own setting, or the default of an ordered topic. */
+  public OrderBy orderBy(ChannelName channel) {
+    return settings(channel).effectiveOrderBy(spec.isOrdered());
+  }
+
   public TopicState apply(TopicEvent event) {
     if (event instanceof TopicCreated created) {
       TopicSpec chosen = created.spec();
@@ -83,54 +125,81 @@ public record TopicState(
           false,
           chosen,
           TopicConfig.NONE,
-          revision + 1);
+          revision + 1,
+          Map.of());
     }
     if (event instanceof ChannelCreated created) {
-      Set<ChannelName> more = new TreeSet<>(channels);
-      more.add(created.channel());
-      return withChannels(more, config);
+      return withChannel(created);
     }
     if (event instanceof ChannelDeleted deleted) {
-      Set<ChannelName> fewer = new TreeSet<>(channels);
-      fewer.remove(deleted.channel());
-      return withChannels(fewer, config.without(deleted.channel()));
+      return withoutChannel(deleted.channel());
     }
-    if (event instanceof PartitionsAdded added) {
-      return withSpec(spec.expanded(added.partitions(), added.keepsKeys()));
-    }
-    if (event == TopicEvent.OverflowAdded.INSTANCE) {
-      return withSpec(spec.withOverflow());
+    if (event instanceof PartitionsAdded || event == TopicEvent.OverflowAdded.INSTANCE) {
+      return new TopicState(
+          phase, incarnation, channels, paused, spec.apply(event), config, revision + 1, origins);
     }
     if (event instanceof TopicPaused topicPaused) {
       return new TopicState(
-          phase, incarnation, channels, topicPaused.paused(), spec, config, revision + 1);
+          phase, incarnation, channels, topicPaused.paused(), spec, config, revision + 1, origins);
     }
     if (event instanceof TopicConfigured configured) {
       return withConfig(config.withTopic(config.topic().with(configured.values().byName())));
     }
     if (event instanceof ChannelConfigured configured) {
-      if (!channels.contains(configured.channel())) { // its deletion was being written concurrently
-        return withConfig(config);
+      if (!channels.contains(configured.channel()) && !configured.channel().isEphemeral()) {
+        return withConfig(config); // its deletion was being written concurrently
       }
       return withConfig(config.with(configured.channel(), configured.values().byName()));
     }
     if (event == TopicDeleted.INSTANCE) {
       return new TopicState(
-          Phase.DELETED, incarnation, Set.of(), false, spec, TopicConfig.NONE, revision + 1);
+          Phase.DELETED,
+          incarnation,
+          Set.of(),
+          false,
+          spec,
+          TopicConfig.NONE,
+          revision + 1,
+          Map.of());
     }
     throw new AssertionError("unhandled " + event);
   }
 
-  private TopicState withSpec(TopicSpec larger) {
-    return new TopicState(phase, incarnation, channels, paused, larger, config, revision + 1);
-  }
-
   TopicState withConfig(TopicConfig changed) {
-    return withChannels(channels, changed);
+    return new TopicState(
+        phase, incarnation, channels, paused, spec, changed, revision + 1, origins);
   }
 
-  private TopicState withChannels(Set<ChannelName> changed, TopicConfig changedConfig) {
-    Set<ChannelName> all = Collections.unmodifiableSet(changed);
-    return new TopicState(phase, incarnation, all, paused, spec, changedConfig, revision + 1);
+  private TopicState withChannel(ChannelCreated created) {
+    SortedSet<ChannelName> names = new TreeSet<>(channels);
+    SortedMap<ChannelName, ChannelOrigin> more = new TreeMap<>(origins);
+    if (names.add(created.channel()) && !created.origin().equals(ChannelOrigin.NONE)) {
+      more.put(created.channel(), created.origin());
+    }
+    return withChannels(names, more, config);
+  }
+
+  private TopicState withoutChannel(ChannelName channel) {
+    SortedSet<ChannelName> names = new TreeSet<>(channels);
+    SortedMap<ChannelName, ChannelOrigin> fewer = new TreeMap<>(origins);
+    names.remove(channel);
+    fewer.remove(channel);
+    return withChannels(names, fewer, config.without(channel));
+  }
+
+  /** The views are sorted, so that the next change can copy them in linear time. */
+  private TopicState withChannels(
+      SortedSet<ChannelName> names,
+      SortedMap<ChannelName, ChannelOrigin> theirOrigins,
+      TopicConfig theirConfig) {
+    return new TopicState(
+        phase,
+        incarnation,
+        Collections.unmodifiableSortedSet(names),
+        paused,
+        spec,
+        theirConfig,
+        revision + 1,
+        Collections.unmodifiableSortedMap(theirOrigins));
   }
 }

@@ -47,7 +47,7 @@ class TopicRecordsTest extends GoldenFilesTest {
 
   private static TopicState live(Set<ChannelName> channels, boolean paused, TopicSpec spec) {
     return new TopicState(
-        Phase.LIVE, 1_800_000_000_000L, channels, paused, spec, TopicConfig.NONE, 5);
+        Phase.LIVE, 1_800_000_000_000L, channels, paused, spec, TopicConfig.NONE, 5, Map.of());
   }
 
   TopicRecordsTest() {
@@ -74,7 +74,8 @@ class TopicRecordsTest extends GoldenFilesTest {
     TopicState created = TopicState.NONE.apply(new TopicCreated(7, TopicSpec.of(3)));
     assertThat(created)
         .isEqualTo(
-            new TopicState(Phase.LIVE, 7, Set.of(), false, TopicSpec.of(3), TopicConfig.NONE, 1));
+            new TopicState(
+                Phase.LIVE, 7, Set.of(), false, TopicSpec.of(3), TopicConfig.NONE, 1, Map.of()));
     TopicState used =
         created
             .apply(new ChannelCreated(B))
@@ -84,7 +85,7 @@ class TopicRecordsTest extends GoldenFilesTest {
     assertThat(used)
         .isEqualTo(
             new TopicState(
-                Phase.LIVE, 7, Set.of(A, B), true, TopicSpec.of(3), TopicConfig.NONE, 5));
+                Phase.LIVE, 7, Set.of(A, B), true, TopicSpec.of(3), TopicConfig.NONE, 5, Map.of()));
     assertThat(used.channels()).containsExactly(A, B);
     assertThat(used.apply(new PartitionsAdded(5, true)))
         .isEqualTo(
@@ -95,7 +96,8 @@ class TopicRecordsTest extends GoldenFilesTest {
                 true,
                 new TopicSpec(5, false, 3, false, false),
                 TopicConfig.NONE,
-                6));
+                6,
+                Map.of()));
     assertThat(used.apply(new ChannelDeleted(B)).channels()).containsExactly(A);
     assertThat(used.apply(new TopicPaused(false)).paused()).isFalse();
     assertThat(created.channels()).as("states never change").isEmpty();
@@ -104,16 +106,18 @@ class TopicRecordsTest extends GoldenFilesTest {
   @Test
   void aRecreatedTopicInheritsNothing() {
     TopicState deleted =
-        new TopicState(Phase.LIVE, 7, Set.of(A), true, TopicSpec.of(3), TopicConfig.NONE, 3)
+        new TopicState(
+                Phase.LIVE, 7, Set.of(A), true, TopicSpec.of(3), TopicConfig.NONE, 3, Map.of())
             .apply(TopicDeleted.INSTANCE);
     assertThat(deleted)
         .isEqualTo(
             new TopicState(
-                Phase.DELETED, 7, Set.of(), false, TopicSpec.of(3), TopicConfig.NONE, 4));
+                Phase.DELETED, 7, Set.of(), false, TopicSpec.of(3), TopicConfig.NONE, 4, Map.of()));
     assertThat(deleted.isLive()).isFalse();
     assertThat(deleted.apply(new TopicCreated(8, TopicSpec.of(2))))
         .isEqualTo(
-            new TopicState(Phase.LIVE, 8, Set.of(), false, TopicSpec.of(2), TopicConfig.NONE, 5));
+            new TopicState(
+                Phase.LIVE, 8, Set.of(), false, TopicSpec.of(2), TopicConfig.NONE, 5, Map.of()));
   }
 
   @Test

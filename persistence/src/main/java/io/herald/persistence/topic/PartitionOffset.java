@@ -1,4 +1,4 @@
-package io.herald.broker.request;
+package io.herald.persistence.topic;
 
 import java.util.List;
 import java.util.OptionalLong;

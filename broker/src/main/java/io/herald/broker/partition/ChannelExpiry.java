@@ -1,0 +1,75 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
+import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.ChannelStats;
+import io.herald.broker.stats.Count;
+import io.herald.broker.stats.Counts;
+import io.herald.broker.stats.TopicStats;
+import io.herald.config.ChannelSettings;
+import io.herald.config.NodeClock;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.protocol.name.ChannelName;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Carries out the steps of {@link UnusedChannel} by asking the topic to change.
+ *
+ * @param topic sends a request to the topic. If it is lost, the next check repeats it
+ */
+record ChannelExpiry(PartitionId id, TopicStats stats, Consumer<TopicRequest> topic) {
+  private static final Logger LOG = LoggerFactory.getLogger(ChannelExpiry.class);
+
+  void check(ChannelName name, ChannelSettings settings, UnusedChannel unused, long nowMillis) {
+    ChannelStats seen = stats.channel(name);
+    UnusedChannel.Step step =
+        unused.next(settings, seen.clientCount() > 0, nowMillis, NodeClock::mayExpire);
+    warnOfExpiry(name, settings, seen.partition(id.index()), step, nowMillis);
+    switch (step) {
+      case NONE -> {}
+      case MARK -> storeUnusedSince(name, Instant.ofEpochMilli(nowMillis));
+      case UNMARK -> storeUnusedSince(name, Instant.EPOCH);
+      case DELETE -> {
+        LOG.warn(
+            "topic {}: deleting channel {} because of its expire-unused setting; it has"
+                + " had no consumer since {}",
+            id.topic(),
+            name,
+            settings.unusedSince());
+        topic.accept(new DeleteChannel(name));
+      }
+    }
+  }
+
+  /** Warns in the log and the console that a channel is about to expire. */
+  private void warnOfExpiry(
+      ChannelName name,
+      ChannelSettings settings,
+      Counts counts,
+      UnusedChannel.Step step,
+      long nowMillis) {
+    long expiresAt =
+        step == UnusedChannel.Step.UNMARK ? 0 : UnusedChannel.expiresSoonAt(settings, nowMillis);
+    if (expiresAt > 0 && counts.value(Count.EXPIRES) == 0) {
+      LOG.warn(
+          "topic {}: channel {} has had no consumer since {}. It will be deleted with"
+              + " its messages at {}, unless a consumer connects or its expire-unused"
+              + " setting changes",
+          id.topic(),
+          name,
+          settings.unusedSince(),
+          Instant.ofEpochMilli(expiresAt));
+    }
+    counts.set(Count.EXPIRES, TimeUnit.MILLISECONDS.toNanos(expiresAt));
+  }
+
+  private void storeUnusedSince(ChannelName name, Instant time) {
+    topic.accept(new ConfigChange(Optional.of(name), ChannelSettings.unusedSince(time)));
+  }
+}

@@ -1,0 +1,94 @@
+package io.herald.broker.partition;
+
+import akka.Done;
+import akka.pattern.StatusReply;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.ManifestState;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The messages at the end of a partition that its channels may not read yet, because the topic is
+ * paused or has no channel. The manifest stores where they start. Part of the actor {@link
+ * TopicPartition}.
+ */
+final class HeldMessages {
+  private static final long NOT_HELD = -1;
+
+  private final PartitionLog log;
+  private final Runnable released;
+  private long from = NOT_HELD;
+
+  /** Runs {@code released} whenever messages are no longer held. */
+  HeldMessages(PartitionLog log, Runnable released) {
+    this.log = log;
+    this.released = released;
+  }
+
+  void recover(ManifestState manifest) {
+    from =
+        manifest.heldFrom() == NOT_HELD
+            ? NOT_HELD
+            : Math.max(manifest.heldFrom(), manifest.droppedTo());
+  }
+
+  boolean isHolding() {
+    return from != NOT_HELD;
+  }
+
+  /** The offset below which channels may read messages. */
+  long releasedTo() {
+    return isHolding() ? from : log.tail();
+  }
+
+  /** Holds all further messages. */
+  void hold() {
+    if (!isHolding()) {
+      from = log.tail();
+      store(() -> {});
+    }
+  }
+
+  /** Releases all messages, and holds no further ones. */
+  void release() {
+    if (isHolding()) {
+      moveTo(NOT_HELD, () -> {});
+    }
+  }
+
+  /** Releases the messages below an offset, and returns their number. */
+  long releaseBelow(long offset) {
+    if (!isHolding() || offset <= from) {
+      return 0;
+    }
+    long count = log.restores().count(from, offset);
+    moveTo(offset, () -> {});
+    return count;
+  }
+
+  /** Releases the messages that are held now; completes when that is stored. */
+  CompletableFuture<StatusReply<Done>> flush() {
+    CompletableFuture<StatusReply<Done>> stored = new CompletableFuture<>();
+    if (isHolding()) {
+      moveTo(log.tail(), () -> stored.complete(StatusReply.ack()));
+    } else {
+      stored.complete(StatusReply.ack());
+    }
+    return stored;
+  }
+
+  private void moveTo(long offset, Runnable stored) {
+    from = offset;
+    store(stored);
+    released.run();
+  }
+
+  /** A retry may follow newer writes, so it rereads the state. */
+  private void store(Runnable stored) {
+    ManifestEvent event =
+        isHolding()
+            ? new ManifestEvent.MessagesHeld(from)
+            : ManifestEvent.MessagesReleased.INSTANCE;
+    log.persist(List.of(event), stored, () -> store(stored));
+  }
+}

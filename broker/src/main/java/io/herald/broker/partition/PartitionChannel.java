@@ -1,0 +1,100 @@
+package io.herald.broker.partition;
+
+import akka.actor.typed.ActorRef;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.channel.ChannelSpec;
+import io.herald.config.NodeClock;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.protocol.name.ChannelName;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * The state of a channel in its partition, from when the partition learns of it until its data is
+ * deleted.
+ *
+ * <pre>
+ * OPENING ──stored──► RUNNING ──► CLOSING ──data deleted──► (removed)
+ *    ▲──── restart ─────┘
+ * </pre>
+ */
+final class PartitionChannel {
+  enum Phase {
+    OPENING,
+    RUNNING,
+    CLOSING
+  }
+
+  final ChannelName name;
+  final long startOffset;
+
+  /** See {@link ChannelSpec#replayedTo}. */
+  final long replayedTo;
+
+  /** Whether it starts among older messages, where a deleted channel may have left its cursor. */
+  final boolean startsInHistory;
+
+  final UnusedChannel unused = new UnusedChannel(NodeClock.millis());
+
+  /** The channel's persisted ack floor; written by the channel. */
+  final AtomicLong progress = new AtomicLong();
+
+  Phase phase = Phase.OPENING;
+
+  /** Whether the topic has deleted it. It closes once the manifest says so too. */
+  boolean isDeleted;
+
+  /** Null unless it runs. */
+  ActorRef<ChannelProtocol.Command> actor;
+
+  private int seeks;
+  private long seekingTo = Long.MAX_VALUE;
+
+  PartitionChannel(ChannelName name, long startOffset) {
+    this(name, startOffset, 0, false);
+  }
+
+  PartitionChannel(ChannelName name, long startOffset, long replayedTo, boolean startsInHistory) {
+    this.name = name;
+    this.startOffset = startOffset;
+    this.replayedTo = replayedTo;
+    this.startsInHistory = startsInHistory;
+  }
+
+  /** Whether it accepts consumers and requests. */
+  boolean isRunning() {
+    return phase == Phase.RUNNING && !isDeleted;
+  }
+
+  boolean isClosing() {
+    return phase == Phase.CLOSING || isDeleted;
+  }
+
+  /** The offset below which all messages are finished and will not be revisited. */
+  long finishedTo() {
+    return Math.min(progress.get(), seekingTo);
+  }
+
+  void seeksTo(long offset) {
+    seeks++;
+    seekingTo = Math.min(seekingTo, offset);
+  }
+
+  /** Called when a seek has succeeded or failed. */
+  void seekCompleted() {
+    seeks--;
+    seekingTo = seeks == 0 ? Long.MAX_VALUE : seekingTo;
+  }
+
+  void tell(ChannelProtocol.Command command) {
+    if (actor != null) {
+      actor.tell(command);
+    }
+  }
+
+  List<String> persistenceIds(PartitionId partition) {
+    return List.of(
+        partition.timelinePersistenceId(name, startOffset),
+        partition.cursorPersistenceId(name, startOffset));
+  }
+}

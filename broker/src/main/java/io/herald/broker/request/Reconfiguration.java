@@ -1,0 +1,271 @@
+package io.herald.broker.request;
+
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.OrderingRules.Expanded;
+import io.herald.broker.request.PartitionRequest.AwaitChannel;
+import io.herald.broker.request.PartitionRequest.ShowExpansion;
+import io.herald.config.ChannelSettings;
+import io.herald.persistence.topic.PartitionOffset;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * A change to a topic's {@link TopicState}. It consists only of events: the topic stores them and
+ * sends its new state to the partitions, whose replies confirm that they have converged on it.
+ */
+public interface Reconfiguration extends Change, Retryable {
+  @Override
+  default PartitionRequest inPartitions() {
+    return new OpenChannels(Set.of());
+  }
+
+  /** Pauses or unpauses a topic. */
+  record PauseTopic(boolean paused) implements Reconfiguration {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      return List.of(new TopicEvent.TopicPaused(paused));
+    }
+  }
+
+  /**
+   * Changes settings of a topic or of one of its channels. Ephemeral channels cannot have any.
+   *
+   * @param channel empty = the topic itself
+   * @param values valid values by name; an empty string removes the setting
+   */
+  record ConfigChange(Optional<ChannelName> channel, Map<String, String> values)
+      implements Reconfiguration {
+    /** Copies the values, so that the record is immutable. */
+    public ConfigChange {
+      values = Collections.unmodifiableMap(new TreeMap<>(values));
+    }
+
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      SettingValues given = SettingValues.of(values);
+      if (channel.isEmpty()) {
+        return OverflowRules.completed(topic, List.of(new TopicEvent.TopicConfigured(given)));
+      }
+      ChannelName name = channel.get();
+      if (name.isEphemeral()) {
+        throw new BrokerException(Reason.INVALID, "ephemeral channels have no settings");
+      }
+      if (!topic.channels().contains(name)) {
+        throw BrokerException.noChannel();
+      }
+      OrderingRules.requireOnePartition(Map.of(name, given), topic.partitions());
+      return OverflowRules.completed(topic, List.of(new TopicEvent.ChannelConfigured(name, given)));
+    }
+  }
+
+  /**
+   * Adds missing channels and settings to an existing topic in one step, so that all new channels
+   * start at the same message. Other channels and settings are unchanged.
+   *
+   * @param partitions the minimum number of partitions; the caller adds any that are missing
+   * @param settings the topic's settings; an empty string removes a setting
+   * @param channels the channels and their settings; ephemeral channels cannot have settings
+   */
+  record DeclareTopic(
+      int partitions, SettingValues settings, Map<ChannelName, SettingValues> channels)
+      implements Reconfiguration {
+    /** Creates the request from key-value pairs. */
+    public static DeclareTopic of(
+        int partitions,
+        Map<String, String> settings,
+        Map<ChannelName, Map<String, String>> channels) {
+      Map<ChannelName, SettingValues> wanted = new TreeMap<>();
+      channels.forEach((channel, values) -> wanted.put(channel, SettingValues.of(values)));
+      return new DeclareTopic(partitions, SettingValues.of(settings), wanted);
+    }
+
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      Map<ChannelName, SettingValues> resulting = new TreeMap<>(topic.config().channels());
+      channels.forEach(
+          (channel, values) ->
+              resulting.put(channel, topic.config().of(channel).with(values.byName())));
+      OrderingRules.requireOnePartition(resulting, Math.max(partitions, topic.partitions()));
+      List<TopicEvent> events = new ArrayList<>();
+      TopicConfig config = topic.config();
+      if (!config.topic().with(settings.byName()).equals(config.topic())) {
+        events.add(new TopicEvent.TopicConfigured(settings));
+      }
+      channels.forEach(
+          (channel, values) -> {
+            if (channel.isEphemeral() && !values.isEmpty()) {
+              throw new BrokerException(Reason.INVALID, "ephemeral channels have no settings");
+            }
+            if (!channel.isEphemeral() && !topic.channels().contains(channel)) {
+              events.add(TopicEvent.ChannelCreated.in(topic, channel, List.of()));
+            }
+            if (!config.of(channel).with(values.byName()).equals(config.of(channel))) {
+              events.add(new TopicEvent.ChannelConfigured(channel, values));
+            }
+          });
+      return OverflowRules.completed(topic, events);
+    }
+
+    @Override
+    public PartitionRequest inPartitions() {
+      return new OpenChannels(channels.keySet());
+    }
+  }
+
+  /**
+   * Creates a channel unless it exists. The topic does not store ephemeral channels, so they exist
+   * only in the partitions.
+   *
+   * @param from first offset in each partition, in which case the channel must not exist yet; empty
+   *     = the next message. A partition that has been added since starts at its oldest message
+   */
+  record CreateChannel(ChannelName channel, List<PartitionOffset> from) implements Reconfiguration {
+
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      boolean exists = topic.channels().contains(channel);
+      if (exists && !from.isEmpty()) {
+        throw BrokerException.channelExists();
+      }
+      return exists || channel.isEphemeral()
+          ? List.of()
+          : List.of(TopicEvent.ChannelCreated.in(topic, channel, from));
+    }
+
+    @Override
+    public boolean isRetryable() {
+      return from.isEmpty();
+    }
+
+    @Override
+    public PartitionRequest inPartitions() {
+      return new OpenChannels(Set.of(channel), from, PartitionRequest.ALL);
+    }
+  }
+
+  /**
+   * Creates and pauses channels as they are on other servers.
+   *
+   * @param channels durable channels, which may exist already
+   * @param paused those of them to pause
+   */
+  record AdoptChannels(Set<ChannelName> channels, Set<ChannelName> paused, boolean pausesTopic)
+      implements Reconfiguration {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      List<TopicEvent> events = new ArrayList<>();
+      if (pausesTopic && !topic.paused()) {
+        events.add(new TopicEvent.TopicPaused(true));
+      }
+      channels.stream()
+          .filter(channel -> !topic.channels().contains(channel))
+          .forEach(channel -> events.add(TopicEvent.ChannelCreated.in(topic, channel, List.of())));
+      paused.forEach(channel -> events.add(PauseChannel.event(channel, true)));
+      return events;
+    }
+
+    @Override
+    public PartitionRequest inPartitions() {
+      return new OpenChannels(channels);
+    }
+  }
+
+  /** Deletes a channel with all its state and disconnects its consumers. */
+  record DeleteChannel(ChannelName channel) implements Reconfiguration {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      if (!channel.isEphemeral() && !topic.channels().contains(channel)) {
+        throw BrokerException.noChannel();
+      }
+      boolean isStored = !channel.isEphemeral() || !topic.config().of(channel).isEmpty();
+      return isStored ? List.of(new TopicEvent.ChannelDeleted(channel)) : List.of();
+    }
+
+    /** A late duplicate could delete a new channel with the same name. */
+    @Override
+    public boolean isRetryable() {
+      return false;
+    }
+
+    @Override
+    public PartitionRequest inPartitions() {
+      return new CloseChannel(channel);
+    }
+  }
+
+  /**
+   * Pauses or unpauses a channel. The topic stores this with the channel's settings, so a partition
+   * that is added or restarted knows it before it delivers. The pause of an ephemeral channel ends
+   * when no partition has the channel.
+   */
+  record PauseChannel(ChannelName channel, boolean paused) implements Reconfiguration {
+    /** The event that stores the paused state of a channel. */
+    public static TopicEvent event(ChannelName channel, boolean paused) {
+      Map<String, String> values = new TreeMap<>(ChannelSettings.pausing(paused));
+      if (channel.isEphemeral() && !paused) {
+        values.replaceAll((name, value) -> ""); // nothing must outlive the channel
+      }
+      return new TopicEvent.ChannelConfigured(channel, SettingValues.of(values));
+    }
+
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      return channel.isEphemeral() || topic.channels().contains(channel)
+          ? List.of(event(channel, paused))
+          : List.of();
+    }
+
+    @Override
+    public PartitionRequest inPartitions() {
+      return new AwaitChannel(channel);
+    }
+  }
+
+  /**
+   * Moves a pause that an earlier release stored in a cursor to the topic, unless it is outdated.
+   */
+  record MigratePause(ChannelName channel) implements Reconfiguration {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      return topic.settings(channel).paused().isPresent()
+          ? List.of()
+          : new PauseChannel(channel, true).events(topic);
+    }
+  }
+
+  /**
+   * Adds partitions, up to a total of {@code partitions}. The reply is {@link Expanded}.
+   *
+   * @param remapsKeys whether keys are spread over all partitions even if that can reorder them
+   */
+  record ExpandTopic(int partitions, boolean remapsKeys) implements Reconfiguration {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      if (partitions < topic.partitions()) {
+        throw new BrokerException(
+            Reason.INVALID, "a topic cannot shrink: it has " + topic.partitions() + " partitions");
+      }
+      if (partitions == (remapsKeys ? topic.spec().keyPartitions() : topic.partitions())) {
+        return List.of();
+      }
+      OrderingRules.requireOnePartition(topic.config().channels(), partitions);
+      boolean keepsKeys = !remapsKeys && OrderingRules.ordersByKey(topic);
+      return List.of(new TopicEvent.PartitionsAdded(partitions, keepsKeys));
+    }
+
+    @Override
+    public PartitionRequest inPartitions() {
+      return new ShowExpansion();
+    }
+  }
+}

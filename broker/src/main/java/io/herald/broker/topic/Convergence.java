@@ -1,0 +1,43 @@
+package io.herald.broker.topic;
+
+import io.herald.broker.api.TopicProtocol.Converged;
+import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/** Tracks which state of a topic each of its partitions has reported. Not thread-safe. */
+final class Convergence {
+  private final Map<Integer, Converged> reports = new HashMap<>();
+
+  /** Records a report. It may be older than the last, if the partition has restarted. */
+  void add(Converged report) {
+    reports.put(report.partition(), report);
+  }
+
+  void clear() {
+    reports.clear();
+  }
+
+  /** Whether a partition may lack this state. */
+  boolean lags(int partition, TopicState topic) {
+    Converged report = reports.get(partition);
+    return report == null
+        || report.incarnation() != topic.incarnation()
+        || report.revision() < topic.revision();
+  }
+
+  /** The paused ephemeral channels that no partition has. */
+  List<ChannelName> vanished(TopicState topic) {
+    return topic.pausedEphemeral().stream()
+        .filter(
+            channel ->
+                IntStream.of(topic.spec().indexes())
+                    .allMatch(
+                        index ->
+                            !lags(index, topic) && reports.get(index).absent().contains(channel)))
+        .toList();
+  }
+}
