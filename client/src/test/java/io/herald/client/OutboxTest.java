@@ -12,14 +12,20 @@ class OutboxTest {
   private final BatchKeys keys = new BatchKeys(true);
   private final Outbox outbox = new Outbox(1 << 20, keys, () -> {});
 
-  private Pending add(long deadline) {
-    Pending message = new Pending(Publication.of("t", new byte[1]), deadline, false);
+  private Pending add() {
+    Pending message = new Pending(Publication.of("t", new byte[1]), 0, false);
     outbox.add(message);
     return message;
   }
 
   private List<List<Pending>> write() {
     return outbox.nextWrite().stream().map(batch -> List.copyOf(batch.messages)).toList();
+  }
+
+  private Batch writeOne() {
+    Pending message = add();
+    assertThat(write()).containsExactly(List.of(message));
+    return outbox.firstUnanswered();
   }
 
   private void avoidPartitionOf(Batch batch) {
@@ -33,10 +39,10 @@ class OutboxTest {
 
   @Test
   void retriesKeepTheirOrderAndPrecedeQueuedMessages() {
-    Pending first = add(0);
-    Pending second = add(0);
+    Pending first = add();
+    Pending second = add();
     assertThat(write()).containsExactly(List.of(first, second));
-    Pending third = add(0);
+    Pending third = add();
 
     assertThat(outbox.splitFirst()).isTrue();
     assertThat(outbox.retryAll()).isEqualTo(2);
@@ -45,9 +51,9 @@ class OutboxTest {
 
   @Test
   void aWrittenMessageExpiresOnlyAfterItsConnectionHasEnded() {
-    Pending written = add(0);
+    Pending written = add();
     assertThat(write()).hasSize(1);
-    Pending queued = add(0);
+    Pending queued = add();
     List<Pending> expired = new ArrayList<>();
     outbox.expire(1, expired);
     assertThat(expired).containsExactly(queued);
@@ -60,8 +66,7 @@ class OutboxTest {
 
   @Test
   void aRejectedBatchAvoidsAnUnresponsivePartition() {
-    add(0);
-    Batch batch = outbox.nextWrite().get(0);
+    Batch batch = writeOne();
     String key = batch.key;
     avoidPartitionOf(batch);
     outbox.retryFirst();
@@ -72,8 +77,7 @@ class OutboxTest {
 
   @Test
   void aBatchThatMayBeStoredWaitsForItsPartition() {
-    add(0);
-    Batch batch = outbox.nextWrite().get(0);
+    Batch batch = writeOne();
     String key = batch.key;
     avoidPartitionOf(batch);
     outbox.retryAll();
