@@ -283,7 +283,9 @@ class ReferenceTest {
 
   @Test
   void protocol() throws Exception {
-    Object[] words = Class.forName(CommandDecoder.class.getName() + "$Word").getEnumConstants();
+    Object[] words =
+        Class.forName(CommandDecoder.class.getPackageName() + ".CommandLine$Word")
+            .getEnumConstants();
     String commands =
         Stream.of(words).map(word -> code(word.toString())).sorted().collect(joining(", "));
     List<String> fields = new ArrayList<>();

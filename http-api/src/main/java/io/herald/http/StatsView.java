@@ -26,6 +26,7 @@ import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBuffer;
 import io.herald.http.route.QueryParameters;
+import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.Printable;
@@ -245,7 +246,7 @@ record StatsView(
       // nsqd has none of these.
       write(channel, DROPPED, DEAD_LETTERED, EXPIRED, GAVE_UP, FINISHED, OLDEST);
       json.writeNumberField("backlog_bytes", topic.backlogBytes(channel));
-      if (channel.hasOverflow()) {
+      if (channel.partitions(Priority.LOW).findAny().isPresent()) {
         json.writeNumberField("overflow_depth", channel.overflowDepth());
       }
       if (channel.value(GAVE_UP_AT) > 0) {

@@ -171,13 +171,18 @@ public final class Subscription {
     }
   }
 
+  /** A partition's position in an array, which stays short because the overflow is first. */
+  private static int slotOf(int index) {
+    return index == MessageId.OVERFLOW_PARTITION ? 0 : index + 1;
+  }
+
   /** The number of partitions that the client consumes or is subscribing to. */
   int partitionCount() {
     return linkCount;
   }
 
   private void link(int partition, ActorRef<ChannelProtocol.Command> channel) {
-    int slot = TopicSpec.slotOf(partition);
+    int slot = slotOf(partition);
     if (slot >= links.length) {
       links = Arrays.copyOf(links, Math.max(slot + 1, 2 * links.length));
     }
@@ -384,7 +389,7 @@ public final class Subscription {
   }
 
   private Link link(int partition) {
-    int slot = TopicSpec.slotOf(partition);
+    int slot = slotOf(partition);
     return slot < links.length ? links[slot] : null;
   }
 

@@ -2,7 +2,7 @@ package io.herald.broker.stats;
 
 import io.herald.config.BrokerSettings;
 import io.herald.config.OrderBy;
-import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.Collection;
@@ -97,7 +97,7 @@ public final class ChannelStats extends PartitionedCounts {
 
   /** The part of {@link Count#DEPTH} that has low priority. */
   public long overflowDepth() {
-    return value(MessageId.OVERFLOW_PARTITION, Count.DEPTH);
+    return partitions(Priority.LOW).mapToLong(index -> value(index, Count.DEPTH)).sum();
   }
 
   /** Unfinished messages in one partition. */

@@ -1,10 +1,10 @@
 package io.herald.broker.stats;
 
-import io.herald.persistence.topic.TopicSpec;
-import io.herald.protocol.message.MessageId;
-import java.util.Arrays;
+import io.herald.protocol.message.Priority;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.IntStream;
 
 /**
@@ -12,47 +12,41 @@ import java.util.stream.IntStream;
  * writes its own counters; readers get the combined values.
  */
 public abstract class PartitionedCounts {
-  private static final Counts[] NONE = {};
+  private record Part(int index, Counts counts) {}
 
-  private volatile Counts[] parts = NONE; // by TopicSpec.slotOf; null where there is none
+  private static final Comparator<Part> BY_INDEX = Comparator.comparingInt(Part::index);
+
+  private volatile List<Part> parts = List.of(); // immutable, and sorted by index
 
   PartitionedCounts() {}
 
   /** A partition's counters, created on first use. The writer retains the reference. */
   public final synchronized Counts partition(int index) {
-    Counts known = find(index);
-    if (known != null) {
-      return known;
+    int position = position(parts, index);
+    if (position >= 0) {
+      return parts.get(position).counts();
     }
-    int slot = TopicSpec.slotOf(index);
-    Counts[] more = Arrays.copyOf(parts, Math.max(parts.length, slot + 1));
-    more[slot] = new Counts();
-    parts = more;
-    return more[slot];
+    Part added = new Part(index, new Counts());
+    List<Part> more = new ArrayList<>(parts);
+    more.add(-position - 1, added);
+    parts = List.copyOf(more);
+    return added.counts();
   }
 
-  private Counts find(int index) {
-    Counts[] known = parts;
-    int slot = TopicSpec.slotOf(index);
-    return slot < known.length ? known[slot] : null;
+  private static int position(List<Part> known, int index) {
+    return Collections.binarySearch(known, new Part(index, null), BY_INDEX);
   }
 
   /** Removes a partition that has left this node. */
   synchronized void removePartition(int index) {
-    if (find(index) != null) {
-      Counts[] fewer = parts.clone();
-      fewer[TopicSpec.slotOf(index)] = null;
-      parts = Arrays.stream(fewer).allMatch(Objects::isNull) ? NONE : fewer;
-    }
+    parts = parts.stream().filter(part -> part.index() != index).toList();
   }
 
   /** The combined value of all partitions. */
   public final long value(Count count) {
     long all = 0;
-    for (Counts part : parts) {
-      if (part != null) {
-        all = count.combine(all, part.value(count));
-      }
+    for (Part part : parts) {
+      all = count.combine(all, part.counts().value(count));
     }
     return all;
   }
@@ -60,49 +54,41 @@ public abstract class PartitionedCounts {
   /** The combined {@link Counts#total} of all partitions. */
   public final long total(Count count) {
     long all = 0;
-    for (Counts part : parts) {
-      if (part != null) {
-        all = count.combine(all, part.total(count));
-      }
+    for (Part part : parts) {
+      all = count.combine(all, part.counts().total(count));
     }
     return all;
   }
 
   /** The value of a partition; 0 if it is not on this node. */
   public final long value(int partition, Count count) {
-    Counts known = find(partition);
-    return known == null ? 0 : known.value(count);
+    List<Part> known = parts;
+    int position = position(known, partition);
+    return position < 0 ? 0 : known.get(position).counts().value(count);
   }
 
   /** Whether no partition is on this node. */
   final boolean hasNoPartition() {
-    return parts.length == 0;
+    return parts.isEmpty();
   }
 
-  /** Whether the overflow partition is on this node. */
-  public final boolean hasOverflow() {
-    return find(MessageId.OVERFLOW_PARTITION) != null;
-  }
-
-  /** The indexes of the partitions in ascending order, including the overflow. */
+  /** The indexes of the partitions in ascending order. */
   public final IntStream partitions() {
-    return IntStream.concat(
-            IntStream.range(0, parts.length - 1), IntStream.of(MessageId.OVERFLOW_PARTITION))
-        .filter(index -> find(index) != null);
+    return parts.stream().mapToInt(Part::index);
   }
 
-  /** The number of partitions, without the overflow. */
+  /** Like {@link #partitions()}, for those with this priority. */
+  public final IntStream partitions(Priority priority) {
+    return partitions().filter(index -> Priority.of(index) == priority);
+  }
+
+  /** The number of partitions with normal priority. */
   public final int partitionCount() {
-    Counts[] known = parts;
-    int count = 0;
-    for (int slot = TopicSpec.slotOf(0); slot < known.length; slot++) {
-      count += known[slot] == null ? 0 : 1;
-    }
-    return count;
+    return (int) partitions(Priority.NORMAL).count();
   }
 
-  /** The counters of all partitions, with the overflow first. */
+  /** The counters of all partitions. */
   public final List<Counts> parts() {
-    return Arrays.stream(parts).filter(Objects::nonNull).toList();
+    return parts.stream().map(Part::counts).toList();
   }
 }

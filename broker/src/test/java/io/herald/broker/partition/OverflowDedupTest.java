@@ -51,7 +51,7 @@ class OverflowDedupTest {
 
   /** The overflow's new leader has never heard of the partition's new leader. */
   @Test
-  void aFormerLeaderForwardsNothingToANewOverflow() {
+  void aFormerLeaderForwardsNothingToTheNextOverflow() {
     Leader former = new Leader(new Forwarder(0, 1));
     former.publish(AppendTarget.OVERFLOW);
     Append first = (Append) toOverflow.receiveMessage();
@@ -66,7 +66,7 @@ class OverflowDedupTest {
 
   /** Its successor may have stored the key. */
   @Test
-  void aFormerOverflowDoesNotTellANewLeaderThatAKeyIsUnknown() {
+  void aFormerOverflowDoesNotTellTheNextLeaderThatAKeyIsUnknown() {
     Leader former = new Leader(new Forwarder(0, 1));
     former.publish(AppendTarget.NORMAL);
     overflow.dedup.add((Append) toOverflow.receiveMessage());

@@ -46,7 +46,9 @@ class GeneratorTest {
   @Test
   void everyCommandEndpointAndSettingIsGeneratedOrIrrelevant() throws Exception {
     Set<String> surface = new TreeSet<>();
-    for (Object word : Class.forName(CommandDecoder.class.getName() + "$Word").getEnumConstants()) {
+    for (Object word :
+        Class.forName(CommandDecoder.class.getPackageName() + ".CommandLine$Word")
+            .getEnumConstants()) {
       surface.add(word.toString());
     }
     for (ApiDescription port : List.of(ApiDescription.NSQD, ApiDescription.LOOKUP)) {

@@ -23,7 +23,6 @@ import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.LocalServer;
 import io.herald.persistence.replicated.raft.RemoteBackupPart;
 import io.herald.persistence.replicated.raft.RemoteReplica;
-import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.ReplicaComparison;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
@@ -94,6 +93,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final ReplicaMonitor monitor;
   private final RaftLeadership leadership;
   private final Contacts contacts;
+  private final LeaderTransfers transfers;
   private final StartupProgress startup;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final ScheduledExecutorService syncing = thread("herald-replica-sync");
@@ -130,6 +130,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     this.leadership =
         new RaftLeadership(settings.self(), connections, this::others, this::statusOf);
     this.contacts = new Contacts(settings.self(), node -> connections.async(() -> statusOf(node)));
+    this.transfers = new LeaderTransfers(settings.self(), leadership, contacts, connections);
     this.startup = new StartupProgress(settings.failureAfter());
   }
 
@@ -397,7 +398,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       try {
         if (group.isMember() && placement.isKnown()) {
           if (group.group().hasLedFor(SETTLED_NANOS)) {
-            var unused = balance(group, placement);
+            var unused = transfers.balance(group, placement);
           }
           members.removeSurplus(group, placement);
         }
@@ -413,11 +414,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   void checkDisks() {
-    for (LocalReplica group : groups) {
-      if (group.leads() && group.machine().filter(own -> !own.isIntact()).isPresent()) {
-        var unused = resign(group, true, "this node's replica is damaged");
-      }
-    }
+    groups.forEach(transfers::resignIfDamaged);
     disk.repair();
     if (disk.isPeerLowOnSpace()) {
       var unused = compareDisks();
@@ -457,7 +454,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
           continue;
         }
         group.watchDisk(disk.isFailing(), disk.isSlow());
-        resignIfUnfit(each);
+        transfers.resignIfUnfit(each);
         if (each.machine().isPresent()) {
           each.machine().get().resume();
         }
@@ -466,22 +463,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       }
     }
     endedChecks = hasLeft ? endedChecks + 1 : 0;
-  }
-
-  /** Does not block, although a transfer takes seconds if the disk is stalled. */
-  private void resignIfUnfit(LocalReplica replica) {
-    ReplicaGroup group = replica.group();
-    Fitness fitness = group.fitness();
-    boolean isStarting = fitness == Fitness.SLOW && !group.hasBadDisk();
-    if (fitness != Fitness.FIT
-        && group.hasLedFor(isStarting ? StartupProgress.BALANCING_NANOS_MAX : 0)) {
-      String reason =
-          group.hasBadDisk()
-              ? "of a problem with this node's disk"
-              : "this node is " + (isStarting ? "still starting" : "stopping");
-      // Two slow nodes must not pass leadership back and forth.
-      var unused = connections.async(() -> resign(replica, fitness == Fitness.UNFIT, reason));
-    }
   }
 
   /**
@@ -496,7 +477,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       isBalanced = placement.isKnown();
       for (LocalReplica group : groups) {
         if (placement.isKnown() && group.leads()) {
-          isBalanced &= balance(group, placement);
+          isBalanced &= transfers.balance(group, placement);
         }
       }
     } catch (IOException | RuntimeException e) {
@@ -506,29 +487,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     startup.onBalancing(isBalanced, System.nanoTime());
   }
 
-  /** Transfers a group to its preferred leader; returns false if that is worth trying again. */
-  private boolean balance(LocalReplica group, Placement placement) throws IOException {
-    RaftMember preferred = group.member(placement.preferredLeader(group.number()));
-    return preferred.node().equals(settings.self())
-        || !contacts.isAsWellConnected(preferred.node())
-        || leadership.tryTransfer(
-            group.number(), List.of(preferred), false, "that balances the leaders")
-        || !group.group().isResponsive(preferred);
-  }
-
   /** Transfers this node's groups to a replica that more nodes can reach. */
   private void checkContacts() {
     List<Endpoint> better =
         started.isDone() ? contacts.poll(others(), connections.takeBroken()) : List.of();
-    for (LocalReplica group : groups) {
-      if (!better.isEmpty() && group.leads()) {
-        List<RaftMember> targets =
-            better.stream().filter(group.nodes()::contains).map(group::member).toList();
-        String reason = "that node has contact with more nodes than this one";
-        var unused =
-            connections.async(() -> leadership.tryTransfer(group.number(), targets, false, reason));
-      }
-    }
+    groups.forEach(group -> transfers.preferConnected(group, better));
   }
 
   /**
@@ -537,10 +500,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    */
   public void reachable(Supplier<Set<Endpoint>> nodes) {
     contacts.reachable(nodes);
-  }
-
-  private boolean resign(LocalReplica group, boolean acceptsSlow, String reason) {
-    return leadership.tryTransfer(group.number(), group.others(), acceptsSlow, reason);
   }
 
   /** Which node leads each group. It has no shards until this node knows its cluster. */

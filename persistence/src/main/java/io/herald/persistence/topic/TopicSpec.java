@@ -83,11 +83,6 @@ public record TopicSpec(
     return index == MessageId.OVERFLOW_PARTITION ? hasOverflow : index >= 0 && index < partitions;
   }
 
-  /** A partition's position in an array, which stays short because the overflow is first. */
-  public static int slotOf(int index) {
-    return index == MessageId.OVERFLOW_PARTITION ? 0 : index + 1;
-  }
-
   /** The number of partitions that keys are hashed over. The rest get no messages with a key. */
   public int keyPartitions() {
     return pinnedPartitions == 0 ? partitions : pinnedPartitions;

@@ -1,0 +1,66 @@
+package io.herald.persistence.replicated;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.LocalReplica;
+import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
+import io.herald.persistence.replicated.raft.ReplicaGroup;
+import io.herald.persistence.replicated.raft.transport.RaftConnections;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * Decides when this node gives up the leadership of a Raft group voluntarily, and to whom: because
+ * it is unfit, because another node is better connected, or to balance the leaders. Thread-safe.
+ */
+record LeaderTransfers(
+    Endpoint self, RaftLeadership leadership, Contacts contacts, RaftConnections connections) {
+  /** Does not block, although a transfer takes seconds if the disk is stalled. */
+  void resignIfUnfit(LocalReplica replica) {
+    ReplicaGroup group = replica.group();
+    Fitness fitness = group.fitness();
+    boolean isStarting = fitness == Fitness.SLOW && !group.hasBadDisk();
+    if (fitness != Fitness.FIT
+        && group.hasLedFor(isStarting ? StartupProgress.BALANCING_NANOS_MAX : 0)) {
+      String reason =
+          group.hasBadDisk()
+              ? "of a problem with this node's disk"
+              : "this node is " + (isStarting ? "still starting" : "stopping");
+      // Two slow nodes must not pass leadership back and forth.
+      var unused = connections.async(() -> resign(replica, fitness == Fitness.UNFIT, reason));
+    }
+  }
+
+  /** Transfers a group to its preferred leader; returns false if that is worth trying again. */
+  boolean balance(LocalReplica group, Placement placement) throws IOException {
+    RaftMember preferred = group.member(placement.preferredLeader(group.number()));
+    return preferred.node().equals(self)
+        || !contacts.isAsWellConnected(preferred.node())
+        || leadership.tryTransfer(
+            group.number(), List.of(preferred), false, "that balances the leaders")
+        || !group.group().isResponsive(preferred);
+  }
+
+  private boolean resign(LocalReplica group, boolean acceptsSlow, String reason) {
+    return leadership.tryTransfer(group.number(), group.others(), acceptsSlow, reason);
+  }
+
+  /** Transfers a group to one of these nodes, which more nodes can reach. Does not block. */
+  void preferConnected(LocalReplica group, List<Endpoint> better) {
+    if (!better.isEmpty() && group.leads()) {
+      List<RaftMember> targets =
+          better.stream().filter(group.nodes()::contains).map(group::member).toList();
+      String reason = "that node has contact with more nodes than this one";
+      var unused =
+          connections.async(() -> leadership.tryTransfer(group.number(), targets, false, reason));
+    }
+  }
+
+  /** Blocks during the transfer. */
+  void resignIfDamaged(LocalReplica group) {
+    if (group.leads() && group.machine().filter(own -> !own.isIntact()).isPresent()) {
+      var unused = resign(group, true, "this node's replica is damaged");
+    }
+  }
+}
