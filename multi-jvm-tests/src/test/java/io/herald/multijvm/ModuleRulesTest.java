@@ -24,15 +24,19 @@ import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.herald.broker.shard.BrokerSerializer;
+import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.placement.LoadBalancer;
 import io.herald.protocol.text.RegexSet;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Properties;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -216,6 +220,21 @@ class ModuleRulesTest {
           .should()
           .dependOnClassesThat()
           .resideInAPackage("org.apache.ratis..");
+
+  /** A message without a manifest would fail only when it is first sent to another node. */
+  @ArchTest
+  static void everyInterNodeMessageHasAManifest(JavaClasses classes) throws IOException {
+    Properties manifests = new Properties();
+    try (InputStream in = BrokerSerializer.class.getResourceAsStream("manifests.properties")) {
+      manifests.load(in);
+    }
+    assertThat(manifests.values())
+        .containsExactlyInAnyOrderElementsOf(
+            classes.stream()
+                .filter(type -> !type.isInterface() && type.isAssignableTo(NodeMessage.class))
+                .map(JavaClass::getName)
+                .toList());
+  }
 
   /** Ratis has its own rule, which confines all of its types to one package. */
   @ArchTest

@@ -8,6 +8,7 @@ import akka.serialization.ByteBufferSerializer;
 import akka.serialization.SerializerWithStringManifest;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DatabindContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.MapperFeature;
@@ -15,6 +16,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectMapper.DefaultTypeResolverBuilder;
 import com.fasterxml.jackson.databind.ObjectMapper.DefaultTyping;
 import com.fasterxml.jackson.databind.jsontype.BasicPolymorphicTypeValidator;
+import com.fasterxml.jackson.databind.jsontype.impl.TypeIdResolverBase;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
 import com.fasterxml.jackson.dataformat.cbor.CBORGenerator;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
@@ -37,15 +39,15 @@ import java.util.Optional;
 
 /**
  * Serializes the broker's messages between nodes: frequent ones in the compact layouts of {@link
- * StreamLayouts}, every other {@link NodeMessage} as CBOR, identified by its class name.
+ * StreamLayouts}, every other {@link NodeMessage} as CBOR, identified by its name in {@link
+ * Manifests}.
  */
 public final class BrokerSerializer extends SerializerWithStringManifest
     implements ByteBufferSerializer {
   /** Identifies this serializer between nodes; must never change. */
   public static final int IDENTIFIER = 1_414_201;
 
-  private static final String PACKAGE = "io.herald.broker."; // omitted from manifests
-  private static final String OTHER_PACKAGES = "io.herald.";
+  private static final String PACKAGES = "io.herald.";
 
   private final ActorRefResolver refs;
   private final ObjectMapper cbor;
@@ -63,15 +65,9 @@ public final class BrokerSerializer extends SerializerWithStringManifest
 
   @Override
   public String manifest(Object message) {
-    if (!(message instanceof NodeMessage)) {
-      throw new IllegalArgumentException("not an inter-node message: " + message.getClass());
-    }
-    Layout<?> layout = StreamLayouts.BY_TYPE.get(message.getClass());
-    return layout == null ? named(message.getClass().getName()) : layout.manifest();
-  }
 
-  private static String named(String type) {
-    return type.startsWith(PACKAGE) ? type.substring(PACKAGE.length()) : type;
+    Layout<?> layout = StreamLayouts.BY_TYPE.get(message.getClass());
+    return layout == null ? Manifests.of(message.getClass()) : layout.manifest();
   }
 
   @Override
@@ -110,7 +106,7 @@ public final class BrokerSerializer extends SerializerWithStringManifest
       if (layout == null) {
         byte[] bytes = new byte[in.remaining()];
         in.get(bytes);
-        return cbor.readValue(bytes, typeOf(manifest));
+        return cbor.readValue(bytes, Manifests.typeOf(manifest));
       }
       WireReader reader = new WireReader(refs, in);
       Object message = layout.read().apply(reader);
@@ -122,19 +118,6 @@ public final class BrokerSerializer extends SerializerWithStringManifest
       failure.initCause(broken);
       throw failure;
     }
-  }
-
-  private static Class<?> typeOf(String manifest) {
-    try {
-      Class<?> type =
-          Class.forName(manifest.startsWith(OTHER_PACKAGES) ? manifest : PACKAGE + manifest);
-      if (NodeMessage.class.isAssignableFrom(type)) {
-        return type;
-      }
-    } catch (ClassNotFoundException ofAnotherVersion) {
-      // reported below
-    }
-    throw new IllegalArgumentException("unknown message type");
   }
 
   /** Configures Jackson for inter-node messages: CBOR, based on record components. */
@@ -170,13 +153,37 @@ public final class BrokerSerializer extends SerializerWithStringManifest
       super(
           DefaultTyping.OBJECT_AND_NON_CONCRETE,
           BasicPolymorphicTypeValidator.builder().allowIfSubType(NodeMessage.class).build());
-      init(JsonTypeInfo.Id.CLASS, null);
+      init(JsonTypeInfo.Id.CUSTOM, new TypeTags());
       inclusion(JsonTypeInfo.As.WRAPPER_ARRAY);
     }
 
     @Override
     public boolean useForType(JavaType type) {
-      return type.isInterface() && type.getRawClass().getName().startsWith(OTHER_PACKAGES);
+      return type.isInterface() && type.getRawClass().getName().startsWith(PACKAGES);
+    }
+  }
+
+  private static final class TypeTags extends TypeIdResolverBase {
+    private static final long serialVersionUID = 1L;
+
+    @Override
+    public JsonTypeInfo.Id getMechanism() {
+      return JsonTypeInfo.Id.CUSTOM;
+    }
+
+    @Override
+    public String idFromValue(Object value) {
+      return Manifests.of(value.getClass());
+    }
+
+    @Override
+    public String idFromValueAndType(Object value, Class<?> type) {
+      return Manifests.of(type);
+    }
+
+    @Override
+    public JavaType typeFromId(DatabindContext context, String tag) {
+      return context.constructType(Manifests.typeOf(tag));
     }
   }
 

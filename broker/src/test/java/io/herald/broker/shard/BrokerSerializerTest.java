@@ -22,7 +22,6 @@ import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
 import io.herald.broker.inspect.StoredMessage;
-import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.EmptyTopic;
@@ -150,24 +149,27 @@ class BrokerSerializerTest {
   void aMessageFromAnotherVersionMayHaveMoreOrFewerComponents() throws Exception {
     assertThat(
             read(
-                "request.Change$SettleMessages",
+                "request.SettleMessages",
                 Map.of("channel", "c", "kind", 0, "ids", List.of(7), "unheard", true)))
         .isEqualTo(new SettleMessages(new ChannelName("c"), (byte) 0, List.of(7L), 0, 0));
-    assertThat(read("request.Reconfiguration$ConfigChange", Map.of("values", Map.of())))
+    assertThat(read("request.ConfigChange", Map.of("values", Map.of())))
         .isEqualTo(new ConfigChange(Optional.empty(), Map.of()));
   }
 
   @Test
   void aComponentAcceptsOnlySubtypesOfItsInterface() throws Exception {
     String actor = ActorRefResolver.get(KIT.system()).toSerializationFormat(ACTORS.get(0));
-    assertThat(read("api.TopicProtocol$Ask", asking(EmptyTopic.class.getName(), Map.of(), actor)))
+    assertThat(read("topic.Ask", asking("request.EmptyTopic", Map.of(), actor)))
         .isEqualTo(new TopicProtocol.Ask(new EmptyTopic(), ACTORS.get(0).unsafeUpcast()));
     for (String other :
         List.of(
-            Applied.class.getName(),
+            "result.Applied",
+            "connection.Disconnect",
+            "topic.Delete",
+            EmptyTopic.class.getName(),
             "java.io.File",
             "io.herald.broker.request.PartitionAccess$ChannelVisit")) {
-      assertThatThrownBy(() -> read("api.TopicProtocol$Ask", asking(other, Map.of(), actor)))
+      assertThatThrownBy(() -> read("topic.Ask", asking(other, Map.of(), actor)))
           .isInstanceOf(NotSerializableException.class);
     }
   }
@@ -186,7 +188,7 @@ class BrokerSerializerTest {
     for (int type : List.of(0x5a, 0x7a, 0x9a)) { // … two gigabytes of bytes, text or array
       byte[] bytes = Arrays.copyOf(map, map.length + 5);
       ByteBuffer.wrap(bytes, map.length, 5).put((byte) type).putInt(Integer.MAX_VALUE);
-      assertThatThrownBy(() -> serializer.fromBinary(bytes, "cluster.TopicGateway$Refused"))
+      assertThatThrownBy(() -> serializer.fromBinary(bytes, "topic.Refused"))
           .isInstanceOf(NotSerializableException.class);
     }
   }
