@@ -1,6 +1,5 @@
 package io.herald.client;
 
-
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,6 +1,5 @@
 package io.herald.console;
 
-
 import io.herald.console.HealthAlerts.Alert;
 import io.herald.console.Nodes.Gathered;
 import io.herald.http.response.ClusterResponse;
