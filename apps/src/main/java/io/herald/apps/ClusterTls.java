@@ -3,6 +3,7 @@ package io.herald.apps;
 import akka.actor.ActorCell;
 import akka.actor.ActorContext;
 import akka.actor.ActorRef;
+import akka.actor.BootstrapSetup;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.PoisonPill;
 import akka.actor.setup.ActorSystemSetup;
@@ -15,6 +16,7 @@ import akka.remote.artery.tcp.SSLEngineProviderSetup;
 import akka.stream.impl.FanIn;
 import akka.stream.impl.io.TLSActor;
 import akka.stream.javadsl.Source;
+import com.typesafe.config.Config;
 import io.herald.broker.transport.TlsLayer;
 import io.herald.config.Endpoint;
 import io.herald.protocol.retry.LogLimit;
@@ -35,6 +37,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SNIHostName;
@@ -59,6 +62,9 @@ import scala.Option;
  * <p>The connecting node sends the target host name (SNI), and any other node rejects the
  * handshake. With stale DNS, Artery would otherwise stay connected to the wrong node, which drops
  * its messages. After a rejection, Artery resolves the name again.
+ *
+ * <p>The node's gossip system has an instance of its own, with the same keys. Its connections
+ * arrive at the same port, and the node's instance hands them to a {@link GossipRelay}.
  */
 final class ClusterTls extends Setup implements SSLEngineProvider {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterTls.class);
@@ -100,6 +106,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
 
   private final ClusterKeys keys;
   private final Duration handshakeLimit;
+  private final boolean isGossip;
   private final LogLimit misdirected = new LogLimit(Duration.ofSeconds(30));
   private final AtomicInteger unfinished = new AtomicInteger();
   private final long unfinishedMax =
@@ -110,9 +117,12 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   private final Map<Endpoint, Integer> attempts = new HashMap<>(); // since the last handshake
   private CompletionStage<?> transportEnd; // null before the first outgoing connection
 
-  private ClusterTls(ClusterKeys keys, Duration handshakeLimit) {
+  private volatile akka.actor.ActorSystem gossip; // the latest; null if there has been none
+
+  private ClusterTls(ClusterKeys keys, Duration handshakeLimit, boolean isGossip) {
     this.keys = keys;
     this.handshakeLimit = handshakeLimit;
+    this.isGossip = isGossip;
   }
 
   static ActorSystemSetup setup(ClusterKeys keys) {
@@ -120,8 +130,26 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   }
 
   static ActorSystemSetup setup(ClusterKeys keys, Duration handshakeLimit) {
-    ClusterTls tls = new ClusterTls(keys, handshakeLimit);
-    return ActorSystemSetup.create(SSLEngineProviderSetup.create(system -> tls), tls);
+    return new ClusterTls(keys, handshakeLimit, false).asSetup();
+  }
+
+  private ActorSystemSetup asSetup() {
+    return ActorSystemSetup.create(SSLEngineProviderSetup.create(system -> this), this);
+  }
+
+  /** Starts gossip systems behind a node's cluster port; each replaces the previous one. */
+  static Function<Config, akka.actor.ActorSystem> gossipSystems(ActorSystem<?> node) {
+    return config -> of(node.classicSystem()).orElseThrow().startGossip(config);
+  }
+
+  private akka.actor.ActorSystem startGossip(Config config) {
+    ActorSystemSetup tls = new ClusterTls(keys, handshakeLimit, true).asSetup();
+    gossip = akka.actor.ActorSystem.create("gossip", tls.and(BootstrapSetup.create(config)));
+    return gossip;
+  }
+
+  private static Optional<ClusterTls> of(akka.actor.ActorSystem system) {
+    return system.settings().setup().get(ClusterTls.class);
   }
 
   /**
@@ -131,7 +159,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
    * Artery would await forever. Does nothing if the node has no cluster port.
    */
   static void reconnectUnless(ActorSystem<?> system, Supplier<Set<Endpoint>> reachable) {
-    Optional<ClusterTls> tls = system.settings().setup().get(ClusterTls.class);
+    Optional<ClusterTls> tls = of(system.classicSystem());
     if (tls.isPresent()) {
       var unused =
           system
@@ -152,6 +180,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
             connection.tell(abort, ActorRef.noSender());
           }
         });
+    Optional.ofNullable(gossip).flatMap(ClusterTls::of).ifPresent(tls -> tls.abortStale(reachable));
   }
 
   /** A connection to another node. */
@@ -193,10 +222,11 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     var ownName = new OwnName(connection().system().settings().config().getString(OWN_HOST));
     SSLParameters parameters = engine.getSSLParameters();
     parameters.setSNIMatchers(List.of(ownName));
+    parameters.setApplicationProtocols(new String[] {GossipRelay.PROTOCOL});
     engine.setSSLParameters(parameters);
     unfinished.incrementAndGet();
     var observed =
-        new ReportingSslEngine(
+        new RelayingSslEngine(
             engine,
             failure -> {
               unfinished.decrementAndGet();
@@ -269,6 +299,9 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     engine.setUseClientMode(true);
     SSLParameters parameters = engine.getSSLParameters();
     parameters.setServerNames(serverNames(hostname));
+    if (isGossip) {
+      parameters.setApplicationProtocols(new String[] {GossipRelay.PROTOCOL});
+    }
     engine.setSSLParameters(parameters);
     Outgoing state = connecting(Endpoint.parse(hostname + ":" + port));
     endWithTransport(connection(), state);
@@ -362,12 +395,61 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   }
 
   /**
+   * The engine of an incoming connection. It relays the data of a gossip connection, which then
+   * appears idle to Artery. There is no data until the peer has authenticated.
+   */
+  private final class RelayingSslEngine extends ReportingSslEngine {
+    private final ActorRef connection = connection().self();
+    private GossipRelay relay; // null before the first data
+
+    RelayingSslEngine(SSLEngine engine, Consumer<Optional<SSLException>> ended) {
+      super(engine, ended);
+    }
+
+    @Override
+    public SSLEngineResult unwrap(ByteBuffer from, ByteBuffer to) throws SSLException {
+      int start = to.position();
+      SSLEngineResult result = super.unwrap(from, to);
+      if (result.bytesProduced() == 0
+          || !GossipRelay.PROTOCOL.equals(engine.getApplicationProtocol())) {
+        return result;
+      }
+      to.position(start);
+      if (!relay().offer(to.slice(start, result.bytesProduced()))) {
+        throw new SSLException("the gossip system does not accept data");
+      }
+      return new SSLEngineResult(
+          result.getStatus(), result.getHandshakeStatus(), result.bytesConsumed(), 0);
+    }
+
+    private GossipRelay relay() throws SSLException {
+      if (gossip == null) {
+        throw new SSLException("the gossip system has not started");
+      }
+      if (relay == null) {
+        try {
+          relay = new GossipRelay(connection, gossip, this::relayEngine);
+        } catch (IllegalStateException stopped) {
+          throw new SSLException("the gossip system has stopped", stopped);
+        }
+      }
+      return relay;
+    }
+
+    private SSLEngine relayEngine() {
+      SSLEngine client = newEngine(null, -1);
+      client.setUseClientMode(true);
+      return client;
+    }
+  }
+
+  /**
    * An engine that reports the outcome of its handshake. Akka closes a failed incoming connection
    * without logging the reason. Neither Akka nor the JDK has a hook for this, and SSLEngine is a
    * class, so every abstract method must be delegated.
    */
-  private static final class ReportingSslEngine extends SSLEngine {
-    private final SSLEngine engine;
+  private static class ReportingSslEngine extends SSLEngine {
+    final SSLEngine engine;
     private final Consumer<Optional<SSLException>> ended;
     private final AtomicBoolean isOver = new AtomicBoolean();
     private int records; // received during the handshake

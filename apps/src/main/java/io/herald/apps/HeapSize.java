@@ -17,7 +17,7 @@ final class HeapSize {
    */
   private static final long NON_HEAP = 200 * MEBIBYTE;
 
-  /** Non-heap memory with the replicated store, which also runs Raft and Akka Cluster. */
+  /** Non-heap memory with the replicated store, which also runs Raft. */
   private static final long NON_HEAP_REPLICATED = 300 * MEBIBYTE;
 
   private static final long MEMORY_REPLICATED_MIN = 384 * MEBIBYTE;

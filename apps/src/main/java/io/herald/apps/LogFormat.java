@@ -44,7 +44,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           Map.entry("io.netty", Level.WARN),
           // A container may have no MAC address, which Netty only uses for channel IDs.
           Map.entry("io.netty.util.internal.MacAddressUtil", Level.ERROR),
-          // Independent nodes use Akka remoting without Akka Cluster, which Akka warns about.
+          // The main actor system uses remoting without Akka Cluster, which Akka warns about.
           Map.entry("akka.remote.RemoteActorRefProvider", Level.ERROR),
           // Warns about connections that ClusterTls closes.
           Map.entry("akka.stream.impl.io.TLSActor", Level.ERROR),

@@ -144,11 +144,11 @@ final class Node {
       store.beforeJoining(system);
       http = new HttpEndpoints(system, settings, tls, callers);
       lookup = LookupRegistry.start(system, settings);
-      cluster = ClusterView.join(system, settings, lookup);
+      cluster = ClusterView.join(system, settings, lookup, ClusterTls.gossipSystems(system));
       ClusterTls.reconnectUnless(system, cluster::reachable);
       boolean isShared = settings.store().store().isShared();
-      if (isShared) {
-        syncLookupRegistry(); // a node whose settings differ must not lead a shard
+      if (isShared) { // a node whose settings differ must not lead a shard
+        awaitOthers("contacting the other nodes", cluster.checkSettings(), START_DEADLINE);
       }
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
@@ -244,7 +244,8 @@ final class Node {
         "joining the cluster",
         store.join(system, broker, cluster::reachable),
         START_DEADLINE.plus(settings.cluster().clusterJoinTimeout()));
-    syncLookupRegistry();
+    awaitOthers(
+        "reading the lookup registry of the other nodes", cluster.syncRegistry(), START_DEADLINE);
   }
 
   /** Announces this node to consumers and other nodes once it can serve. */
@@ -474,11 +475,6 @@ final class Node {
     } catch (TimeoutException slow) {
       throw new IllegalStateException(what + " took longer than " + GoDuration.format(limit), slow);
     }
-  }
-
-  private void syncLookupRegistry() throws Exception {
-    awaitOthers(
-        "reading the lookup registry of the other nodes", cluster.syncRegistry(), START_DEADLINE);
   }
 
   /** Waits for the other nodes. If they reject this node, the failure has the reason. */

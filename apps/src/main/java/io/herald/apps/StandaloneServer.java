@@ -57,7 +57,7 @@ final class StandaloneServer {
     system = Node.actorSystem(settings, loops, ActorSystemSetup.empty(), ConfigFactory.empty());
     shutdown = new NodeShutdown(system);
     lookup = LookupRegistry.start(system, settings);
-    cluster = ClusterView.join(system, settings, lookup);
+    cluster = ClusterView.join(system, settings, lookup, ClusterTls.gossipSystems(system));
     screen.add(HeraldCommand.versionLine(program));
   }
 

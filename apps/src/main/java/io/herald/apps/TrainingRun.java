@@ -16,12 +16,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /**
- * Runs {@code herald start}, uses the node and stops it, first alone and then as a cluster's seed.
+ * Runs {@code herald start}, uses the node and stops it, first alone and then in a cluster of two.
  * The first use of {@code ./herald} runs this with {@code -XX:ArchiveClassesAtExit}, so that the
  * JVM archives the classes that a node needs; nodes then start in half the time. The first argument
- * is an empty data directory; the others are additional settings for the seed, such as its store.
+ * is an empty data directory; any others are the settings of one more run, such as its store.
  */
 public final class TrainingRun {
   private static final int ERROR = 1;
@@ -40,16 +41,28 @@ public final class TrainingRun {
     CompletableFuture.delayedExecutor(LIMIT_MINUTES, TimeUnit.MINUTES)
         .execute(() -> Runtime.getRuntime().halt(ERROR));
     String data = arguments[0];
-    int status = run(data + "/alone", List.of());
+    int status = run(data + "/alone", List.of(), TrainingRun::useAndStop);
     if (status == 0) {
-      String address = "127.0.0.1:" + freePort();
-      List<String> seed = new ArrayList<>();
-      seed.add("--cluster-address=" + address);
-      seed.add("--cluster-seed=" + address);
-      seed.addAll(List.of(arguments).subList(1, arguments.length));
-      status = run(data + "/seed", seed);
+      status = runCluster(data);
+    }
+    if (status == 0 && arguments.length > 1) {
+      List<String> settings = List.of(arguments).subList(1, arguments.length);
+      status = run(data + "/custom", settings, TrainingRun::useAndStop);
     }
     System.exit(status); // a node that failed to start may have left threads running
+  }
+
+  /** Only a node that has a peer loads Akka Cluster and completes a TLS handshake. */
+  private static int runCluster(String data) throws IOException {
+    String address = "127.0.0.1:" + freePort();
+    String seed = "--cluster-seed=" + address;
+    return run(
+        data + "/seed",
+        List.of("--cluster-address=" + address, seed),
+        node -> {
+          run(data + "/peer", List.of(seed), TrainingRun::stop);
+          stop(node);
+        });
   }
 
   /**
@@ -62,7 +75,7 @@ public final class TrainingRun {
     }
   }
 
-  private static int run(String data, List<String> settings) {
+  private static int run(String data, List<String> settings, Consumer<RunningNode> use) {
     List<String> words =
         new ArrayList<>(
             List.of(
@@ -77,7 +90,7 @@ public final class TrainingRun {
     return HeraldCommand.run(
         (loaded, serving) -> {
           RunningNode node = Main.NODE.start(loaded, serving);
-          new Thread(() -> useAndStop(node), "training").start();
+          new Thread(() -> use.accept(node), "training").start();
           return node;
         },
         System.out,
@@ -103,11 +116,23 @@ public final class TrainingRun {
           "list",
           "--interval=0",
           "--server=" + node.http());
+    } catch (IOException failure) {
+      abort(failure);
+    }
+    stop(node);
+  }
+
+  private static void stop(RunningNode node) {
+    try {
       request(node.lookupHttp(), "POST /cluster/drain", "");
     } catch (IOException failure) {
-      failure.printStackTrace();
-      System.exit(1);
+      abort(failure);
     }
+  }
+
+  private static void abort(IOException failure) {
+    failure.printStackTrace();
+    System.exit(ERROR);
   }
 
   /** Archives the classes of {@code herald tail}, whose startup time users notice. */

@@ -47,15 +47,20 @@ final class ClusterNode implements AutoCloseable {
     cluster = Cluster.get(system);
   }
 
-  /** Leaves the cluster through Akka, because no heartbeat actor announces the shutdown. */
+  /** Akka Cluster stands in for the traffic between nodes. */
   private Config config(Settings settings) {
     return ConfigFactory.parseString(
             """
         akka.actor.provider = cluster
+        akka.cluster {
+          jmx.enabled = off
+          seed-node-timeout = 2s
+          retry-unsuccessful-join-after = 2s
+        }
         akka.coordinated-shutdown.phases {
-          cluster-leave.enabled = on
-          cluster-exiting { enabled = on, timeout = 4s }
-          cluster-exiting-done { enabled = on, timeout = 4s }
+          cluster-shutdown.enabled = off
+          cluster-exiting.timeout = 4s
+          cluster-exiting-done.timeout = 4s
         }
         """)
         .withFallback(NodeConfig.of(settings, loops, ConfigFactory.empty()));

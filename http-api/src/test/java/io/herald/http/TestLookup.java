@@ -2,8 +2,6 @@ package io.herald.http;
 
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Join;
 import akka.http.javadsl.model.HttpResponse;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
@@ -35,8 +33,6 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
 
   private TestLookup(Settings settings) {
     system = ActorSystem.create(Behaviors.empty(), "lookup-test", config());
-    Cluster cluster = Cluster.get(system);
-    cluster.manager().tell(Join.create(cluster.selfMember().address()));
     lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
     try {
       gate = HttpGate.start(system, settings, CallerFile.read(settings.http()), () -> 0);
@@ -84,10 +80,6 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
   private static Config config() {
     return ConfigFactory.parseString(
             """
-            akka.actor.provider = cluster
-            akka.remote.artery.transport = tcp
-            akka.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
-            akka.cluster.jmx.multi-mbeans-in-same-jvm = on
             akka.loglevel = WARNING
             akka.log-dead-letters = off
             akka.log-dead-letters-during-shutdown = off

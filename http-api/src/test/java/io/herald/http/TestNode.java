@@ -65,7 +65,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
     AtomicReference<NodeInfo> info = new AtomicReference<>();
     try {
       gate = HttpGate.start(system, settings, CallerFile.read(settings.http()), this::securePort);
-      LookupRegistry lookup = LookupRegistry.startStandalone(system, RegistryRules.DEFAULT);
+      LookupRegistry lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
       routes = new NsqdRoutes(runtime, gate, broker, lookup, lookupds, loaded, info::get, status);
       if (settings.tls().isEnabled()) {
         tls = ServerTls.start(settings.tls());

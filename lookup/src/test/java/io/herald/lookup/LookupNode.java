@@ -109,6 +109,7 @@ public final class LookupNode implements AutoCloseable {
 
   private static LookupNode joined(ActorSystem<Void> system, Address seed, RegistryRules rules) {
     LookupRegistry lookup = LookupRegistry.start(system, rules);
+    lookup.attach(system);
     Cluster.get(system).manager().tell(new JoinSeedNodes(List.of(seed)));
     Await.until(
         "the node is up",

@@ -43,9 +43,7 @@ final class ClassArchive {
     return options;
   }
 
-  /**
-   * JVM options for a node with the Cassandra or replicated store, which both need Akka Cluster.
-   */
+  /** JVM options for a node with the Cassandra or replicated store, which share many classes. */
   static List<String> optionsOnCassandra() throws Exception {
     List<String> own = optionsOnCassandra;
     return own == null ? options() : own;

@@ -21,8 +21,8 @@ public final class AkkaStartupLog {
       List.of(
           "akka.stream.Materializer",
           "akka.remote.artery",
-          "akka.remote.PhiAccrualFailureDetector",
           "akka.cluster.Cluster",
+          "akka.cluster.ClusterHeartbeat",
           "akka.actor.CoordinatedShutdown");
 
   private static final List<String> PORTS = List.of("akka.io.TcpListener");

@@ -8,7 +8,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The Akka remoting, cluster and shutdown configuration that depends on the node's settings;
+ * The Akka remoting and shutdown configuration that depends on the node's settings;
  * herald-node.conf has the rest.
  */
 public final class ClusterConfig {
@@ -22,12 +22,7 @@ public final class ClusterConfig {
     values.put("akka.remote.artery.canonical.port", cluster.advertisedAddress().port());
     values.put("akka.remote.artery.bind.hostname", cluster.listenAddress().host());
     values.put("akka.remote.artery.bind.port", cluster.listenAddress().port());
-    values.put(
-        "akka.cluster.failure-detector.acceptable-heartbeat-pause",
-        millis(cluster.clusterFailureAfter()));
-    if (!settings.store().store().isShared()) {
-      values.put("akka.actor.provider", isAlone(settings) ? "local" : "remote");
-    }
+    values.put("akka.actor.provider", isAlone(settings) ? "local" : "remote");
     values.put(
         "akka.coordinated-shutdown.phases.before-service-unbind.timeout",
         millis(settings.broker().drainTimeout()));

@@ -12,6 +12,7 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.AskPattern;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.typesafe.config.Config;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeId;
 import io.herald.config.Endpoint;
@@ -26,6 +27,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -45,19 +47,19 @@ public final class ClusterView {
   private final boolean isStoreShared;
   private final NodeId self;
   private final ActorRef<Peers.Command> peers;
-  private final CompletableFuture<Done> learned = new CompletableFuture<>();
+  private final CompletableFuture<Done> agreed = new CompletableFuture<>();
+  private final CompletableFuture<Done> synced = new CompletableFuture<>();
   private volatile Supplier<NodeProfile> profile = () -> NodeProfile.UNKNOWN;
   private volatile Optional<PublishUsage.Exchange> usage = Optional.empty();
   private volatile List<Member> others = List.of();
   private volatile Set<Endpoint> reachable = Set.of();
 
-  private ClusterView(ActorSystem<?> system, Settings settings, ReplicatedRegistry lookup) {
+  private ClusterView(
+      ActorSystem<?> system, Settings settings, ReplicatedRegistry lookup, LookupGossip gossip) {
     this.system = system;
     this.settings = settings;
     this.isStoreShared = settings.store().store().isShared();
     this.self = NodeId.of(system);
-    Optional<LookupGossip> gossip =
-        isStoreShared ? Optional.of(new LookupGossip(system)) : Optional.empty();
     this.peers =
         NodeActors.start(
             system,
@@ -69,17 +71,33 @@ public final class ClusterView {
                     gossip,
                     () -> profile.get(),
                     () -> usage,
-                    learned,
+                    agreed,
+                    synced,
                     this::update)),
             Peers.NAME,
             Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
   }
 
-  /** Starts discovering the other nodes, without waiting for them. */
+  /**
+   * Starts discovering the other nodes, without waiting for them.
+   *
+   * @param gossipSystems starts an actor system that other nodes reach through this node's cluster
+   *     port; called once another node is known, and for each restart of the gossip
+   */
   public static ClusterView join(
-      ActorSystem<?> system, Settings settings, ReplicatedRegistry lookup) {
+      ActorSystem<?> system,
+      Settings settings,
+      ReplicatedRegistry lookup,
+      Function<Config, akka.actor.ActorSystem> gossipSystems) {
     AkkaStartupLog.restoreErrors();
-    ClusterView view = new ClusterView(system, settings, lookup);
+    var gossip =
+        new LookupGossip(
+            system.classicSystem(),
+            settings.cluster().clusterFailureAfter(),
+            lookup,
+            gossipSystems);
+    system.classicSystem().registerOnTermination((Runnable) gossip::close);
+    ClusterView view = new ClusterView(system, settings, lookup, gossip);
     Peers.first(settings).forEach(view::probe);
     CoordinatedShutdown.get(system)
         .addTask(CoordinatedShutdown.PhaseBeforeClusterShutdown(), "herald-leave", view::leave);
@@ -118,11 +136,19 @@ public final class ClusterView {
   }
 
   /**
-   * Completes when this node has the registry of the nodes that respond, after ten seconds at the
-   * latest. Fails with a message for the operator if their settings differ.
+   * Completes when the known nodes have responded, after ten seconds at the latest. Fails with a
+   * message for the operator if their settings differ.
+   */
+  public CompletionStage<Done> checkSettings() {
+    return agreed;
+  }
+
+  /**
+   * Like {@link #checkSettings}, but also waits for the registry of the nodes that respond, for 30
+   * seconds in total.
    */
   public CompletionStage<Done> syncRegistry() {
-    return learned;
+    return agreed.thenCompose(done -> synced);
   }
 
   /**

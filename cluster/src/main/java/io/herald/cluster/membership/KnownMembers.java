@@ -53,18 +53,18 @@ final class KnownMembers {
   }
 
   /**
-   * Records this incarnation and returns the previous one if it had another address. A node is
+   * Records this incarnation and returns the previous address if it was different. A node is
    * identified by its data directory.
    */
-  static Optional<NodeId> moved(Path directory, NodeId self) {
+  static Optional<String> moved(Path directory, NodeId self) {
     Path file = directory.resolve(OWN_FILE);
     try {
       String[] before = (Files.exists(file) ? Files.readString(file).strip() : "").split("#", 2);
       Files.writeString(file, self + "\n");
       return before[0].isEmpty() || before[0].equals(self.address())
           ? Optional.empty()
-          : Optional.of(new NodeId(before[0], before.length < 2 ? 0 : Long.parseLong(before[1])));
-    } catch (IOException | NumberFormatException unknown) {
+          : Optional.of(before[0]);
+    } catch (IOException unknown) {
       return Optional.empty(); // the other nodes will drop the old address eventually
     }
   }

@@ -1,101 +1,175 @@
 package io.herald.cluster.membership;
 
+import akka.actor.ActorSystem;
 import akka.actor.Address;
-import akka.actor.AddressFromURIString;
-import akka.actor.typed.ActorSystem;
+import akka.actor.typed.javadsl.Adapter;
 import akka.cluster.Cluster;
-import akka.cluster.ClusterEvent.CurrentClusterState;
 import akka.cluster.Member;
 import akka.cluster.MemberStatus;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeId;
-import java.util.Collection;
-import java.util.List;
+import io.herald.config.Endpoint;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
-import java.util.stream.Stream;
-import java.util.stream.StreamSupport;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * This node's membership in the Akka cluster in which nodes with a shared store gossip the lookup
- * registry. Nothing waits for it, and it decides nothing. Nodes that are not in the same Akka
- * cluster exchange the registry through {@link Peers}, so a second Akka cluster is harmless.
- *
- * <p>There is no downing provider. A member is downed only if it has announced that it stops, has
- * been replaced by its next incarnation, or was removed by an operator. If it is alive after all,
- * it continues outside the Akka cluster. Not thread-safe; owned by {@link Peers}.
+ * Runs Akka Cluster, which gossips the lookup registry, and carries out the {@link GossipRules}. An
+ * actor system can join only one cluster in its life, so Akka Cluster has one of its own: the
+ * gossip system. It restarts without affecting clients or the local copy of the registry.
  */
 final class LookupGossip {
-  private static final Set<MemberStatus> GOSSIPING =
-      Set.of(MemberStatus.up(), MemberStatus.weaklyUp());
+  private static final Logger LOG = LoggerFactory.getLogger(LookupGossip.class);
 
-  private final Cluster cluster;
-  private List<String> contacts = List.of();
-  private boolean hasBootstrapped;
+  /** How long a restart waits for the previous system to stop, or after a failed start. */
+  private static final Duration RESTART_DELAY_MAX = Duration.ofSeconds(10);
 
-  /** Does not join yet. */
-  LookupGossip(ActorSystem<?> system) {
-    cluster = Cluster.get(system);
+  private final ActorSystem node;
+  private final Duration failureAfter;
+  private final ReplicatedRegistry registry;
+  private final Function<Config, ActorSystem> systems;
+  private final Executor blocking;
+
+  // Guarded by this.
+  private CompletableFuture<Cluster> started; // null until the first step
+  private GossipRules rules; // null while no system is running
+  private GossipRules.Plan previous;
+  private boolean isClosed;
+
+  /** Starts nothing before the first {@link #step}; {@code systems} starts a gossip system. */
+  LookupGossip(
+      ActorSystem node,
+      Duration failureAfter,
+      ReplicatedRegistry registry,
+      Function<Config, ActorSystem> systems) {
+    this.node = node;
+    this.failureAfter = failureAfter;
+    this.registry = registry;
+    this.systems = systems;
+    this.blocking = node.dispatchers().lookup("akka.actor.default-blocking-io-dispatcher");
   }
 
-  /** Whether this node belongs to an Akka cluster, which others can then join through it. */
-  boolean hasJoined() {
-    return !cluster.isTerminated()
-        && (hasBootstrapped || !cluster.selfMember().status().equals(MemberStatus.removed()));
+  /** The status for this node's next heartbeat. */
+  synchronized GossipRules.Status status() {
+    return rules == null ? GossipRules.Status.STOPPED : rules.status();
   }
 
   /**
-   * Joins through the peers that have joined already. If there are none, the node with the lowest
-   * address bootstraps a cluster.
+   * Applies the rules, without blocking.
    *
-   * @param peers the latest heartbeats of the nodes that this one hears
-   * @param mayBootstrap whether the seeds have responded or are known to be down
+   * @param contacts the nodes with which this one has two-way contact, by {@code host:port}
+   * @param now monotonic nanoseconds
    */
-  void join(Collection<Peers.Greeting> peers, boolean mayBootstrap) {
-    if (hasJoined() || cluster.isTerminated()) {
+  synchronized void step(Map<String, GossipRules.Status> contacts, long now) {
+    if (isClosed) {
       return;
     }
-    String self = cluster.selfAddress().toString();
-    List<String> joined = addresses(peers.stream().filter(Peers.Greeting::hasJoined));
-    if (!joined.isEmpty()) {
-      if (!joined.equals(contacts)) { // Akka retries by itself
-        contacts = joined;
-        cluster.joinSeedNodes(joined.stream().<Address>map(AddressFromURIString::parse).toList());
+    if (started == null) {
+      startAfter(CompletableFuture.completedFuture(null));
+    } else if (started.isCompletedExceptionally()) {
+      startAfter(new CompletableFuture<>());
+    } else if (started.isDone()) {
+      Cluster cluster = started.join();
+      if (rules == null) {
+        rules = new GossipRules(id(cluster.selfMember()), failureAfter, now);
       }
-    } else if (mayBootstrap
-        && addresses(peers.stream()).stream().allMatch(other -> self.compareTo(other) < 0)) {
-      hasBootstrapped = true;
-      cluster.join(cluster.selfAddress());
+      execute(rules.plan(members(cluster), contacts, now), cluster);
     }
   }
 
-  private static List<String> addresses(Stream<Peers.Greeting> peers) {
-    return peers.map(peer -> peer.from().address()).toList();
+  private void execute(GossipRules.Plan plan, Cluster cluster) {
+    if (plan instanceof GossipRules.Join join) {
+      if (!join.equals(previous)) { // Akka retries by itself
+        cluster.join(address(cluster, join.address()));
+      }
+    } else if (plan instanceof GossipRules.Stay stay) {
+      // While Akka considers one member unreachable, it readmits no restarted node.
+      stay.alive()
+          .forEach(it -> cluster.failureDetector().heartbeat(address(cluster, it.address())));
+      stay.lost().forEach(it -> cluster.down(address(cluster, it.address())));
+    } else if (plan instanceof GossipRules.Restart restart) {
+      LOG.info(
+          "Lookup registry: this node rejoins the gossip, because {}; clients are not affected",
+          restart.reason());
+      rules = null;
+      startAfter(stop(cluster));
+    } else {
+      throw new AssertionError("unhandled " + plan);
+    }
+    previous = plan;
   }
 
-  /** Whether Distributed Data currently sends changes to this node. */
-  boolean reaches(NodeId node) {
-    CurrentClusterState state = cluster.state();
-    return !cluster.isTerminated()
-        && members(state, node::equals)
-            .anyMatch(
-                member ->
-                    GOSSIPING.contains(member.status())
-                        && !state.getUnreachable().contains(member));
+  /** Stops the gossip system permanently, without waiting. The other members then down it. */
+  synchronized void close() {
+    isClosed = true;
+    if (started != null) {
+      var unused = started.thenCompose(this::stop);
+    }
   }
 
-  /** Downs members that are gone, because an unreachable member keeps restarted nodes out. */
-  void down(Predicate<NodeId> isGone) {
-    members(cluster.state(), isGone)
-        .map(Member::address)
-        .filter(address -> !address.equals(cluster.selfAddress()))
-        .forEach(cluster::down);
+  private void startAfter(CompletableFuture<?> stopped) {
+    started =
+        stopped
+            .completeOnTimeout(null, RESTART_DELAY_MAX.toMillis(), TimeUnit.MILLISECONDS)
+            .thenApplyAsync(any -> start(), blocking);
   }
 
-  private static Stream<Member> members(CurrentClusterState state, Predicate<NodeId> isMeant) {
-    return StreamSupport.stream(state.getMembers().spliterator(), false)
-        .filter(
-            member ->
-                isMeant.test(
-                    new NodeId(member.address().toString(), member.uniqueAddress().longUid())));
+  private Cluster start() {
+    try {
+      ActorSystem system = systems.apply(config());
+      registry.attach(Adapter.toTyped(system));
+      return Cluster.get(system);
+    } catch (RuntimeException failure) {
+      LOG.error(
+          "Lookup registry: cannot start the gossip; retrying. Until then, /lookup misses changes"
+              + " on other nodes",
+          failure);
+      throw failure;
+    }
+  }
+
+  private CompletableFuture<?> stop(Cluster cluster) {
+    registry.detach();
+    cluster.system().terminate();
+    return cluster
+        .system()
+        .getWhenTerminated()
+        .thenRunAsync(() -> {}, Runnable::run)
+        .toCompletableFuture();
+  }
+
+  /** The node's configuration and advertised address, overridden by {@code herald.gossip}. */
+  private Config config() {
+    int port = Adapter.toTyped(node).address().getPort().orElseThrow();
+    return ConfigFactory.parseMap(Map.of("akka.remote.artery.canonical.port", port))
+        .withFallback(node.settings().config().getConfig("herald.gossip"))
+        .withFallback(node.settings().config());
+  }
+
+  private static Set<NodeId> members(Cluster cluster) {
+    Set<NodeId> members = new HashSet<>();
+    for (Member member : cluster.state().getMembers()) {
+      if (!member.status().equals(MemberStatus.down())) {
+        members.add(id(member));
+      }
+    }
+    return cluster.isTerminated() ? Set.of() : members;
+  }
+
+  private static NodeId id(Member member) {
+    return new NodeId(NodeActors.endpoint(member.address()), member.uniqueAddress().longUid());
+  }
+
+  private static Address address(Cluster cluster, String endpoint) {
+    return NodeActors.address(cluster.selfAddress(), Endpoint.parse(endpoint));
   }
 }

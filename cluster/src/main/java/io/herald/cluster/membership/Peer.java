@@ -3,15 +3,14 @@ package io.herald.cluster.membership;
 import akka.actor.typed.ActorRef;
 import io.herald.cluster.node.NodeId;
 import java.time.Duration;
+import java.util.BitSet;
+import java.util.List;
 
 /**
  * This node's view of another node. Reads no clock: callers pass monotonic nanoseconds. Not
  * thread-safe; owned by {@link Peers}.
  */
 final class Peer {
-  /** The time after which an unacknowledged registry page is resent. */
-  private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(2);
-
   /** The timeout is extended to this multiple of the longest recent gap between greetings. */
   private static final int GAPS_PER_TIMEOUT = 2;
 
@@ -35,19 +34,8 @@ final class Peer {
   private long gapNanos;
   private long gapAt;
 
-  /**
-   * The revision of the peer's registry that this node has merged, and its revision at first
-   * contact.
-   */
-  private long merged;
-
-  private long toMerge;
-
-  /** The revisions of this node's registry that the peer last acknowledged and was last sent. */
-  private long confirmed;
-
-  private long sent;
-  private long sentAt;
+  /** The ranges of the registry that have been equal on both nodes at some time. */
+  private final BitSet converged = new BitSet();
 
   /**
    * Creates a peer. {@code before} is its profile from this node's previous run, or null. Seeds are
@@ -125,12 +113,9 @@ final class Peer {
    * Records a greeting; returns whether the peer is newly listed or is a new incarnation of a
    * listed node.
    */
-  boolean greeted(Peers.Greeting now, NodeId self, long at) {
+  boolean greeted(Peers.Greeting now, long at) {
     boolean isNew = !is(now.from());
     if (isNew) {
-      merged = 0;
-      toMerge = now.revision();
-      sent = 0;
       gapNanos = 0;
     } else {
       recordGap(at - heardAt, at);
@@ -142,7 +127,6 @@ final class Peer {
     heardAt = at;
     isListed = true;
     isRefused = false;
-    confirmed = now.seenRun() == self.incarnation() ? now.seenRevision() : 0;
     return isNew;
   }
 
@@ -167,10 +151,9 @@ final class Peer {
     return isNews;
   }
 
-  /** Removes the peer from the lists. If it returns, it sends its whole registry again. */
+  /** Removes the peer from the lists until it returns. */
   void unlist() {
     isListed = false;
-    merged = 0;
   }
 
   /** The peer's incarnation as known to this node, for the next greeting; 0 if none. */
@@ -178,35 +161,19 @@ final class Peer {
     return isKnown() ? greeting.from().incarnation() : 0;
   }
 
-  long merged() {
-    return merged;
-  }
-
-  /** Whether this node has merged everything that the peer had at first contact. */
-  boolean isMerged() {
-    return isListed && merged >= toMerge;
-  }
-
-  /** Records a merged page that started at {@code since}; earlier pages may have been lost. */
-  void merged(long since, long upTo) {
-    if (since <= merged) {
-      merged = Math.max(merged, upTo);
+  /**
+   * Compares this node's registry with the peer's last checksums, and returns whether the nodes
+   * gossip with each other and each range has matched once. A busy registry never matches as a
+   * whole.
+   */
+  boolean compareRegistry(long gossipUid, List<Long> checksums) {
+    if (greeting.gossip().lists(gossipUid)) {
+      for (int range = 0; range < greeting.checksums().size(); range++) {
+        if (greeting.checksums().get(range).equals(checksums.get(range))) {
+          converged.set(range);
+        }
+      }
     }
-  }
-
-  /** Whether to send the peer a page now. */
-  boolean isBehind(long revision, long now) {
-    boolean isUnderWay = sent > confirmed && now - sentAt < PAGE_TIMEOUT.toNanos();
-    return isListed && confirmed < revision && !isUnderWay;
-  }
-
-  /** The revision at which the next page starts. */
-  long confirmed() {
-    return confirmed;
-  }
-
-  void sent(long upTo, long now) {
-    sent = upTo;
-    sentAt = now;
+    return converged.cardinality() == checksums.size();
   }
 }

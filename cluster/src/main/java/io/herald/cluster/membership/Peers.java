@@ -41,14 +41,8 @@ import org.slf4j.event.Level;
  * stops because of another. Each node greets all known nodes twice a second, lists those that greet
  * it, and keeps retrying those that do not respond.
  *
- * <pre>
- *   Greeting: the sender's identity, its reachable peers, and how much of your registry it has merged
- *   Page:     the next batch of unacknowledged changes to the sender's registry
- * </pre>
- *
  * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, and from the previous
- * run ({@link KnownMembers}). With a shared store, pages are sent only to nodes that are starting
- * or that {@link LookupGossip} does not reach.
+ * run ({@link KnownMembers}). The greetings also drive {@link LookupGossip}.
  */
 final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
@@ -57,7 +51,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final String REFUSED =
       "Rejected a node that tried to join the cluster because its settings" + " differ: {} there";
 
-  /** How often to check for registry changes. */
+  /** How often the gossip rules are applied. */
   private static final Duration TICK = Duration.ofMillis(100);
 
   private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
@@ -65,11 +59,11 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** The number of missed greetings after which a node is considered unreachable, at least. */
   private static final int GREETINGS_PER_FAILURE = 3;
 
-  /** The size at which a page is considered full. Each part of a page is at most 256 KiB. */
-  private static final int PAGE_BYTES = 128 << 10;
-
   /** How long startup waits for nodes that accept connections but have not responded yet. */
   private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
+
+  /** How long startup waits for the registry of the nodes that have responded. */
+  private static final Duration SYNC_TIMEOUT = Duration.ofSeconds(30);
 
   /** How long to try an address that was never a member and is not configured. */
   private static final Duration UNCONFIRMED_ADDRESS_TTL = Duration.ofMinutes(1);
@@ -89,12 +83,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param version the Herald version
    * @param agreement the settings that must be the same on all nodes
    * @param hears the addresses of the nodes that the sender receives greetings from
-   * @param revision the revision of the sender's registry
    * @param seenRun the receiver's incarnation as known to the sender; 0 if unknown
-   * @param seenRevision the revision of the receiver's registry that the sender has merged
-   * @param hasJoined whether the sender belongs to an Akka cluster
-   * @param getsGossip whether the sender needs no pages, because it shares an Akka cluster with the
-   *     receiver and has merged its earlier changes
+   * @param gossip the state of the sender's gossip system
+   * @param isSyncing whether the sender's startup is waiting for the registry
+   * @param checksums those of the sender's registry; empty unless the receiver is syncing
    * @param usage what the sender uses of publish limits; empty unless the store is shared
    */
   record Greeting(
@@ -103,31 +95,17 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       Map<String, String> agreement,
       ClusterView.NodeProfile profile,
       List<String> hears,
-      long revision,
       long seenRun,
-      long seenRevision,
-      boolean hasJoined,
-      boolean getsGossip,
+      GossipRules.Status gossip,
+      boolean isSyncing,
+      List<Long> checksums,
       List<PublishUsage> usage)
-      implements Command, NodeMessage {}
-
-  /** Changes to a node's registry after revision {@code since}, up to revision {@code upTo}. */
-  record Page(NodeId from, long since, long upTo, Map<Integer, byte[]> parts)
       implements Command, NodeMessage {}
 
   record Leaving(NodeId from) implements Command, NodeMessage {}
 
-  /**
-   * Reports that an operator has permanently removed a node, or that its address has changed.
-   *
-   * @param incarnation the one that has moved; empty if the operator means any
-   */
-  record Forget(String address, Optional<Long> incarnation) implements Command, NodeMessage {
-    boolean means(NodeId node) {
-      return node.address().equals(address)
-          && incarnation.map(run -> run == node.incarnation()).orElse(true);
-    }
-  }
+  /** Reports that an operator has permanently removed a node, or that its address has changed. */
+  record Forget(String address) implements Command, NodeMessage {}
 
   /** Notifies the other nodes that this node is stopping. */
   record Leave(ActorRef<Done> replyTo) implements Command {}
@@ -137,8 +115,6 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
 
   /** Reports that an endpoint does not accept connections, so startup need not wait for it. */
   record PortClosed(Endpoint endpoint) implements Command {}
-
-  private record Merged(Page page) implements Command {}
 
   private enum Tick implements Command {
     INSTANCE
@@ -151,19 +127,20 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /**
    * The state that the actor shares with {@link ClusterView}.
    *
-   * @param gossip empty unless the store is shared
    * @param usage empty unless publish limits apply to the whole cluster
-   * @param learned completes when startup can proceed
+   * @param agreed see {@link ClusterView#checkSettings}
+   * @param synced completes when this node has the registry of the reachable nodes
    * @param publish receives the listed nodes whenever they change, and periodically
    */
   record Setup(
       NodeId self,
       Settings settings,
       ReplicatedRegistry lookup,
-      Optional<LookupGossip> gossip,
+      LookupGossip gossip,
       Supplier<ClusterView.NodeProfile> profile,
       Supplier<Optional<PublishUsage.Exchange>> usage,
-      CompletableFuture<Done> learned,
+      CompletableFuture<Done> agreed,
+      CompletableFuture<Done> synced,
       Consumer<List<Member>> publish) {}
 
   private final Setup setup;
@@ -175,7 +152,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private final Map<String, Peer> peers = new TreeMap<>();
   private final Set<String> awaited = new HashSet<>();
   private final Set<String> unreachable = new HashSet<>(); // as logged
-  private final Optional<NodeId> former;
+  private final Optional<String> former;
   private Set<NodeId> serving = Set.of();
   private Map<Endpoint, ClusterView.NodeProfile> remembered;
   private long greetedAt;
@@ -201,8 +178,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
     remembered.forEach((known, profile) -> add(address(known), false, profile));
     awaited.addAll(peers.keySet());
-    endStartIfLearned();
-    boolean isAlone = ClusterConfig.isAlone(setup.settings()); // no peer is waiting for changes
+    advanceStartup();
+    boolean isAlone = ClusterConfig.isAlone(setup.settings()); // it never gossips
     timers.startTimerWithFixedDelay(Tick.INSTANCE, isAlone ? greetingInterval : TICK);
     timers.startSingleTimer(StartIsOver.INSTANCE, START_TIMEOUT);
     greetAll();
@@ -246,10 +223,6 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     steppedAt = nanos;
     if (command instanceof Greeting greeting) {
       onGreeting(greeting);
-    } else if (command instanceof Page page) {
-      onPage(page);
-    } else if (command instanceof Merged merged) {
-      onMerged(merged.page());
     } else if (command instanceof Leaving leaving) {
       onLeaving(leaving.from());
     } else if (command instanceof Forget forget) {
@@ -258,7 +231,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       forget.replyTo().tell(forgetEverywhere(forget.node()));
     } else if (command instanceof PortClosed closed) {
       awaited.remove(address(closed.endpoint()));
-      endStartIfLearned();
+      advanceStartup();
     } else if (command == StartIsOver.INSTANCE) {
       onStartIsOver();
     } else if (command == Tick.INSTANCE) {
@@ -284,7 +257,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (!differences.isEmpty()) {
       refuse(peer, greeting, differences);
     } else {
-      boolean isNew = peer.greeted(greeting, setup.self(), now);
+      boolean isNew = peer.greeted(greeting, now);
       greeting.hears().forEach(address -> add(address, false, null));
       setup.usage().get().ifPresent(it -> it.received(greeting.from().address(), greeting.usage()));
       if (isNew) {
@@ -294,13 +267,15 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       if (isNew || wasReachable != isReachable(peer)) {
         publish();
       }
-      learnedFrom(greeting.from().address(), peer);
+      if (isReachable(peer)) {
+        awaited.remove(greeting.from().address());
+      }
     }
     // Respond immediately if the peer does not know yet that this incarnation hears it.
     if (greeting.seenRun() != setup.self().incarnation() || (!wasHeard && isHeard(peer))) {
       greet(peer);
     }
-    send(peer);
+    advanceStartup();
   }
 
   /**
@@ -311,7 +286,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     boolean isNews = peer.refused(greeting, now);
     boolean isStarting =
         setup
-            .learned()
+            .agreed()
             .completeExceptionally(
                 new IllegalStateException(
                     "this node's settings differ from the cluster's: " + differences + " there"));
@@ -320,39 +295,33 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
   }
 
-  private void onPage(Page page) {
-    Peer peer = peers.get(page.from().address());
-    if (peer != null && peer.is(page.from())) {
-      getContext()
-          .pipeToSelf(
-              setup.lookup().merge(page.parts()),
-              (merged, failure) -> failure == null ? new Merged(page) : Tick.INSTANCE);
-    }
-  }
-
-  private void onMerged(Page page) {
-    Peer peer = peers.get(page.from().address());
-    if (peer != null && peer.is(page.from())) {
-      peer.merged(page.since(), page.upTo());
-      greet(peer); // so that it sends the next page
-      learnedFrom(page.from().address(), peer);
-    }
-  }
-
-  private void learnedFrom(String address, Peer peer) {
-    if (peer.isMerged() && awaited.remove(address)) {
-      endStartIfLearned();
-    }
-  }
-
-  private void endStartIfLearned() {
+  private void advanceStartup() {
     if (awaited.isEmpty()) {
-      setup.learned().complete(Done.getInstance());
+      setup.agreed().complete(Done.getInstance());
+    }
+    if (setup.synced().isDone() || !setup.agreed().isDone()) {
+      return;
+    }
+    long uid = setup.gossip().status().uid();
+    List<Long> checksums = setup.lookup().checksums();
+    List<String> behind = new ArrayList<>();
+    for (Peer peer : peers.values()) {
+      if (isReachable(peer) && !peer.compareRegistry(uid, checksums)) {
+        behind.add(ClusterView.endpoint(peer.greeting().from().address()));
+      }
+    }
+    if (behind.isEmpty()) {
+      setup.synced().complete(Done.getInstance());
+    } else if (now > SYNC_TIMEOUT.toNanos()) {
+      LOG.warn(
+          "Starting without the lookup registry of {}; /lookup may miss producers until it arrives",
+          String.join(", ", behind));
+      setup.synced().complete(Done.getInstance());
     }
   }
 
   private void onStartIsOver() {
-    setup.learned().complete(Done.getInstance());
+    setup.agreed().complete(Done.getInstance());
     List<Endpoint> silent =
         peers.entrySet().stream()
             .filter(each -> each.getValue().isSeed() && !each.getValue().isKnown())
@@ -370,7 +339,6 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (peer != null && peer.is(from)) {
       LOG.info("{} has left the cluster", describe(peer.greeting()));
       remove(from.address());
-      setup.gossip().ifPresent(gossip -> gossip.down(from::equals));
     }
   }
 
@@ -382,7 +350,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       return RemovalResult.UNKNOWN;
     }
     meant.values().removeIf(this::isHeard);
-    meant.keySet().forEach(address -> forgetEverywhere(new Forget(address, Optional.empty())));
+    meant.keySet().forEach(address -> forgetEverywhere(new Forget(address)));
     return meant.isEmpty() ? RemovalResult.REACHABLE : RemovalResult.DONE;
   }
 
@@ -407,7 +375,6 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
           ClusterView.endpoint(address));
       remove(address);
     }
-    setup.gossip().ifPresent(gossip -> gossip.down(forget::means));
   }
 
   private void remove(String address) {
@@ -420,20 +387,32 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   private void onTick() {
-    if (now - greetedAt >= greetingInterval.toNanos()) {
+    if (stepGossip() || now - greetedAt >= greetingInterval.toNanos()) {
       dropSilent();
-      setup.gossip().ifPresent(this::joinGossip);
       greetAll();
       leaveFormerAddress();
       publish();
     }
-    peers.values().forEach(this::send);
+    advanceStartup();
   }
 
-  private void joinGossip(LookupGossip gossip) {
-    if (!setup.learned().isCompletedExceptionally()) {
-      gossip.join(heard(), setup.learned().isDone());
+  /** Returns whether the gossip has joined or changed its members, which others may wait for. */
+  private boolean stepGossip() {
+    GossipRules.Status before = setup.gossip().status();
+    if (peers.isEmpty() && before.equals(GossipRules.Status.STOPPED)) {
+      return false; // a node that knows no other needs no gossip system
     }
+    Map<String, GossipRules.Status> contacts = new HashMap<>();
+    peers.forEach(
+        (address, peer) -> {
+          if (isReachable(peer)) {
+            contacts.put(ClusterView.endpoint(address), peer.greeting().gossip());
+          }
+        });
+    setup.gossip().step(contacts, now);
+    GossipRules.Status after = setup.gossip().status();
+    return after.hasJoined() != before.hasJoined()
+        || !after.counters().keySet().equals(before.counters().keySet());
   }
 
   private void dropSilent() {
@@ -462,8 +441,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    */
   private void leaveFormerAddress() {
     if (now < MOVING.toNanos()) {
-      former.ifPresent(
-          run -> forgetEverywhere(new Forget(run.address(), Optional.of(run.incarnation()))));
+      former.ifPresent(address -> forgetEverywhere(new Forget(address)));
     }
   }
 
@@ -482,26 +460,13 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 agreement,
                 setup.profile().get(),
                 hears,
-                setup.lookup().revision(),
                 peer.seenRun(),
-                peer.merged(),
-                setup.gossip().map(LookupGossip::hasJoined).orElse(false),
-                peer.isMerged() && isGossiping(peer),
+                setup.gossip().status(),
+                !setup.synced().isDone(),
+                isHeard(peer) && peer.greeting().isSyncing()
+                    ? setup.lookup().checksums()
+                    : List.of(),
                 setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of())));
-  }
-
-  private void send(Peer peer) {
-    if (peer.isBehind(setup.lookup().revision(), now)
-        && !(peer.greeting().getsGossip() && isGossiping(peer))) {
-      long since = peer.confirmed();
-      ReplicatedRegistry.Changes changes = setup.lookup().changesSince(since, PAGE_BYTES);
-      peer.sent(changes.upTo(), now);
-      peer.actor().tell(new Page(setup.self(), since, changes.upTo(), changes.parts()));
-    }
-  }
-
-  private boolean isGossiping(Peer peer) {
-    return setup.gossip().filter(gossip -> gossip.reaches(peer.greeting().from())).isPresent();
   }
 
   /** The latest greetings of the nodes that this one hears. */
@@ -523,9 +488,13 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    */
   private boolean isPresent(String address, Peer peer) {
     return peer.isListed()
-        && (setup.gossip().isEmpty()
+        && (!isStoreShared()
             || isHeard(peer)
             || heard().stream().anyMatch(other -> other.hears().contains(address)));
+  }
+
+  private boolean isStoreShared() {
+    return setup.settings().store().store().isShared();
   }
 
   private Peer add(String address, boolean isSeed, ClusterView.NodeProfile before) {
@@ -594,7 +563,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       }
     } else if (peer.isListed() && serving.contains(peer.greeting().from())) {
       unreachable.add(address);
-      LOG.atLevel(setup.gossip().isPresent() ? Level.WARN : Level.INFO)
+      LOG.atLevel(isStoreShared() ? Level.WARN : Level.INFO)
           .log("{} is unreachable", describe(peer.greeting()));
     }
   }

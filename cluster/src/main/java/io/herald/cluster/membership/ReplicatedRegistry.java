@@ -1,24 +1,20 @@
 package io.herald.cluster.membership;
 
-import akka.Done;
+import akka.actor.typed.ActorSystem;
 import io.herald.cluster.node.NodeId;
-import java.util.Map;
+import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
 
-/** This node's copy of the lookup registry, whose changes travel with the heartbeats. */
+/** This node's copy of the lookup registry, which outlives the systems that gossip it. */
 public interface ReplicatedRegistry {
-  /** The changes to a node's registry up to a revision, keyed by part number. */
-  record Changes(long upTo, Map<Integer, byte[]> parts) {}
+  /** Replicates the whole registry, and all later changes, through this system's Akka cluster. */
+  void attach(ActorSystem<?> gossip);
 
-  /** The revision of this node's registry, which increases with every change. */
-  long revision();
+  /** Stops using the attached system. The registry still serves queries and accepts changes. */
+  void detach();
 
-  /** The oldest changes after the given revision, stopping once they exceed {@code bytesMax}. */
-  Changes changesSince(long revision, int bytesMax);
-
-  /** Merges parts of another node's registry. Completes when they are visible on this node. */
-  CompletionStage<Done> merge(Map<Integer, byte[]> parts);
+  /** Checksums of fixed ranges of the registry, which show whether two nodes have converged. */
+  List<Long> checksums();
 
   /** Sets the nodes whose producers are listed; {@code serving} is the reachable subset. */
   void members(Set<NodeId> present, Set<NodeId> serving);

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 class PeerTest {
   private static final NodeId SELF = new NodeId("akka://herald@self:1", 1);
   private static final NodeId OTHER = new NodeId("akka://herald@other:1", 2);
+  private static final long GOSSIP_UID = 5;
 
   private final Peer peer = new Peer(null, false, null, Duration.ofSeconds(3), 0);
 
@@ -51,6 +52,14 @@ class PeerTest {
     assertThat(peer.hears(SELF)).isTrue();
   }
 
+  @Test
+  void theRegistryHasArrivedWhenEachRangeHasMatchedOnce() {
+    peer.greeted(greeting(List.of(), 0, List.of(1L, 2L)), 0);
+    assertThat(peer.compareRegistry(0, List.of(1L, 2L))).as("before joining").isFalse();
+    assertThat(peer.compareRegistry(GOSSIP_UID, List.of(1L, 0L))).isFalse();
+    assertThat(peer.compareRegistry(GOSSIP_UID, List.of(3L, 2L))).isTrue();
+  }
+
   private void greetAt(int... times) {
     for (int second : times) {
       greet(List.of(SELF.address()), SELF.incarnation(), second);
@@ -58,12 +67,14 @@ class PeerTest {
   }
 
   private void greet(List<String> hears, long seenRun, int second) {
+    peer.greeted(greeting(hears, seenRun, List.of()), seconds(second));
+  }
+
+  private static Peers.Greeting greeting(List<String> hears, long seenRun, List<Long> checksums) {
     var profile = ClusterView.NodeProfile.UNKNOWN;
-    peer.greeted(
-        new Peers.Greeting(
-            OTHER, "1.0.0", Map.of(), profile, hears, 0, seenRun, 0, false, false, List.of()),
-        SELF,
-        seconds(second));
+    var gossip = new GossipRules.Status(6, "other:1", Map.of(6L, 1L, GOSSIP_UID, 1L));
+    return new Peers.Greeting(
+        OTHER, "1.0.0", Map.of(), profile, hears, seenRun, gossip, false, checksums, List.of());
   }
 
   private static long seconds(int count) {

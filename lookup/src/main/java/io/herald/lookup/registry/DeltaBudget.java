@@ -5,13 +5,13 @@ import java.time.Instant;
 
 /**
  * Limits how many bytes are sent as deltas. The replicator puts all pending deltas into one
- * message, which is lost if it exceeds the Artery maximum frame size (256 KiB). Changes beyond the
- * budget are gossiped as whole parts, which is slightly slower but splits large messages.
+ * message, which is lost if it exceeds the Artery maximum frame size. Changes beyond the budget are
+ * gossiped as whole parts, which is slightly slower but splits large messages.
  */
 final class DeltaBudget {
   static final int BYTES_MAX = 96 * 1024;
 
-  /** Long enough for a delta to reach all nodes; it is sent to a few of them every 0.4 s. */
+  /** Long enough for a delta to reach all nodes; it is sent to a few of them every 0.2 s. */
   static final Duration WINDOW = Duration.ofSeconds(2);
 
   private Instant windowEnd = Instant.MIN;

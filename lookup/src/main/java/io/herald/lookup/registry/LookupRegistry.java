@@ -8,7 +8,6 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
-import akka.cluster.typed.Cluster;
 import io.herald.cluster.membership.ReplicatedRegistry;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeId;
@@ -31,6 +30,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
@@ -48,6 +48,8 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   /** Timeout for other nodes during a request. NSQ clients wait 2 s for a lookup. */
   private static final Duration NODE_TIMEOUT = Duration.ofSeconds(1);
 
+  private static final Duration REPLICATOR_TIMEOUT = NODE_TIMEOUT.multipliedBy(3);
+
   /** The window in which a repeated deletion succeeds; see {@link #isJustDeleted}. */
   private static final Duration REPEATED_DELETION = Duration.ofSeconds(10);
 
@@ -63,7 +65,7 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
 
   private final AtomicLong serials = new AtomicLong(ProducerId.OWN_BROKER);
 
-  private LookupRegistry(ActorSystem<?> system, RegistryRules rules, boolean isGossiped) {
+  private LookupRegistry(ActorSystem<?> system, RegistryRules rules) {
     NodeId self = NodeId.of(system);
     RegistryView empty =
         new RegistryView(RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), rules);
@@ -74,8 +76,7 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
             rules,
             new AtomicReference<>(empty),
             new AtomicLong(),
-            new AtomicReference<>(PartRevisions.NONE),
-            isGossiped);
+            new AtomicReference<>(Optional.empty()));
     Props props = Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER);
     this.registry = NodeActors.start(system, Registry.create(shared), "herald-registry", props);
     this.accepting =
@@ -84,45 +85,33 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
     this.partitions = new PartitionQueries(system, props, NODE_TIMEOUT);
   }
 
-  /**
-   * Starts a registry that Distributed Data gossips to the members of this node's Akka cluster, in
-   * addition to what {@link #startStandalone} describes. Call once per actor system.
-   */
+  /** Starts a registry, which is local until {@link #attach}. Call once per actor system. */
   public static LookupRegistry start(ActorSystem<?> system, RegistryRules rules) {
-    return new LookupRegistry(system, rules, true);
+    return new LookupRegistry(system, rules);
   }
 
-  /** Starts the registry that suits the store: with gossip if the store is shared. */
+  /** Starts a registry with the rules for these settings. */
   public static LookupRegistry start(ActorSystem<?> system, Settings settings) {
     LookupSettings timeouts = settings.lookup();
     var rules = RegistryRules.of(timeouts.inactiveProducerTimeout(), timeouts.tombstoneLifetime());
-    return settings.store().store().isShared()
-        ? start(system, rules.withSharedStore())
-        : startStandalone(system, rules);
-  }
-
-  /**
-   * Starts a registry that is synchronized through {@link #changesSince}, {@link #merge} and {@link
-   * #members}.
-   */
-  public static LookupRegistry startStandalone(ActorSystem<?> system, RegistryRules rules) {
-    return new LookupRegistry(system, rules, false);
+    return start(system, settings.store().store().isShared() ? rules.withSharedStore() : rules);
   }
 
   @Override
-  public long revision() {
-    return shared.revisions().get().latest();
+  public void attach(ActorSystem<?> gossip) {
+    shared.replicator().set(Optional.of(DistributedData.get(gossip).replicator()));
+    registry.tell(Registry.ReplicatorChanged.INSTANCE);
   }
 
   @Override
-  public Changes changesSince(long revision, int bytesMax) {
-    return shared.revisions().get().since(revision, bytesMax);
+  public void detach() {
+    shared.replicator().set(Optional.empty());
+    registry.tell(Registry.ReplicatorChanged.INSTANCE);
   }
 
   @Override
-  public CompletionStage<Done> merge(Map<Integer, byte[]> parts) {
-    return ask(replyTo -> new Registry.Merge(parts, replyTo))
-        .thenApply(merged -> Done.getInstance());
+  public List<Long> checksums() {
+    return view().parts().checksums();
   }
 
   @Override
@@ -207,11 +196,6 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
     return shared.rules().everyNodeServes();
   }
 
-  /** The replicator stops if this node is removed from its Akka cluster. */
-  private boolean hasReplicator() {
-    return isStoreShared() && !Cluster.get(system).isTerminated();
-  }
-
   @Override
   public Optional<TopicResponse> lookup(String topic) {
     return view().lookup(topic, NodeClock.instant());
@@ -284,12 +268,11 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   }
 
   /**
-   * With a shared store, completes when queries reflect every change to a topic that the lookup
-   * port of any reachable member of its Akka cluster has acknowledged. Does not query other nodes
-   * and never fails.
+   * Completes when queries reflect every change to a topic that the lookup port of any reachable
+   * node has acknowledged. Does not query other nodes and never fails.
    */
   public CompletionStage<Done> refresh(String topic) {
-    return !hasReplicator()
+    return shared.replicator().get().isEmpty()
         ? CompletableFuture.completedFuture(Done.getInstance())
         : readGossiped(RegistryParts.index(topic))
             .thenCompose(read -> apply(List.of()))
@@ -298,11 +281,8 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
 
   /** Passes the local replicator's version of a part to the registry, ahead of its notification. */
   private CompletionStage<Void> readGossiped(int index) {
-    return AskPattern.<Replicator.Command, Replicator.GetResponse<ReplicatedPart>>ask(
-            DistributedData.get(system).replicator(),
-            replyTo -> new Replicator.Get<>(PartKey.of(index), Replicator.readLocal(), replyTo),
-            ASK_TIMEOUT,
-            system.scheduler())
+    return this.<Replicator.GetResponse<ReplicatedPart>>askReplicator(
+            replyTo -> new Replicator.Get<>(PartKey.of(index), Replicator.readLocal(), replyTo))
         .thenAccept(
             response -> {
               if (response instanceof Replicator.GetSuccess<ReplicatedPart> success) {
@@ -418,13 +398,11 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   /** Applies changes in order. Completes when they are visible on this node. */
   public CompletionStage<Registry.Applied> apply(List<RegistryChange> changes) {
     OptionalLong deadline = OptionalLong.of(System.nanoTime() + ASK_TIMEOUT.toNanos());
-    return ask(replyTo -> new Registry.Apply(changes, deadline, replyTo));
-  }
-
-  private CompletionStage<Registry.Applied> ask(
-      Function<ActorRef<Registry.Applied>, Registry.Command> command) {
     return AskPattern.<Registry.Command, Registry.Applied>ask(
-            registry, command::apply, ASK_TIMEOUT, system.scheduler())
+            registry,
+            replyTo -> new Registry.Apply(changes, deadline, replyTo),
+            ASK_TIMEOUT,
+            system.scheduler())
         .thenApplyAsync(
             Function.identity(), Runnable::run); // otherwise callers continue in the common pool
   }
@@ -454,19 +432,31 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
    * Sends a topic's part to the Akka cluster. Nodes that do not confirm in time receive it later.
    */
   private CompletionStage<?> spread(String topic) {
-    return !hasReplicator()
-        ? CompletableFuture.completedFuture(Done.getInstance())
-        : AskPattern.<Replicator.Command, Replicator.UpdateResponse<ReplicatedPart>>ask(
-            DistributedData.get(system).replicator(),
+    return this.<Replicator.UpdateResponse<ReplicatedPart>>askReplicator(
             replyTo ->
                 new Replicator.Update<>(
                     PartKey.of(RegistryParts.index(topic)),
                     ReplicatedPart.EMPTY,
                     new Replicator.WriteAll(NODE_TIMEOUT),
                     replyTo,
-                    part -> part),
-            ASK_TIMEOUT,
-            system.scheduler());
+                    part -> part))
+        .handle((response, noReplicator) -> Done.getInstance());
+  }
+
+  /**
+   * Fails if there is no replicator, or if it stops. The timeout of the ask is not enough, because
+   * it runs on the scheduler of the gossip system.
+   */
+  private <R> CompletionStage<R> askReplicator(Function<ActorRef<R>, Replicator.Command> command) {
+    return CompletableFuture.completedFuture(shared.replicator().get())
+        .thenCompose(
+            replicator ->
+                AskPattern.<Replicator.Command, R>ask(
+                    replicator.orElseThrow(),
+                    command::apply,
+                    REPLICATOR_TIMEOUT,
+                    system.scheduler()))
+        .orTimeout(REPLICATOR_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /** The response to {@code GET /lookup?topic=}; producers are active and not tombstoned. */

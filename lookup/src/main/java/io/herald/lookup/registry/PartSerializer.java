@@ -86,7 +86,7 @@ public final class PartSerializer extends SerializerWithStringManifest {
     }
   }
 
-  static RegistryPart part(byte[] bytes) throws IOException {
+  private static RegistryPart part(byte[] bytes) throws IOException {
     try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
       return (RegistryPart) new Reader(in, new ArrayList<>()).read(RegistryPart.class);
     }

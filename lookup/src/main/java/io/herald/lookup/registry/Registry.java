@@ -8,13 +8,10 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.cluster.ddata.Key;
-import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
-import akka.cluster.ddata.typed.javadsl.ReplicatorMessageAdapter;
 import io.herald.cluster.node.NodeId;
 import io.herald.config.NodeClock;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -26,7 +23,6 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * <p>A change is applied to the {@link Replica} immediately. The new view, replication and replies
  * follow once the mailbox is drained, so thousands of registrations cause one view and at most one
  * write per part. Nothing survives a node restart, because producers re-register. If this actor
- * fails, it restarts from the revisions that it last published.
+ * fails, it restarts from the view that it last published.
  */
 public final class Registry extends AbstractOnMessageBehavior<Registry.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Registry.class);
@@ -61,8 +57,10 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   /** A producer connected to this node sent a PING. */
   public record Heard(long serial) implements Command {}
 
-  /** Merges parts from another node and replies when they are visible on this node. */
-  record Merge(Map<Integer, byte[]> parts, ActorRef<Applied> replyTo) implements Command {}
+  /** A gossip system has started or is stopping. */
+  enum ReplicatorChanged implements Command {
+    INSTANCE
+  }
 
   /** Replaces the members. */
   record MembersAre(Set<NodeId> present, Set<NodeId> serving) implements Command {}
@@ -92,16 +90,15 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
       RegistryRules rules,
       AtomicReference<RegistryView> newest,
       AtomicLong version,
-      AtomicReference<PartRevisions> revisions,
-      boolean isGossiped) {}
+      AtomicReference<Optional<ActorRef<Replicator.Command>>> replicator) {}
 
   private final Setup setup;
   private final RegistryRules rules;
-  private final Optional<PartWriter> writer; // empty if the cluster does not gossip the registry
   private final Replica replica;
   private final RegistryMembers membership;
   private final Map<Long, Instant> heard = new HashMap<>();
   private final List<Waiting> waiting = new ArrayList<>();
+  private Optional<PartWriter> writer = Optional.empty(); // empty while there is no gossip system
   private boolean flushIsDue;
   private boolean heardIsNew;
   private final long ticksPerTidying;
@@ -110,55 +107,21 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   static Behavior<Command> create(Setup setup) {
     Behavior<Command> running =
         Behaviors.setup(
-            context ->
-                Behaviors.withTimers(
-                    timers ->
-                        setup.isGossiped()
-                            ? subscribed(() -> new Registry(context, timers, setup))
-                            : new Registry(context, timers, setup)));
+            context -> Behaviors.withTimers(timers -> new Registry(context, timers, setup)));
     return Behaviors.supervise(running).onFailure(SupervisorStrategy.restart());
-  }
-
-  private static Behavior<Command> subscribed(Supplier<Registry> registry) {
-    return DistributedData.withReplicatorMessageAdapter(
-        (ReplicatorMessageAdapter<Command, ReplicatedPart> adapter) -> {
-          for (int index = 0; index < RegistryParts.COUNT; index++) {
-            adapter.subscribe(PartKey.of(index), PartChanged::new);
-          }
-          return registry.get();
-        });
   }
 
   private Registry(ActorContext<Command> context, TimerScheduler<Command> timers, Setup setup) {
     super(context);
     this.setup = setup;
     this.rules = setup.rules();
-    PartRevisions earlier = setup.revisions().get();
-    this.replica =
-        earlier.latest() == 0
-            ? new Replica(setup.self(), rules.rowsMax())
-            : new Replica(setup.self(), rules.rowsMax(), earlier, earlier.latest() + 1);
+    this.replica = new Replica(setup.self(), rules.rowsMax(), setup.newest().get().parts());
     this.ticksPerTidying =
         Math.max(1, rules.settleAfter().dividedBy(TICK.multipliedBy(TIDYINGS_PER_SETTLING)));
     this.membership = new RegistryMembers(setup.self(), NodeClock.instant());
     replica.members(membership.nodes().members());
-    if (setup.isGossiped()) {
-      ActorRef<Replicator.Command> replicator =
-          DistributedData.get(context.getSystem()).replicator();
-      this.writer =
-          Optional.of(new PartWriter(replicator, updateAdapter(context), new DeltaBudget()));
-    } else {
-      this.writer = Optional.empty();
-    }
+    onReplicatorChanged();
     timers.startTimerWithFixedDelay(Due.TICK, TICK);
-  }
-
-  @SuppressWarnings({"unchecked", "rawtypes"}) // a class literal has no type arguments
-  private static ActorRef<Replicator.UpdateResponse<ReplicatedPart>> updateAdapter(
-      ActorContext<Command> context) {
-    Class<Replicator.UpdateResponse<ReplicatedPart>> responses =
-        (Class) Replicator.UpdateResponse.class;
-    return context.messageAdapter(responses, PartUpdated::new);
   }
 
   @Override
@@ -167,8 +130,8 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
       onApply(apply);
     } else if (command instanceof Heard sign) {
       onHeard(sign.serial());
-    } else if (command instanceof Merge merge) {
-      onMerge(merge);
+    } else if (command == ReplicatorChanged.INSTANCE) {
+      onReplicatorChanged();
     } else if (command instanceof MembersAre members) {
       onMembersAre(members);
     } else if (command instanceof PartRead read) {
@@ -212,25 +175,27 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     }
   }
 
-  private void onMerge(Merge merge) {
-    merge
-        .parts()
-        .forEach(
-            (index, bytes) -> {
-              try {
-                if (merge(index, PartSerializer.part(bytes))) {
-                  gossip(index); // not all members may be in contact with the sender
-                }
-              } catch (IOException malformed) {
-                LOG.error(
-                    "Lookup registry: cannot read part {} from another node; ignoring it, so"
-                        + " /lookup may miss producers",
-                    index,
-                    malformed);
-              }
-            });
-    waiting.add(new Waiting(merge.replyTo(), new Applied(List.of())));
-    flushSoon();
+  private void onReplicatorChanged() {
+    writer = setup.replicator().get().map(this::subscribe);
+    for (int index = 0; index < RegistryParts.COUNT; index++) {
+      if (!replica.parts().part(index).equals(RegistryPart.EMPTY)) {
+        gossip(index);
+      }
+    }
+  }
+
+  @SuppressWarnings({"unchecked", "rawtypes"}) // a class literal has no type arguments
+  private PartWriter subscribe(ActorRef<Replicator.Command> replicator) {
+    Class<Replicator.SubscribeResponse<ReplicatedPart>> changes =
+        (Class) Replicator.SubscribeResponse.class;
+    Class<Replicator.UpdateResponse<ReplicatedPart>> updates =
+        (Class) Replicator.UpdateResponse.class;
+    var subscriber = getContext().messageAdapter(changes, PartChanged::new);
+    for (int index = 0; index < RegistryParts.COUNT; index++) {
+      replicator.tell(new Replicator.Subscribe<>(PartKey.of(index), subscriber));
+    }
+    return new PartWriter(
+        replicator, getContext().messageAdapter(updates, PartUpdated::new), new DeltaBudget());
   }
 
   private void onMembersAre(MembersAre members) {
@@ -247,14 +212,15 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     }
   }
 
-  private boolean merge(int index, RegistryPart part) {
+  private void merge(int index, RegistryPart part) {
     RegistryPart before = replica.parts().part(index);
-    if (!replica.merge(index, part)) {
-      return false;
+    if (replica.merge(index, part)) {
+      replica.restoreOwn(index, before, NodeClock.instant());
+      if (!rules.everyNodeServes()) {
+        replica.restoreRows(index, before, NodeClock.instant());
+      }
+      flushSoon();
     }
-    replica.restoreOwn(index, before, NodeClock.instant());
-    flushSoon();
-    return true;
   }
 
   private void gossip(int index) {
@@ -262,7 +228,8 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   }
 
   private void onPartUpdated(Replicator.UpdateResponse<ReplicatedPart> response) {
-    if (!(response instanceof Replicator.UpdateSuccess<ReplicatedPart>)) {
+    // A local update times out only if the replicator has stopped, and the next one gets all parts.
+    if (response instanceof Replicator.ModifyFailure<ReplicatedPart>) {
       LOG.error(
           "Lookup registry: could not send a change to the other nodes, so their"
               + " /lookup responses may list stale producers: {}",
@@ -295,7 +262,6 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
         .newest()
         .set(new RegistryView(replica.parts(), membership.nodes(), Map.copyOf(heard), rules));
     setup.version().incrementAndGet();
-    setup.revisions().set(replica.revisions());
   }
 
   private void onTick() {
@@ -339,10 +305,10 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
               + " until the deletions expire, which requires all nodes to be reachable");
     }
     if (membership.isSettled(rules.settleAfter(), now)) {
-      if (writer.isEmpty()) {
+      if (!rules.everyNodeServes()) {
         replica.removeRetired(upTo, now);
-        replica.settleStandalone(upTo);
-      } else if (membership.isFirst()) {
+      }
+      if (membership.isFirst()) {
         replica.settle(upTo).forEach(this::gossip);
       }
     }

@@ -20,7 +20,7 @@ final class RegistryMembers {
     return nodes;
   }
 
-  /** Whether this node is the first member, which cleans up a gossiped registry for all. */
+  /** Whether this node is the first member, which cleans up the registry for all. */
   boolean isFirst() {
     return nodes.members().stream().allMatch(node -> nodes.self().compareTo(node) <= 0);
   }

@@ -32,8 +32,14 @@ record RegistryPart(
     return producers.getOrDefault(owner, ProducerSlot.NONE);
   }
 
-  RegistryPart withHorizon(long other) {
-    return horizon == other ? this : new RegistryPart(other, topics, producers);
+  long stampSum() {
+    long sum = 0;
+    for (TopicRows topic : topics.values()) {
+      sum += topic.rows().values().stream().mapToLong(TopicRows.RowLife::latest).sum();
+      sum += topic.slots().values().stream().mapToLong(TopicRows.OwnerSlot::version).sum();
+      sum += topic.tombstones().values().stream().mapToLong(TopicRows.Tombstone::stamp).sum();
+    }
+    return sum + producers.values().stream().mapToLong(ProducerSlot::version).sum();
   }
 
   /** The number of topics and channels listed. */

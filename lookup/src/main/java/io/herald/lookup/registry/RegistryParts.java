@@ -13,7 +13,10 @@ final class RegistryParts {
       new RegistryParts(
           Collections.nCopies(COUNT, RegistryPart.EMPTY).toArray(RegistryPart[]::new));
 
+  private static final int CHECKSUMS = 64;
+
   private final RegistryPart[] parts;
+  private volatile List<Long> checksums; // null until first used
 
   private RegistryParts(RegistryPart[] parts) {
     this.parts = parts;
@@ -40,6 +43,18 @@ final class RegistryParts {
 
   List<RegistryPart> all() {
     return Arrays.asList(parts);
+  }
+
+  /** The sums of the stamps in equal ranges of parts. Every change writes a higher stamp. */
+  List<Long> checksums() {
+    if (checksums == null) {
+      long[] sums = new long[CHECKSUMS];
+      for (int index = 0; index < COUNT; index++) {
+        sums[index * CHECKSUMS / COUNT] += parts[index].stampSum();
+      }
+      checksums = Arrays.stream(sums).boxed().toList();
+    }
+    return checksums;
   }
 
   RegistryParts with(int index, RegistryPart part) {

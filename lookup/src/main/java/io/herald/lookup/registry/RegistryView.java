@@ -47,6 +47,10 @@ public final class RegistryView {
     this.rules = rules;
   }
 
+  RegistryParts parts() {
+    return parts;
+  }
+
   /** The producers that have a topic; empty if there is no such topic. */
   public Optional<LookupRegistry.TopicResponse> lookup(String topic, Instant now) {
     return whereToConsume(topic, now, Set.of(), 0);

@@ -5,7 +5,6 @@ import io.herald.lookup.registry.TopicRows.TopicChange;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,7 +12,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
-import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
@@ -43,32 +41,24 @@ final class Replica {
   private RegistryParts parts;
   private Set<NodeId> members = Set.of();
   private final int rowsMax;
-  private final long[] changedAt = new long[RegistryParts.COUNT];
-  private long revision;
   private int rowCount;
   private int retiredCount;
   private int markerCount;
   private int registrationCount;
 
   Replica(NodeId self, int rowsMax) {
-    this(self, rowsMax, PartRevisions.NONE, 0);
+    this(self, rowsMax, RegistryParts.EMPTY);
   }
 
-  /** Resumes from an earlier replica, with a higher revision. */
-  Replica(NodeId self, int rowsMax, PartRevisions earlier, long revision) {
+  /** Resumes from the parts of an earlier replica. */
+  Replica(NodeId self, int rowsMax, RegistryParts parts) {
     this.self = self;
     this.rowsMax = rowsMax;
-    this.parts = earlier.parts();
-    Arrays.fill(changedAt, revision);
-    this.revision = revision;
+    this.parts = parts;
     this.rowCount = parts.all().stream().mapToInt(RegistryPart::rowCount).sum();
     this.retiredCount = parts.all().stream().mapToInt(RegistryPart::retiredCount).sum();
     this.markerCount = parts.all().stream().mapToInt(RegistryPart::markerCount).sum();
     this.registrationCount = parts.all().stream().mapToInt(RegistryPart::registrationCount).sum();
-  }
-
-  PartRevisions revisions() {
-    return new PartRevisions(parts, changedAt, revision);
   }
 
   RegistryParts parts() {
@@ -138,6 +128,31 @@ final class Replica {
   }
 
   /**
+   * Lists topics and channels again that a merge has dropped although this node never saw their
+   * deletion. Independent nodes can run apart indefinitely, and a channel that is missing from the
+   * registry is not created with its topic, so it would miss messages.
+   *
+   * @param before the part before the merge
+   */
+  void restoreRows(int index, RegistryPart before, Instant now) {
+    if (parts.part(index).horizon() == 0) {
+      return;
+    }
+    writeAll(
+        index,
+        before.topics().keySet(),
+        now,
+        (topic, change) -> {
+          for (var row : before.topic(topic).rows().entrySet()) {
+            boolean isDropped = !parts.topic(topic).rows().containsKey(row.getKey());
+            if (isDropped && row.getValue().isLive() && !row.getValue().isRetired()) {
+              change.addRow(row.getKey());
+            }
+          }
+        });
+  }
+
+  /**
    * Removes this node's registrations in deleted rows, and ephemeral rows that have been empty
    * since before {@code upTo}. Such rows remain when the last two producers leave on different
    * nodes at the same time.
@@ -187,21 +202,9 @@ final class Replica {
 
   /** Drops removal markers older than {@code upTo}; returns the parts that changed. */
   List<Integer> settle(long upTo) {
-    return settle(part -> part.settled(upTo, this::isGone));
-  }
-
-  /**
-   * Like {@link #settle}, but does not raise the horizon. Used for nodes that may have been
-   * disconnected indefinitely, where any unseen entry counts as new regardless of its age.
-   */
-  void settleStandalone(long upTo) {
-    settle(part -> part.settled(upTo, this::isGone).withHorizon(part.horizon()));
-  }
-
-  private List<Integer> settle(UnaryOperator<RegistryPart> settling) {
     List<Integer> changed = new ArrayList<>();
     for (int index = 0; index < RegistryParts.COUNT; index++) {
-      RegistryPart settled = settling.apply(parts.part(index));
+      RegistryPart settled = parts.part(index).settled(upTo, this::isGone);
       if (!settled.equals(parts.part(index))) {
         replace(index, settled);
         changed.add(index);
@@ -513,9 +516,6 @@ final class Replica {
   }
 
   private void replace(int index, RegistryPart part) {
-    if (!part.equals(parts.part(index))) {
-      changedAt[index] = ++revision;
-    }
     rowCount += part.rowCount() - parts.part(index).rowCount();
     retiredCount += part.retiredCount() - parts.part(index).retiredCount();
     markerCount += part.markerCount() - parts.part(index).markerCount();

@@ -17,8 +17,8 @@
  * <p><b>Keys.</b> Topics and producers are distributed by hash over 1,024 parts, each of which is
  * one key in Distributed Data. A key per topic would not work: Distributed Data never frees a key,
  * and 5,000 topics would be 5,000 writes. Even with 100,000 topics, a part stays far below the
- * maximum frame size (256 KiB). A delta contains only the topics that changed; large bursts are
- * sent as whole parts ({@link io.herald.lookup.registry.DeltaBudget}).
+ * maximum frame size. A delta contains only the topics that changed; large bursts are sent as whole
+ * parts ({@link io.herald.lookup.registry.DeltaBudget}).
  *
  * <p><b>Writers.</b> Only a node itself writes its producers and their registrations ({@link
  * io.herald.lookup.registry.TopicRows.OwnerSlot}, {@link io.herald.lookup.registry.ProducerSlot}).
@@ -28,25 +28,20 @@
  * immediately; the topics and channels stay listed, as in nsqlookupd. A row that a broker has
  * deleted from its own store is retired: it is hidden unless another producer has it.
  *
- * <p><b>Direct exchange.</b> Nodes that are not in the same Akka cluster, such as those with the
- * embedded store, do not replicate through Distributed Data. Each part has the revision of its last
- * change ({@link io.herald.lookup.registry.PartRevisions}), and a node sends another one the parts
- * that it has not merged yet. A starting node also gets the registry in this way.
+ * <p><b>Restarts.</b> The replicator runs in the node's gossip system, which restarts when clusters
+ * merge. The replica outlives it, and writes all of its parts to the next replicator.
  *
  * <p><b>Cleanup.</b> Once the members have been the same and reachable for ten minutes, the markers
- * of entries that were removed before that are dropped. Independent nodes each do their own
- * cleanup. Gossip would bring the markers back, so in a gossiped registry the first member also
- * raises the part's horizon, and replicas that still have them drop them when they merge. A node
- * that was cut off for longer may find its own entries below the horizon, and writes them again.
+ * of entries that were removed before that are dropped. Gossip would bring the markers back, so the
+ * first member also raises the part's horizon, and replicas that still have them drop them when
+ * they merge. A node that was cut off for longer may find its own entries below the horizon, and
+ * writes them again.
  *
  * <p><b>PING.</b> Pings are not replicated. Only the node that a producer is connected to tracks
  * its last PING. Other nodes are notified when it becomes inactive or active, and receive the time
  * of its last PING once a minute: 1,000 nsqds send 67 pings a second, but cause 17 small deltas.
  *
- * <p><b>Configuration.</b> The node reports the members ({@code LookupRegistry.members}); Akka
- * Cluster has no say in whose producers are listed. For gossip, the node must set {@code
- * akka.actor.provider = cluster} and the Artery host and port, and join a cluster. For changes to
- * reach ten nodes within a second: {@code akka.cluster.distributed-data.gossip-interval = 1s} and
- * {@code notify-subscribers-interval = 100ms}.
+ * <p><b>Members.</b> The node reports the members ({@code LookupRegistry.members}); Akka Cluster
+ * has no say in whose producers are listed.
  */
 package io.herald.lookup.registry;

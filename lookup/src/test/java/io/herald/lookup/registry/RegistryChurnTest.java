@@ -2,7 +2,9 @@ package io.herald.lookup.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import io.herald.cluster.node.NodeId;
+import java.lang.management.ManagementFactory;
 import java.time.Instant;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
@@ -29,7 +31,7 @@ class RegistryChurnTest {
     assertThat(registerOwn(new Registration("durable", "c"))).isTrue();
     assertThat(registerOwn(new Registration("durable", "c#ephemeral"))).isFalse();
 
-    replica.settleStandalone(NOW.plusSeconds(600).toEpochMilli());
+    replica.settle(NOW.plusSeconds(600).toEpochMilli());
 
     assertThat(registerOwn(new Registration("durable", "c#ephemeral"))).isTrue();
   }
@@ -53,7 +55,7 @@ class RegistryChurnTest {
     assertThat(rows(replica)).isEqualTo(99);
     assertThat(markers()).isEqualTo(100);
 
-    replica.settleStandalone(NOW.plusSeconds(600).toEpochMilli());
+    replica.settle(NOW.plusSeconds(600).toEpochMilli());
 
     assertThat(registerOwn(new Registration("new", ""))).isTrue();
   }
@@ -108,14 +110,20 @@ class RegistryChurnTest {
   void aDisconnectCopiesAPartOnceHoweverManyTopicsItHas() {
     var nsqd = new ProducerInfo("a:1", "a", "a", 1, 1, "1", "", "");
     large.apply(new RegistryChange.Connect(1, nsqd), NOW);
+    long start = allocatedBytes();
     for (int i = 0; i < 256; i++) { // "Aa" and "BB" have the same hash code
       String name = Integer.toBinaryString(256 + i).replace("0", "Aa").replace("1", "BB");
       large.apply(new RegistryChange.Register(1, new Registration(name + "#ephemeral", "")), NOW);
     }
+    long withACopyPerTopic = allocatedBytes() - start;
     assertThat(rows(large)).isEqualTo(256);
-    long before = large.revisions().latest();
+    long before = allocatedBytes();
     large.apply(new RegistryChange.Disconnect(1), NOW);
+    assertThat(allocatedBytes() - before).isLessThan(withACopyPerTopic / 2);
     assertThat(rows(large)).isZero();
-    assertThat(large.revisions().latest() - before).isLessThanOrEqualTo(3);
+  }
+
+  private static long allocatedBytes() {
+    return ((ThreadMXBean) ManagementFactory.getThreadMXBean()).getCurrentThreadAllocatedBytes();
   }
 }

@@ -169,11 +169,11 @@ class RegistryClusterTest {
   }
 
   @Test
-  void whatOneMemberGetsFromAnOutsiderIsGossipedToTheOther() {
-    try (LookupNode outsider = LookupNode.alone()) {
-      outcome(outsider.lookup().createChannel(new TopicName("outside"), new ChannelName("ch")));
-      outcome(one.lookup().merge(outsider.lookup().changesSince(0, Integer.MAX_VALUE).parts()));
-    }
+  void aChangeWithoutAGossipSystemIsSentThroughTheNextOne() {
+    one.lookup().detach();
+    outcome(one.lookup().createChannel(new TopicName("outside"), new ChannelName("ch")));
+    assertThat(one.lookup().channels("outside")).containsExactly("ch");
+    one.lookup().attach(one.system());
     Await.until(
         "node two knows the channel",
         () -> two.lookup().channels("outside"),

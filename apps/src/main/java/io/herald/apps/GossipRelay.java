@@ -1,0 +1,61 @@
+package io.herald.apps;
+
+import akka.actor.ActorRef;
+import akka.actor.ActorSystem;
+import akka.actor.Address;
+import akka.actor.PoisonPill;
+import akka.remote.BoundAddressesExtension;
+import akka.stream.BoundedSourceQueue;
+import akka.stream.javadsl.Keep;
+import akka.stream.javadsl.Sink;
+import akka.stream.javadsl.Source;
+import akka.stream.javadsl.Tcp;
+import akka.util.ByteString;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLEngine;
+
+/**
+ * Passes one connection of the cluster port on to the gossip system, so that firewalls and NAT need
+ * no port for it. Artery sends data in only one direction on each connection. When either
+ * connection ends, so does the other, and the sender reconnects.
+ *
+ * <pre>
+ *   other node ── TLS, ALPN "herald-gossip" ─► cluster port ── TLS ─► 127.0.0.1, any free port
+ * </pre>
+ */
+final class GossipRelay {
+  /** The ALPN name that marks a connection as gossip. */
+  static final String PROTOCOL = "herald-gossip";
+
+  /** The limit for waiting TLS records, of at most 16 KiB each. */
+  private static final int RECORDS_MAX = 512;
+
+  private final BoundedSourceQueue<ByteString> records;
+
+  /** Connects to the gossip system; {@code incoming} is the actor of the relayed connection. */
+  GossipRelay(ActorRef incoming, ActorSystem gossip, Supplier<SSLEngine> clientEngines) {
+    Address bound = BoundAddressesExtension.get(gossip).boundAddresses().head()._2().head();
+    var target =
+        new InetSocketAddress(bound.getHost().orElseThrow(), bound.getPort().orElseThrow());
+    var running =
+        Source.<ByteString>queue(RECORDS_MAX)
+            .watch(incoming)
+            .via(Tcp.get(gossip).outgoingConnectionWithTls(target, clientEngines))
+            .toMat(Sink.ignore(), Keep.both())
+            .run(gossip);
+    records = running.first();
+    var unused =
+        running
+            .second()
+            .whenCompleteAsync(
+                (done, failure) -> incoming.tell(PoisonPill.getInstance(), ActorRef.noSender()),
+                Runnable::run);
+  }
+
+  /** Copies and sends a record. If the result is false, the caller must close its connection. */
+  boolean offer(ByteBuffer plaintext) {
+    return records.offer(ByteString.fromByteBuffer(plaintext)).isEnqueued();
+  }
+}

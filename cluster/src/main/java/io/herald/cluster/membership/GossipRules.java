@@ -1,0 +1,189 @@
+package io.herald.cluster.membership;
+
+import io.herald.cluster.node.NodeId;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/**
+ * Decides which Akka cluster a gossip system joins, which members it downs, and when it restarts,
+ * so that connected nodes end up in one cluster. An instance lasts as long as its gossip system.
+ * Reads no clock: callers pass monotonic nanoseconds. Not thread-safe.
+ *
+ * <ul>
+ *   <li><b>Joining.</b> A new system joins the lowest cluster among its contacts. Clusters are
+ *       ordered by their lowest address. If there is none, the lowest node bootstraps one.
+ *   <li><b>Downing.</b> A member is downed once no other member hears it. Members relay each
+ *       other's heartbeat counters, so a cut link downs neither end.
+ *   <li><b>Merging.</b> A system can join only once, so it restarts when it has steady contact with
+ *       a lower cluster. The lowest cluster stays, and merging therefore ends.
+ * </ul>
+ */
+final class GossipRules {
+  /** The time from a member's last sign of life to its downing, beyond the heartbeat timeout. */
+  static final Duration DOWN_MARGIN = Duration.ofSeconds(2);
+
+  private static final Duration STEADY_CONTACT = Duration.ofSeconds(1);
+
+  /** A system that was removed before it learned of its admission would try to join forever. */
+  private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(30);
+
+  /**
+   * What a node's heartbeat says about its gossip system.
+   *
+   * @param uid the system's incarnation; 0 if none is running
+   * @param lowest the lowest address in its cluster; empty if it has not joined one
+   * @param counters the highest known heartbeat counter of itself and each member, by UID
+   */
+  record Status(long uid, String lowest, Map<Long, Long> counters) {
+    static final Status STOPPED = new Status(0, "", Map.of());
+
+    boolean hasJoined() {
+      return !lowest.isEmpty();
+    }
+
+    boolean lists(long member) {
+      return counters.containsKey(member);
+    }
+  }
+
+  /** What the gossip system does next. */
+  sealed interface Plan {}
+
+  /** Joins through the node at this address, or bootstraps a cluster if it is this node's. */
+  record Join(String address) implements Plan {}
+
+  /** Keeps running, counts the {@code alive} members as reachable, and downs the {@code lost}. */
+  record Stay(Set<NodeId> alive, Set<NodeId> lost) implements Plan {}
+
+  /** Replaces the gossip system; the reason is for the log. */
+  record Restart(String reason) implements Plan {}
+
+  /** What is known about another member. */
+  private static final class Liveness {
+    long counter;
+    long aliveUntil;
+    boolean hasListedSelf;
+
+    Liveness(long aliveUntil) {
+      this.aliveUntil = aliveUntil;
+    }
+  }
+
+  private final NodeId self;
+  private final long timeoutNanos;
+  private final Map<NodeId, Liveness> others = new HashMap<>();
+  private String lowest = "";
+  private long counter;
+  private long joiningSince;
+  private long lowerClusterSince;
+
+  /**
+   * Creates the rules for a system that has just started.
+   *
+   * @param self the node's address and the gossip system's UID, as for all members here
+   * @param timeout {@code --cluster-failure-after}
+   */
+  GossipRules(NodeId self, Duration timeout, long now) {
+    this.self = self;
+    this.timeoutNanos = timeout.toNanos();
+    this.joiningSince = now;
+    this.lowerClusterSince = now;
+  }
+
+  /** The status as of the last {@link #plan}. */
+  Status status() {
+    Map<Long, Long> counters = new HashMap<>(Map.of(self.incarnation(), counter));
+    others.forEach((member, known) -> counters.put(member.incarnation(), known.counter));
+    return new Status(self.incarnation(), lowest, counters);
+  }
+
+  /**
+   * Decides the next step. Call it at least once per heartbeat.
+   *
+   * @param members the members that are not downed, as this system sees them
+   * @param contacts the nodes with which this one has two-way contact, by address
+   */
+  Plan plan(Set<NodeId> members, Map<String, Status> contacts, long now) {
+    counter++;
+    if (!members.contains(self)) {
+      return lowest.isEmpty() ? join(contacts, now) : new Restart("the other nodes removed it");
+    }
+    lowest = Collections.min(members).address();
+    others.keySet().retainAll(members);
+    members.stream()
+        .filter(member -> !member.equals(self))
+        .forEach(member -> others.putIfAbsent(member, new Liveness(now + timeoutNanos)));
+    for (var contact : contacts.entrySet()) {
+      Status status = contact.getValue();
+      Liveness sender = others.get(new NodeId(contact.getKey(), status.uid()));
+      if (sender != null && (status.lists(self.incarnation()) || !status.hasJoined())) {
+        heard(sender, status, now);
+      } else if (sender != null && sender.hasListedSelf) {
+        return new Restart("the other nodes removed it"); // Akka does not tell a removed member
+      }
+    }
+    if (contacts.values().stream().noneMatch(this::isLowerCluster)) {
+      lowerClusterSince = now;
+    }
+    return now - lowerClusterSince >= STEADY_CONTACT.toNanos()
+        ? new Restart("it has found nodes that were separated from it")
+        : stay(now);
+  }
+
+  private Plan join(Map<String, Status> contacts, long now) {
+    lowerClusterSince = now;
+    TreeMap<String, Status> sorted = new TreeMap<>(contacts);
+    Optional<String> member =
+        sorted.entrySet().stream()
+            .filter(contact -> contact.getValue().hasJoined())
+            .min(Map.Entry.comparingByValue((one, two) -> one.lowest().compareTo(two.lowest())))
+            .map(Map.Entry::getKey);
+    if (member.isPresent()) {
+      return now - joiningSince < JOIN_TIMEOUT.toNanos()
+          ? new Join(member.get())
+          : new Restart("the other nodes have not admitted it");
+    }
+    joiningSince = now;
+    boolean isLowest = !sorted.isEmpty() && self.address().compareTo(sorted.firstKey()) < 0;
+    return isLowest ? new Join(self.address()) : stay(now);
+  }
+
+  private void heard(Liveness sender, Status status, long now) {
+    sender.hasListedSelf |= status.hasJoined();
+    sender.aliveUntil = Math.max(sender.aliveUntil, now); // a slow peer gets more than the timeout
+    others.forEach(
+        (member, known) -> {
+          long reported = status.counters().getOrDefault(member.incarnation(), 0L);
+          if (reported > known.counter) {
+            known.counter = reported;
+            known.aliveUntil = now + timeoutNanos;
+          }
+        });
+  }
+
+  /** Views that share a member belong to one cluster, even if news has not reached both yet. */
+  private boolean isLowerCluster(Status other) {
+    return other.hasJoined()
+        && other.lowest().compareTo(lowest) < 0
+        && Collections.disjoint(other.counters().keySet(), status().counters().keySet());
+  }
+
+  private Stay stay(long now) {
+    Set<NodeId> lost = new HashSet<>(others.keySet());
+    lost.removeAll(aliveAt(now - DOWN_MARGIN.toNanos()));
+    return new Stay(aliveAt(now), lost);
+  }
+
+  private Set<NodeId> aliveAt(long time) {
+    return others.keySet().stream()
+        .filter(member -> others.get(member).aliveUntil >= time)
+        .collect(Collectors.toSet());
+  }
+}
