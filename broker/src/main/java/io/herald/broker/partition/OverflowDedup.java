@@ -84,7 +84,11 @@ final class OverflowDedup {
   }
 
   /** The leader of another partition. Its actor is a new proxy whenever the route has changed. */
-  private record Counterpart(long epoch, ActorRef<?> actor) {}
+  private record Counterpart(long epoch, ActorRef<?> actor) {
+    static Counterpart senderOf(Append append) {
+      return new Counterpart(append.forwarder().epoch(), append.replyTo());
+    }
+  }
 
   private static final class Attempt {
     final Append append;
@@ -172,8 +176,7 @@ final class OverflowDedup {
     } else if (!partition.isOverflow()) {
       return sendToOverflow(attempt);
     } else if (append.target() == AppendTarget.NORMAL) {
-      Forwarder from = append.forwarder();
-      if (!hasProved(from.partition(), new Counterpart(from.epoch(), append.replyTo()))) {
+      if (!hasProved(append.forwarder().partition(), Counterpart.senderOf(append))) {
         return false;
       }
       finish(attempt, new AppendReply.Appended(0, 0, false));
@@ -190,10 +193,17 @@ final class OverflowDedup {
     }
     if (!isProving) {
       isProving = true;
+      Map<Integer, Counterpart> met = new HashMap<>();
+      if (partition.isOverflow()) { // one proof serves all waiting queries
+        for (Attempt waiting : due) {
+          met.put(waiting.append.forwarder().partition(), Counterpart.senderOf(waiting.append));
+        }
+      }
+      met.put(index, counterpart);
       partition.proveLeadership(
           () -> {
             isProving = false;
-            proved.put(index, counterpart);
+            proved.putAll(met);
           },
           () -> isProving = false);
     }

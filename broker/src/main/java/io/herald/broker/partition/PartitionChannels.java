@@ -280,7 +280,7 @@ final class PartitionChannels {
 
   private void runAll(List<PartitionChannel> opened) {
     if (!isEnding) {
-      updateHold(); // a first channel may start after the messages held for it
+      updateHold();
     }
     opened.forEach(this::run);
   }
@@ -291,6 +291,8 @@ final class PartitionChannels {
     if (isEnding || channel.isDeleted) {
       return;
     }
+    // A first channel may start after the messages that were held for it.
+    held.releaseBelow(Math.min(channel.startOffset, log.tail()));
     channel.unused.used(log.restores().lastMillis()); // it may have been used after the backup
     ChannelSpec spec =
         new ChannelSpec(

@@ -188,7 +188,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private boolean waitsForSpace; // appends wait for a full partition to free space
   private int clockSteps = NodeClock.steps();
   private Phase phase = Phase.ACTIVE;
-  private ActorRef<Done> replyWhenEnded; // null while active
+  private ActorRef<Done> replyWhenEnded; // null while active, and once the purge has begun
 
   private TopicPartition(
       ActorContext<Command> context,
@@ -630,10 +630,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   /** Deletes the data once no write is in progress, so that all waiting callers get a reply. */
   private void purgeIfIdle() {
     if (phase == Phase.DELETING
+        && replyWhenEnded != null
         && log.isIdle()
         && !log.isManifestWriting()
         && channels.areStopped()) {
       log.purge(channels.persistenceIds(), replyWhenEnded);
+      replyWhenEnded = null;
     }
   }
 

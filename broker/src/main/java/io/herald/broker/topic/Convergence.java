@@ -3,6 +3,7 @@ package io.herald.broker.topic;
 import io.herald.broker.api.TopicProtocol.Converged;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,10 +12,12 @@ import java.util.stream.IntStream;
 /** Tracks which state of a topic each of its partitions has reported. Not thread-safe. */
 final class Convergence {
   private final Map<Integer, Converged> reports = new HashMap<>();
+  private final BitSet reminded = new BitSet(); // since their last report
 
   /** Records a report. It may be older than the last, if the partition has restarted. */
   void add(Converged report) {
     reports.put(report.partition(), report);
+    reminded.clear(report.partition());
   }
 
   void clear() {
@@ -27,6 +30,18 @@ final class Convergence {
     return report == null
         || report.incarnation() != topic.incarnation()
         || report.revision() < topic.revision();
+  }
+
+  /**
+   * Whether to repeat the state ahead of a request. That happens once until the partition reports,
+   * because the state can be large, and thousands of requests may wait for a failover.
+   */
+  boolean tryRemind(int partition, TopicState topic) {
+    if (reminded.get(partition) || !lags(partition, topic)) {
+      return false;
+    }
+    reminded.set(partition);
+    return true;
   }
 
   /** The paused ephemeral channels that no partition has. */

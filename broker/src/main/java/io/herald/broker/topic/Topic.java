@@ -348,10 +348,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     if (command == Announce.INSTANCE) {
       host.opened(current);
     } else if (command instanceof ResendState resend) {
-      sendState(indexes(), resend.retries());
+      sendState(resend.retries());
     } else {
       convergence.clear(); // the state also starts a partition that has moved
-      sendState(indexes(), 0);
+      sendState(0);
     }
   }
 
@@ -492,7 +492,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       phase = Phase.OPEN;
       discoverChannels();
       announce();
-      sendState(indexes(), 0);
+      sendState(0);
       stored.ifPresent(ask -> askPartitions(ask, true));
       stored = Optional.empty();
       unpauseVanished();
@@ -519,9 +519,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     return state.config().topic().with(TopicSettings.discovering(false));
   }
 
-  /** Sends the state to those of the partitions that have not reported it. */
-  private void sendState(int[] partitions, int retries) {
-    for (int index : partitions) {
+  /** Sends the state to the partitions that have not reported it. */
+  private void sendState(int retries) {
+    for (int index : indexes()) {
       if (convergence.lags(index, current)) {
         host.tell(index, new PartitionProtocol.Converge(current));
         resendLater(retries);
@@ -672,10 +672,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
     ask.replyTo()
         .tell(new PartitionReply.Expected(IntStream.of(partitions).boxed().toList(), isStored));
-    if (!isStored) { // otherwise the state has just been sent
-      sendState(partitions, 0);
-    }
     for (int index : partitions) {
+      if (!isStored && convergence.tryRemind(index, current)) { // a change has just sent it
+        host.tell(index, new PartitionProtocol.Converge(current));
+      }
       host.tell(index, new PartitionProtocol.Ask(request, current.revision(), ask.replyTo()));
     }
   }

@@ -92,6 +92,24 @@ class OverflowDedupTest {
     assertThat(List.of(leader.proofs, overflow.proofs)).containsOnly(1);
   }
 
+  /** One proof after another would outlast the appends of a topic with many partitions. */
+  @Test
+  void oneProofServesAllWaitingQueries() {
+    overflow.knowsKeys = false;
+    List<Leader> leaders = new ArrayList<>();
+    for (int n = 0; n < 5; n++) {
+      leaders.add(new Leader(new Forwarder(n, 1)));
+      leaders.get(n).publish(AppendTarget.NORMAL, "k" + n);
+      overflow.dedup.add((Append) toOverflow.receiveMessage());
+    }
+
+    overflow.knowsKeys = true;
+    overflow.dedup.proceed();
+
+    assertThat(leaders).allMatch(leader -> leader.replies.hasMessages());
+    assertThat(overflow.proofs).isEqualTo(1);
+  }
+
   /** A partition that has no keys. */
   private final class Leader implements OverflowDedup.Partition {
     private final Forwarder self;
@@ -99,6 +117,7 @@ class OverflowDedupTest {
     private final OverflowDedup dedup = new OverflowDedup(this, replies.getRef());
 
     private boolean isDeposed; // without having noticed
+    private boolean knowsKeys = true;
     private int proofs;
 
     Leader(Forwarder self) {
@@ -106,7 +125,11 @@ class OverflowDedupTest {
     }
 
     void publish(AppendTarget target) {
-      PublishMetadata key = PublishMetadata.UNKNOWN.once(DedupKey.of("k"));
+      publish(target, "k");
+    }
+
+    void publish(AppendTarget target, String name) {
+      PublishMetadata key = PublishMetadata.UNKNOWN.once(DedupKey.of(name));
       dedup.add(
           new Append(
               1,
@@ -132,7 +155,7 @@ class OverflowDedupTest {
 
     @Override
     public boolean knowsKeys() {
-      return true;
+      return knowsKeys;
     }
 
     @Override

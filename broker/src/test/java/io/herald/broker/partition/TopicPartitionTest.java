@@ -474,6 +474,38 @@ class TopicPartitionTest {
     assertThat(world.storedLogs()).isEmpty();
   }
 
+  /** The hold outlasts the opening if another channel is still being stored, or after a pause. */
+  @Test
+  void aFirstChannelThatStartsAmongHeldMessagesCountsOnlyItsOwn() {
+    world.publish("one", "two");
+    long last = MessageId.offset(world.expectAppended(world.append(0, List.of("three"))).firstId());
+    world.apply(new PauseTopic(true));
+    world.apply(new CreateChannel(C, List.of(new PartitionOffset(0, last))));
+    TestConsumer c = world.subscribe("c", LONG).ready(9);
+    c.expectNothing();
+    assertThat(world.stats("c").value(DEPTH)).isZero();
+
+    world.apply(new PauseTopic(false));
+    assertThat(c.consume(1)).containsExactly("three");
+    assertThat(world.stats("c").value(MESSAGES)).isEqualTo(1);
+  }
+
+  /** Otherwise, each of thousands of channels would start a purge of all of them. */
+  @Test
+  void aPartitionIsPurgedOnceAlthoughItsChannelsStopLater() {
+    world.open("c");
+    CompletableFuture<Done> purged = new CompletableFuture<>();
+    world.purgeAfter(purged);
+    world.tell(new PartitionProtocol.Delete(world.kit.system().ignoreRef()));
+    Await.until("the purge has begun", () -> purged.getNumberOfDependents() > 0);
+    world.ask(new EmptyTopic()); // waits for the actor
+    int purges = purged.getNumberOfDependents();
+
+    world.tell(new TopicPartition.ChannelStopped(C)); // as when an interrupted deletion resumes
+    world.ask(new EmptyTopic());
+    assertThat(purged.getNumberOfDependents()).isEqualTo(purges);
+  }
+
   @Test
   void aRecreatedChannelDoesNotResumeFromALeftoverCursor() {
     long first = MessageId.offset(world.expectAppended(world.append(0, List.of("one"))).firstId());

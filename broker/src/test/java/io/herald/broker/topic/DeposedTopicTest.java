@@ -13,6 +13,7 @@ import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.RevocableOwnership;
+import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.topic.TopicSpec;
@@ -95,6 +96,23 @@ class DeposedTopicTest {
       topic.tell(new TopicProtocol.Converged(0, sent.incarnation(), sent.revision() - 1, Set.of()));
 
       states.expectMessage(TIMEOUT, new PartitionProtocol.Converge(sent));
+    }
+  }
+
+  /** After a failover, thousands of consumers subscribe before the first report arrives. */
+  @Test
+  void aSilentPartitionIsNotSentTheStateWithEveryRequest(@TempDir Path directory) {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
+      TestProbe<PartitionProtocol.Command> partition = world.kit.createTestProbe();
+      var topic = spawn(world, new RevocableOwnership(7), partition, partition.ref());
+      partition.expectMessageClass(PartitionProtocol.Converge.class, TIMEOUT);
+      for (int n = 0; n < 100; n++) {
+        topic.tell(new TopicProtocol.Ask(new AwaitPartition(0), world.kit.system().ignoreRef()));
+      }
+
+      assertThat(partition.receiveSeveralMessages(100, TIMEOUT))
+          .filteredOn(PartitionProtocol.Converge.class::isInstance)
+          .hasSizeLessThan(20);
     }
   }
 
