@@ -591,14 +591,14 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
     List<TopicEvent> events;
     try {
-      events = ask.request().events(kept.state());
-      if (!events.isEmpty() && kept.isWriting()) {
+      if (kept.isWriting() && dependsOnWrite(ask.request())) {
         if (changes.size() >= STASH_MAX) {
           throw BrokerException.notStored("topic " + name + " has too many changes in progress");
         }
         changes.add(ask);
         return;
       }
+      events = ask.request().events(kept.state());
       requireRoom(ask.request(), events);
     } catch (BrokerException refusal) {
       ask.refuse(refusal);
@@ -615,6 +615,15 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
           ask.refuse(BrokerException.unknown(NOT_CONFIRMED));
           readStored();
         });
+  }
+
+  /** A request that stores nothing does not wait, so consumers can subscribe while writes fail. */
+  private boolean dependsOnWrite(TopicRequest request) {
+    try {
+      return !request.events(kept.state()).isEmpty();
+    } catch (BrokerException refusal) {
+      return true; // the write may remove the reason
+    }
   }
 
   /** Determines the outcome of a failed write with an empty one. Further changes wait for it. */

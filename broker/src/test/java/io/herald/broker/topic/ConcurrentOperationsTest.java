@@ -145,7 +145,7 @@ class ConcurrentOperationsTest {
     assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains("one partition, not 2");
     send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy(""), to.narrow()));
     send(to -> expansion(3, to));
-    var ordered = send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy("json:id"), to.narrow()));
+    var ordered = send(to -> new TopicsProtocol.Ask(TOPIC, orderedBy("json:no"), to.narrow()));
     assertThat(ordered.receiveMessage(TIMEOUT).toString()).contains("one partition, not 3");
     assertThat(check()).hasSize(3);
   }
