@@ -63,8 +63,8 @@ import scala.Option;
  * handshake. With stale DNS, Artery would otherwise stay connected to the wrong node, which drops
  * its messages. After a rejection, Artery resolves the name again.
  *
- * <p>The node's gossip system has an instance of its own, with the same keys. Its connections
- * arrive at the same port, and the node's instance hands them to a {@link GossipRelay}.
+ * <p>The node's gossip system has a separate instance, with the same keys. Its connections arrive
+ * at the same port, and the node's instance hands them to a {@link GossipRelay}.
  */
 final class ClusterTls extends Setup implements SSLEngineProvider {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterTls.class);

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs Akka Cluster, which gossips the lookup registry, and carries out the {@link GossipRules}. An
- * actor system can join only one cluster in its life, so Akka Cluster has one of its own: the
+ * actor system can join only one cluster in its life, so Akka Cluster has a dedicated one: the
  * gossip system. It restarts without affecting clients or the local copy of the registry.
  */
 final class LookupGossip {
