@@ -161,6 +161,8 @@ final class Node {
         recoverStore();
         runTopics();
       }
+      awaitOthers(
+          "reading the lookup registry of the other nodes", cluster.syncRegistry(), START_DEADLINE);
       ports.close();
       tcp = listenTcp();
       http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
@@ -237,15 +239,13 @@ final class Node {
     awaitOthers("recovering the store", store.recover(), store.recoveryLimit());
   }
 
-  /** Starts to lead shards and serve topics, and waits for the lookup registry. */
+  /** Starts to lead shards and serve topics. */
   private void runTopics() throws Exception {
     await("finding the stored topics", shutdown.unlessEnded(broker.findStoredTopics()));
     awaitOthers(
         "joining the cluster",
         store.join(system, broker, cluster::reachable),
         START_DEADLINE.plus(settings.cluster().clusterJoinTimeout()));
-    awaitOthers(
-        "reading the lookup registry of the other nodes", cluster.syncRegistry(), START_DEADLINE);
   }
 
   /** Announces this node to consumers and other nodes once it can serve. */
@@ -355,8 +355,9 @@ final class Node {
       if (!settings.store().store().isShared() && lookup.lookup(topic.value()).isPresent()) {
         settingsSync.copy(topic);
       }
-      return lookup
-          .refresh(topic.value())
+      return cluster
+          .syncRegistry() // other nodes can forward a publish before this one opens its ports
+          .thenCompose(synced -> lookup.refresh(topic.value()))
           .thenCombine(
               retry(topic),
               (fresh, listed) -> listed.and(Listing.of(lookup.channelsElsewhere(topic))));

@@ -33,13 +33,17 @@ import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import java.io.IOException;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import javax.net.ssl.SSLContext;
@@ -54,9 +58,13 @@ import org.junit.jupiter.api.io.TempDir;
 /** The heartbeats, gossip and lookup of nodes without a broker, over their real transport. */
 class GossipTest {
   private final List<String> addresses =
-      Stream.generate(FreePort::address).limit(4).sorted().toList();
+      Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort())
+          .limit(4)
+          .sorted()
+          .toList();
   private final List<TestedNode> started = new ArrayList<>();
   private final Set<List<String>> cutLinks = ConcurrentHashMap.newKeySet();
+  private volatile CompletableFuture<Void> gossipMayStart = CompletableFuture.completedFuture(null);
 
   @TempDir private Path directory;
 
@@ -80,6 +88,7 @@ class GossipTest {
     awaitOneAkkaCluster(one, two);
     two.register("orders");
     awaitListed("orders", two, one, two);
+    assertThat(one.gossip().settings().JvmShutdownHooks()).as("can delay the exit").isFalse();
 
     Address bound = BoundAddressesExtension.get(one.gossip()).boundAddresses().head()._2().head();
     expectRejectionWithoutAKey(one, NodeActors.endpoint(bound));
@@ -95,6 +104,40 @@ class GossipTest {
       parameters.setApplicationProtocols(new String[] {GossipRelay.PROTOCOL});
       socket.setSSLParameters(parameters);
       assertThatIOException().isThrownBy(socket::startHandshake);
+    }
+  }
+
+  /** With a shared store, the ports open before the store is ready; here it never is. */
+  @Test
+  @Tag("long")
+  void theFirstLookupResponseOfAStartingNodeIsComplete() throws Exception {
+    List<String> flags = new ArrayList<>(List.of("--store=replicated"));
+    addresses.subList(0, 3).forEach(each -> flags.add("--cluster-seed=" + each));
+    gossipMayStart = new CompletableFuture<>();
+    TestedNode seed = new TestedNode(0, flags.toArray(String[]::new));
+    seed.register("orders");
+    String lookup = FreePort.address();
+    flags.add(0, "start");
+    for (String server : List.of("tcp", "http", "lookup-tcp", "console")) {
+      flags.add("--" + server + "-address=127.0.0.1:0");
+    }
+    flags.add("--lookup-http-address=" + lookup);
+    flags.add("--cluster-address=" + addresses.get(1));
+    try (Fork node = Fork.main(directory, Main.class, flags.toArray(String[]::new))) {
+      Await.until("they are in contact", node::errors, any -> !seed.view.reachable().isEmpty());
+      var unused = gossipMayStart.completeOnTimeout(null, 5, TimeUnit.SECONDS);
+      assertThat(Await.until("it responds", () -> topicsAt(lookup), body -> !body.isEmpty()))
+          .contains("orders");
+    } finally {
+      gossipMayStart.complete(null);
+    }
+  }
+
+  private static String topicsAt(String address) {
+    try (var body = URI.create("http://" + address + "/topics").toURL().openStream()) {
+      return new String(body.readAllBytes(), StandardCharsets.UTF_8);
+    } catch (IOException closed) {
+      return "";
     }
   }
 
@@ -245,6 +288,7 @@ class GossipTest {
     }
 
     private akka.actor.ActorSystem startGossip(Config config) {
+      gossipMayStart.join();
       gossipSystems.add(ClusterTls.gossipSystems(system).apply(config));
       applyCuts();
       return gossip();

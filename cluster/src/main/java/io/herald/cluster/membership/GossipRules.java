@@ -140,19 +140,19 @@ final class GossipRules {
   private Plan join(Map<String, Status> contacts, long now) {
     lowerClusterSince = now;
     TreeMap<String, Status> sorted = new TreeMap<>(contacts);
+    boolean isLowest = !sorted.isEmpty() && self.address().compareTo(sorted.firstKey()) < 0;
     Optional<String> member =
         sorted.entrySet().stream()
             .filter(contact -> contact.getValue().hasJoined())
             .min(Map.Entry.comparingByValue((one, two) -> one.lowest().compareTo(two.lowest())))
             .map(Map.Entry::getKey);
-    if (member.isPresent()) {
+    if (member.isPresent() || isLowest) {
       return now - joiningSince < JOIN_TIMEOUT.toNanos()
-          ? new Join(member.get())
+          ? new Join(member.orElse(self.address()))
           : new Restart("the other nodes have not admitted it");
     }
     joiningSince = now;
-    boolean isLowest = !sorted.isEmpty() && self.address().compareTo(sorted.firstKey()) < 0;
-    return isLowest ? new Join(self.address()) : stay(now);
+    return stay(now);
   }
 
   private void heard(Liveness sender, Status status, long now) {

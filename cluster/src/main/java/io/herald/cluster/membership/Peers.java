@@ -306,7 +306,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     List<Long> checksums = setup.lookup().checksums();
     List<String> behind = new ArrayList<>();
     for (Peer peer : peers.values()) {
-      if (isReachable(peer) && !peer.compareRegistry(uid, checksums)) {
+      // Contact is often interrupted while the machine is busy with the startup.
+      boolean isAwaited = now < START_TIMEOUT.toNanos() ? peer.isListed() : isReachable(peer);
+      if (isAwaited && !peer.compareRegistry(uid, checksums)) {
         behind.add(ClusterView.endpoint(peer.greeting().from().address()));
       }
     }

@@ -68,6 +68,17 @@ class GossipRulesTest {
     assertThat(paused.id).isNotEqualTo(before);
   }
 
+  /** Akka ignores the bootstrap of a system that learned of its admission and downing at once. */
+  @Test
+  void aSystemThatCannotBootstrapRestarts() {
+    GossipRules rules = new GossipRules(new NodeId("0", 1), TIMEOUT, 0);
+    Map<String, Status> waiting = Map.of("1", Status.STOPPED);
+    long minute = Duration.ofMinutes(1).toNanos();
+    assertThat(rules.plan(Set.of(), Map.of(), minute)).isInstanceOf(GossipRules.Stay.class);
+    assertThat(rules.plan(Set.of(), waiting, minute)).isEqualTo(new GossipRules.Join("0"));
+    assertThat(rules.plan(Set.of(), waiting, 2 * minute)).isInstanceOf(GossipRules.Restart.class);
+  }
+
   private record Heartbeat(Status status, long receivedAt) {}
 
   private static final class World {
