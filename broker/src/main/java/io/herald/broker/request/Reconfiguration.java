@@ -180,15 +180,17 @@ public interface Reconfiguration extends Change, Retryable {
     }
   }
 
-  /** Deletes a channel with all its state and disconnects its consumers. */
+  /**
+   * Deletes a channel with all its state and disconnects its consumers. An ephemeral one stays
+   * paused until it has closed.
+   */
   record DeleteChannel(ChannelName channel) implements Reconfiguration {
     @Override
     public List<TopicEvent> events(TopicState topic) {
       if (!channel.isEphemeral() && !topic.channels().contains(channel)) {
         throw BrokerException.noChannel();
       }
-      boolean isStored = !channel.isEphemeral() || !topic.config().of(channel).isEmpty();
-      return isStored ? List.of(new TopicEvent.ChannelDeleted(channel)) : List.of();
+      return channel.isEphemeral() ? List.of() : List.of(new TopicEvent.ChannelDeleted(channel));
     }
 
     /** A late duplicate could delete a new channel with the same name. */

@@ -8,6 +8,7 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AppendReply.AllAppended;
 import io.herald.broker.api.ConnectionMessage.AppendReply.Failed;
+import io.herald.broker.publish.AppendSender;
 import io.herald.protocol.command.ClientCommand;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -46,7 +47,9 @@ class EveryCommandIsHandledTest {
 
   @Test
   void aConnectionHandlesEveryBrokerMessage() {
-    assertThat(usedBy(ConnectionSession.class, Publishing.class, Subscription.class))
+    assertThat(
+            usedBy(
+                AppendSender.class, ConnectionSession.class, Publishing.class, Subscription.class))
         .containsAll(
             kinds(ConnectionMessage.class)
                 .filter(type -> type != AllAppended.class) // only the proxy of a partition gets it
