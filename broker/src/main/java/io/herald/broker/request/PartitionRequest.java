@@ -31,7 +31,7 @@ public interface PartitionRequest extends TopicRequest {
   }
 
   /** Waits until a partition is running. The reply is {@link Applied}. */
-  record AwaitPartition(int partition) implements PartitionRequest {
+  record AwaitPartition(int partition) implements PartitionRequest, Retryable {
     /** Replies immediately, because a partition accepts requests only after it has recovered. */
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
