@@ -111,12 +111,13 @@ class PlacementByLoadTest {
         .hasSizeGreaterThan(1)
         .allMatch(line -> line.contains("because"));
 
+    publishers.values().forEach(Publisher::interrupt);
     for (Publisher publisher : publishers.values()) {
-      publisher.interrupt();
       publisher.join();
-      assertThat(received(publisher.topic, publisher.ledger))
-          .containsAll(publisher.ledger.acknowledged())
-          .isSubsetOf(publisher.ledger.attempted());
+      Set<Long> received = received(publisher.topic, publisher.ledger);
+      // The containsAll and isSubsetOf of AssertJ take quadratic time, which is minutes here.
+      assertThat(publisher.ledger.acknowledged()).allMatch(received::contains);
+      assertThat(received).allMatch(publisher.ledger.attempted()::contains);
     }
   }
 
