@@ -27,7 +27,11 @@ class ChannelMemoryTest {
   @Test
   void deferredMessagesUseNoHeapAndBlockNothing() throws Exception {
     Path data = WorkDirectory.create();
-    LaunchOptions options = LaunchOptions.defaults().withDataPath(data).withMaxHeapMebibytes(384);
+    LaunchOptions options =
+        LaunchOptions.defaults()
+            .withDataPath(data)
+            .withMaxHeapMebibytes(384)
+            .withHerald("--max-heartbeat-interval", "10m");
     try {
       try (BrokerProcess node = BrokerProcess.start(options)) {
         expectOrdinaryMessage(node, REQUESTS);
@@ -48,6 +52,7 @@ class ChannelMemoryTest {
       for (int n = 0; n < CHANNELS; n++) {
         NsqConnection consumer = NsqConnection.open(node.tcp()).readTimeout(LIMIT);
         consumers.add(consumer);
+        consumer.identify("{\"heartbeat_interval\":600000}"); // it is silent during the publishes
         consumer.sub("t", "c" + n);
         consumer.rdy(10);
       }
