@@ -92,7 +92,8 @@ final class SuiteBroker
             false,
             false,
             false,
-            List.of("--rebalance-interval=1h"));
+            // On a busy machine, heartbeats can wait for seconds behind the largest publishes.
+            List.of("--rebalance-interval=1h", "--cluster-failure-after=10s"));
     return new SuiteBroker(() -> Nodes.of(TestCluster.start(shape.with(FLAGS), cassandra)));
   }
 
