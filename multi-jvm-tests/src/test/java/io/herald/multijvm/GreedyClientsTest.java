@@ -236,6 +236,6 @@ class GreedyClientsTest {
         .filter(line -> line.startsWith("herald_memory_budget_bytes{budget=\"clients\"} "))
         .mapToLong(line -> (long) Double.parseDouble(line.substring(line.indexOf(' '))))
         .findFirst()
-        .orElseThrow();
+        .orElse(Long.MAX_VALUE); // the page needs memory too, and may be rejected
   }
 }
