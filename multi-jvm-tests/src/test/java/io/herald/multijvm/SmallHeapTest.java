@@ -81,7 +81,12 @@ class SmallHeapTest {
 
   private static long used(String budget) throws Exception {
     String name = "herald_memory_budget_bytes{budget=\"" + budget + "\"} ";
-    return ok(BROKER.http().get("/metrics?per_topic=false"))
+    // A node that has spent much time on queries rejects further ones for a while.
+    return Await.until(
+            "metrics are served",
+            TIMEOUT,
+            () -> BROKER.http().get("/metrics?per_topic=false"),
+            page -> page.status() == 200)
         .text()
         .lines()
         .filter(line -> line.startsWith(name))
