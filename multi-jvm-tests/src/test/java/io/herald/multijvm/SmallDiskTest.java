@@ -19,7 +19,6 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -110,20 +109,19 @@ class SmallDiskTest {
     }
     node = starts.get(0).get();
     http = new HttpProbe(node.http());
-    var tried = new AtomicInteger();
-    Await.until(
-        () -> "no topic runs on the first node",
-        LIMIT,
-        () -> {
-          topic = "orders" + tried.incrementAndGet();
-          return http.post("/topic/create?topic=" + topic).status() == 200
-              && http.post("/channel/create?channel=c&topic=" + topic).status() == 200
-              && http.get("/stats?format=json&local=true&topic=" + topic)
-                      .json()
-                      .at("/topics")
-                      .size()
-                  == 1;
-        });
+    for (int n = 1; n <= 3; n++) { // one in each Raft group
+      http.change("/topic/create?topic=orders" + n);
+      http.change("/channel/create?channel=c&topic=orders" + n);
+    }
+    // Until the leaders are balanced, which a slow start delays by a minute, the topic may move.
+    topic =
+        Await.until(
+                "the first node leads one group",
+                Duration.ofMinutes(3),
+                () ->
+                    http.get("/stats?format=json&local=true").json().findValuesAsText("topic_name"),
+                local -> local.size() == 1)
+            .get(0);
   }
 
   @AfterEach
