@@ -134,6 +134,7 @@ class ShardedTopicsTest {
                     + "\" }")
             .withFallback(ConfigFactory.load());
     kit = ActorTestKit.create("herald", config);
+    kit.spawn(UndeliveredResponder.create()); // a publish can reach a partition that has stopped
     PersistencePlugins plugins =
         new PersistencePlugins(
             "herald.persistence.embedded-journal",
@@ -408,7 +409,7 @@ class ShardedTopicsTest {
 
   @Test
   void aRequestToAPartitionOfADeletedTopicIsRejected() {
-    kit.spawn(UndeliveredResponder.create());
+
     TestProbe<PartitionReply> replyTo = kit.createTestProbe();
     PartitionProtocol.Ask ask =
         new PartitionProtocol.Ask(new EmptyChannel(ARCHIVE), 0, replyTo.ref());

@@ -11,7 +11,6 @@ import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.HeaderFilter;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicsProtocol;
-import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
@@ -100,7 +99,6 @@ class ConcurrentOperationsTest {
     world =
         PartitionWorld.embedded(
             directory, "unused", new Limits(64, 1 << 20, Duration.ofDays(1), 0));
-    world.kit.spawn(UndeliveredResponder.create());
     topics = TopicFixtures.embedded(world);
   }
 

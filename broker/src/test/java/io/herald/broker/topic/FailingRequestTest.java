@@ -9,7 +9,6 @@ import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.TopicsProtocol;
-import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -79,7 +78,6 @@ class FailingRequestTest {
   @BeforeEach
   void start() {
     world = PartitionWorld.embedded(directory, "unused", PartitionWorld.Limits.WIDE);
-    world.kit.spawn(UndeliveredResponder.create());
     topics = TopicFixtures.embedded(world);
   }
 

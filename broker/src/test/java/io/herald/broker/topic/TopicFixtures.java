@@ -7,6 +7,7 @@ import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.shard.Shards;
 import io.herald.cluster.leadership.SoleLeader;
@@ -21,6 +22,7 @@ public final class TopicFixtures {
 
   /** Runs real topics, as a node with an empty embedded store does. */
   static ActorRef<TopicsProtocol.Command> embedded(PartitionWorld world) {
+    world.kit.spawn(UndeliveredResponder.create());
     var shards = new Shards(world.kit.system(), world.shared, SoleLeader.INSTANCE, Optional::empty);
     shards.start(Source::empty).toCompletableFuture().join();
     ActorRef<TopicsProtocol.Command> topics =
