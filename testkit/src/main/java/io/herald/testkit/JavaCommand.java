@@ -12,8 +12,8 @@ import java.util.regex.Pattern;
 public final class JavaCommand {
   /**
    * Options for a process that exits within minutes, before optimizing compilation pays off. Large
-   * pages (Linux only) and a class archive that is not relocated each save a tenth of the startup
-   * time.
+   * pages (Linux only), a class archive that is not relocated and skipping bytecode verification
+   * each save a tenth of the startup time.
    */
   public static final List<String> SHORT_LIVED =
       List.of(
@@ -21,6 +21,7 @@ public final class JavaCommand {
           "-XX:+IgnoreUnrecognizedVMOptions",
           "-XX:+UnlockDiagnosticVMOptions",
           "-XX:ArchiveRelocationMode=0",
+          "-XX:-BytecodeVerificationRemote",
           "-XX:+UseTransparentHugePages");
 
   private static final Path OWN_HOME = Path.of(System.getProperty("java.home"));
