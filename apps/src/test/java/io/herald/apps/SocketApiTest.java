@@ -47,6 +47,9 @@ class SocketApiTest {
     NodeUnderTest node = start(api);
     try {
       assertThat(node.running().transport()).isEqualTo(api);
+      for (String topic : List.of("hasty", "small")) {
+        node.post("/topic/create?topic=" + topic); // a long wait for it would add heartbeats
+      }
       whoHangsUpAtOnceStillGetsTheAnswer(node);
       whoHasSentEverythingStillGetsEveryAnswer(node);
       whatFollowsTheWishForCompressionIsNeverReadWithout(node);
@@ -110,7 +113,7 @@ class SocketApiTest {
         publisher.send(CommandBytes.pub("large", body));
       }
       for (int i = 0; i < LARGE_MESSAGES; i++) {
-        assertThat(publisher.read().text()).isEqualTo("OK"); // by then, deliveries have piled up
+        assertThat(publisher.reply().text()).isEqualTo("OK"); // by then, deliveries have piled up
       }
       for (byte[] body : bodies) {
         ReceivedMessage message = NodeUnderTest.next(consumer);

@@ -5,6 +5,7 @@ import io.herald.broker.api.FramedMessages;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.Change.SettleMessages;
 import io.herald.broker.request.OrderingRules.Expanded;
@@ -22,7 +23,8 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * The broker of a node, for callers in the same process such as the HTTP routes. Each returned
- * stage completes when the change is durable, or fails with {@link BrokerException}.
+ * stage completes when the change is durable, or fails with {@link BrokerException}. A publish
+ * whose {@link Cancellation} is canceled is discarded, unless a partition already has it.
  */
 public interface Broker {
 
@@ -36,7 +38,12 @@ public interface Broker {
    * @param deferMillis delivery delay; 0 = none
    */
   CompletionStage<Published> publish(
-      TopicName topic, String key, List<byte[]> bodies, long deferMillis, PublishMetadata metadata);
+      TopicName topic,
+      String key,
+      List<byte[]> bodies,
+      long deferMillis,
+      PublishMetadata metadata,
+      Cancellation cancellation);
 
   /**
    * Publishes messages without a key that have already been copied into frames.
@@ -44,7 +51,8 @@ public interface Broker {
    * @return a stage that may complete on an event loop, so dependent stages must move blocking or
    *     expensive work to another thread
    */
-  CompletionStage<Published> publish(TopicName topic, FramedMessages messages);
+  CompletionStage<Published> publish(
+      TopicName topic, FramedMessages messages, Cancellation cancellation);
 
   /**
    * Publishes messages in order to one partition.
@@ -54,7 +62,11 @@ public interface Broker {
    * @param bodies at least one; each has at least one byte
    */
   CompletionStage<Published> publishTo(
-      TopicName topic, int partition, List<byte[]> bodies, PublishMetadata metadata);
+      TopicName topic,
+      int partition,
+      List<byte[]> bodies,
+      PublishMetadata metadata,
+      Cancellation cancellation);
 
   /**
    * Publishes a later part of a request that is too large to be stored at once. It counts against
@@ -68,10 +80,11 @@ public interface Broker {
       int partition,
       List<byte[]> bodies,
       long deferMillis,
-      PublishMetadata metadata) {
+      PublishMetadata metadata,
+      Cancellation cancellation) {
     return partition < 0
-        ? publish(topic, key, bodies, deferMillis, metadata)
-        : publishTo(topic, partition, bodies, metadata);
+        ? publish(topic, key, bodies, deferMillis, metadata, cancellation)
+        : publishTo(topic, partition, bodies, metadata, cancellation);
   }
 
   /**
@@ -108,6 +121,12 @@ public interface Broker {
    * @return the result from each partition; fails if any partition rejects the request or times out
    */
   CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request);
+
+  /** Sends a query, which the partitions abandon if it is canceled. A change always completes. */
+  default CompletionStage<PartitionResults> ask(
+      TopicName topic, TopicRequest request, Cancellation cancellation) {
+    return ask(topic, request);
+  }
 
   /** Sends a request whose reply is {@link io.herald.broker.request.Applied}. */
   default CompletionStage<Done> change(TopicName topic, Change change) {

@@ -38,6 +38,8 @@ import io.herald.broker.partition.TopicHeap;
 import io.herald.broker.partition.TopicListener;
 import io.herald.broker.publish.Publisher;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
@@ -448,26 +450,39 @@ public final class LocalBroker implements Broker {
       String key,
       List<byte[]> bodies,
       long deferMillis,
-      PublishMetadata metadata) {
+      PublishMetadata metadata,
+      Cancellation cancellation) {
     PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
     return publisher.publish(
         topic,
         key,
         PartitionChoice.ANY,
         FramedMessages.of(bodies, deferMillis, keyed),
-        Waiting.IMPOSSIBLE);
+        Waiting.IMPOSSIBLE,
+        cancellation);
   }
 
   @Override
-  public CompletionStage<Published> publish(TopicName topic, FramedMessages messages) {
-    return loopPublisher.publish(topic, "", PartitionChoice.ANY, messages, Waiting.IMPOSSIBLE);
+  public CompletionStage<Published> publish(
+      TopicName topic, FramedMessages messages, Cancellation cancellation) {
+    return loopPublisher.publish(
+        topic, "", PartitionChoice.ANY, messages, Waiting.IMPOSSIBLE, cancellation);
   }
 
   @Override
   public CompletionStage<Published> publishTo(
-      TopicName topic, int partition, List<byte[]> bodies, PublishMetadata metadata) {
+      TopicName topic,
+      int partition,
+      List<byte[]> bodies,
+      PublishMetadata metadata,
+      Cancellation cancellation) {
     return publisher.publish(
-        topic, "", partition, FramedMessages.of(bodies, 0, metadata), Waiting.IMPOSSIBLE);
+        topic,
+        "",
+        partition,
+        FramedMessages.of(bodies, 0, metadata),
+        Waiting.IMPOSSIBLE,
+        cancellation);
   }
 
   @Override
@@ -477,10 +492,11 @@ public final class LocalBroker implements Broker {
       int partition,
       List<byte[]> bodies,
       long deferMillis,
-      PublishMetadata metadata) {
+      PublishMetadata metadata,
+      Cancellation cancellation) {
     PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
     FramedMessages layout = FramedMessages.of(bodies, deferMillis, keyed);
-    return publisher.publish(topic, key, partition, layout, Waiting.TOO_LATE);
+    return publisher.publish(topic, key, partition, layout, Waiting.TOO_LATE, cancellation);
   }
 
   @Override
@@ -515,8 +531,22 @@ public final class LocalBroker implements Broker {
 
   @Override
   public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
-    return topicRequests.ask(
-        request.isChange(), replyTo -> new TopicsProtocol.Ask(topic, request, replyTo));
+    return ask(topic, request, Cancellation.NONE);
+  }
+
+  @Override
+  public CompletionStage<PartitionResults> ask(
+      TopicName topic, TopicRequest request, Cancellation cancellation) {
+    if (request.isChange()) {
+      return topicRequests.change(replyTo -> new TopicsProtocol.Ask(topic, request, replyTo));
+    } else if (cancellation.isCanceled()) {
+      return CompletableFuture.failedFuture(Cancellation.error());
+    }
+    Cancellation step = new Cancellation(); // a request may make thousands of queries
+    CompletionStage<PartitionResults> results =
+        topicRequests.ask(false, replyTo -> new TopicsProtocol.Ask(topic, request, step, replyTo));
+    cancellation.during(results, Signal.CLOSED, step::cancel);
+    return results;
   }
 
   @Override

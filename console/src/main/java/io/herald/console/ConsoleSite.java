@@ -487,7 +487,7 @@ public final class ConsoleSite implements HttpSite {
   private CompletionStage<HttpResponse> render(HttpRequest request) {
     ConsoleUser user = user(request);
     user.requireReadAll(); // Graphite expressions can reference any topic
-    return graphite.render(user.rawQuery());
+    return graphite.render(user.rawQuery(), user.cancellation());
   }
 
   /** Starts a session for a valid token; 404 if callers need no token. */

@@ -7,13 +7,16 @@ import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
+import io.herald.broker.request.Cancellation;
 import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.server.HttpConnection;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * The sender of a request to the console, with the credentials for requests to nodes.
@@ -22,6 +25,8 @@ import java.util.Optional;
  */
 record ConsoleUser(HttpRequest request, Caller caller) {
   private static final String AUTHORIZATION = "authorization";
+  private static final Pattern CANCELABLE =
+      Pattern.compile("/(m?pub|pub_ext|channel/(receive|redrive))\\?");
 
   /**
    * Authenticates the sender of a request; 401 if unknown. A login session takes precedence over
@@ -61,6 +66,24 @@ record ConsoleUser(HttpRequest request, Caller caller) {
     return ResponseMemory.of(request);
   }
 
+  /** Signals that the user has left. */
+  Cancellation cancellation() {
+    return request.getAttribute(HttpConnection.CANCELLATION).orElse(Cancellation.NONE);
+  }
+
+  /** The same for a request to a node, except for changes, which must reach all nodes. */
+  Cancellation cancellation(String method, String target) {
+    boolean isQuery = method.equals("GET") && request.method().value().equals("GET");
+    return isQuery || CANCELABLE.matcher(target).lookingAt() ? cancellation() : Cancellation.NONE;
+  }
+
+  /**
+   * This user, for work that continues after the user has left, because others share its result.
+   */
+  ConsoleUser detached() {
+    return new ConsoleUser(request.removeAttribute(HttpConnection.CANCELLATION), caller);
+  }
+
   /** The request's parameters as they were sent. */
   String rawQuery() {
     return request.getUri().rawQueryString().orElse("");
@@ -98,6 +121,7 @@ record ConsoleUser(HttpRequest request, Caller caller) {
     if (!credentials().isEmpty()) {
       ask = ask.addHeader(RawHeader.create("Authorization", credentials()));
     }
+    ask = ask.addAttribute(HttpConnection.CANCELLATION, cancellation(method, target));
     ask = copy(Exchange.BODY_MEMORY, copy(ResponseMemory.OF_REQUEST, ask));
     return copy(AttributeKeys.sslSession, copy(AttributeKeys.remoteAddress, ask));
   }

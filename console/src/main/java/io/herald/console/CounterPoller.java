@@ -134,7 +134,7 @@ final class CounterPoller {
       Seen known = seen.computeIfAbsent(key, any -> new Seen());
       if (known.newest == null || now - known.askedNanos > FRESH_NANOS) {
         known.askedNanos = now;
-        known.newest = ask(node, user).toCompletableFuture();
+        known.newest = ask(node, user.detached()).toCompletableFuture();
       }
       answer = known.newest;
     }

@@ -5,6 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpEntities;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.config.Settings;
 import io.herald.console.NsqadminResponses.Rate;
 import io.herald.http.response.HeraldJson;
@@ -42,7 +44,7 @@ final class Graphite {
   }
 
   /** {@code GET /api/graphite?metric=rate&target=…}: a counter's increase per second. */
-  CompletionStage<Rate> rate(QueryParameters query) {
+  CompletionStage<Rate> rate(QueryParameters query, Cancellation cancellation) {
     if (!query.find("metric").orElse("").equals("rate")) {
       throw new HttpError(400, "INVALID_ARG_METRIC");
     }
@@ -50,8 +52,8 @@ final class Graphite {
     if (!isKnown) {
       throw new HttpError(500, "INTERNAL_ERROR", "start Herald with --graphite-url");
     }
-    return server
-        .get(
+    return get(
+            cancellation,
             "/render?format=json&from=-%dsec&until=-%dsec&target=%s"
                 .formatted(2 * intervalSeconds, intervalSeconds, URLEncoder.encode(target, UTF_8)))
         .thenApply(this::rate);
@@ -73,15 +75,17 @@ final class Graphite {
   }
 
   /** {@code GET /render?…}: proxies the request to Graphite, if {@code --proxy-graphite} is set. */
-  CompletionStage<akka.http.javadsl.model.HttpResponse> render(String rawQuery) {
+  CompletionStage<akka.http.javadsl.model.HttpResponse> render(
+      String rawQuery, Cancellation cancellation) {
     if (!isProxied) {
       throw new HttpError(404, "NOT_FOUND");
     }
-    return server
-        .get("/render?" + rawQuery)
+    return get(cancellation, "/render?" + rawQuery)
         .handle(
             (answer, failure) -> {
-              if (failure != null) {
+              if (cancellation.isCanceled()) {
+                throw Cancellation.error();
+              } else if (failure != null) {
                 LOG.warn("Graphite is not responding", HttpError.rootOf(failure));
                 throw new HttpError(502, "UPSTREAM_ERROR", "Graphite is not responding");
               }
@@ -96,5 +100,9 @@ final class Graphite {
                               .orElse(ContentTypes.APPLICATION_OCTET_STREAM),
                           answer.body()));
             });
+  }
+
+  private CompletionStage<HttpResponse<byte[]>> get(Cancellation cancellation, String target) {
+    return cancellation.failing(server.get(target).toCompletableFuture(), Signal.CLOSED);
   }
 }

@@ -107,7 +107,7 @@ final class Graphs {
 
   private CompletionStage<List<MetricsSeries>> ask(List<Node> of, ConsoleUser user, String target) {
     return nodes
-        .get(of, user, target)
+        .get(of, user.detached(), target)
         .thenApply(
             gathered ->
                 gathered.answers().values().stream()

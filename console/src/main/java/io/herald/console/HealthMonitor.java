@@ -59,7 +59,8 @@ final class HealthMonitor {
         && lastCheck.compareAndSet(last, new CheckResult(now, last.unbalanced()))) {
       nodes
           .gather(
-              nodes.heralds(), node -> nodes.ask(node, user, "GET", "/verify", Nodes.LONG_TIMEOUT))
+              nodes.heralds(),
+              node -> nodes.ask(node, user.detached(), "GET", "/verify", Nodes.LONG_TIMEOUT))
           .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));
     }
     return last.unbalanced().stream().filter(user::maySee).toList();

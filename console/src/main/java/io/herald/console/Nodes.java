@@ -10,6 +10,9 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.stream.javadsl.Sink;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
 import io.herald.config.HeraldVersion;
@@ -636,7 +639,7 @@ final class Nodes {
     if (!credentials.isEmpty()) {
       request.header("Authorization", credentials);
     }
-    return receive(node, request.build())
+    return receive(node, request.build(), user.cancellation(method, target))
         .handleAsync(
             (answer, failure) -> {
               if (failure == null) {
@@ -644,11 +647,12 @@ final class Nodes {
                 return new Reply(
                     answer.statusCode(), answer.body(), accountFor(node, user.memory()));
               }
-              if (HttpError.rootOf(failure) instanceof HttpError shortage) {
-                throw shortage; // not the remote node's fault
+              Throwable cause = HttpError.rootOf(failure);
+              if (cause instanceof HttpError || cause instanceof BrokerException) {
+                throw HttpError.of(cause); // not the remote node's fault
               }
               httpsPorts.remove(node.name()); // it may have restarted
-              HttpError reason = reason(HttpError.rootOf(failure), timeout);
+              HttpError reason = reason(cause, timeout);
               silent.put(node.name(), new Silence(System.nanoTime(), reason));
               throw reason;
             },
@@ -659,9 +663,17 @@ final class Nodes {
     return node.isHerald() ? memory : memory.within(nsqdShare);
   }
 
-  /** Sends a request and charges the response to the budget as it arrives. */
+  /**
+   * Sends a request and charges the response to the budget as it arrives. Canceling it closes the
+   * connection, which cancels the work on the other node.
+   */
   private CompletionStage<HttpResponse<byte[]>> receive(
-      Node node, java.net.http.HttpRequest request) {
+      Node node, java.net.http.HttpRequest request, Cancellation cancellation) {
+    Signal until =
+        request.uri().getPath().equals("/channel/receive") ? Signal.INPUT_ENDED : Signal.CLOSED;
+    if (cancellation.has(until)) {
+      return CompletableFuture.failedStage(Cancellation.error());
+    }
     HeapBudget budget = runtime.memory().budget();
     ResponseMemory memory = accountFor(node, new ResponseMemory(budget));
     long anyMax = ResponseMemory.bodyBytesMax(budget);
@@ -676,7 +688,8 @@ final class Nodes {
         .thenCompose(
             built -> {
               memory.take(EXCHANGE_BYTES);
-              return ResponseDeadline.to(client.get(), built, head -> new BoundedBody(limit));
+              return cancellation.failing(
+                  ResponseDeadline.to(client.get(), built, head -> new BoundedBody(limit)), until);
             })
         .whenComplete((answer, failure) -> memory.close());
   }

@@ -110,7 +110,7 @@ record NsqadminApi(
       case "GET counter" -> counters(user);
       case "GET graphite" -> {
         user.requireReadAll(); // the target can reference any topic
-        yield graphite.rate(query);
+        yield graphite.rate(query, user.cancellation());
       }
       case "POST topics" -> create(user, read(user, body));
       case "POST topics/*", "POST topics/*/*" -> act(user, first, second, read(user, body));

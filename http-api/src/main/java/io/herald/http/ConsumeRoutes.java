@@ -3,14 +3,17 @@ package io.herald.http;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static io.herald.http.route.Access.CONSUME;
 
+import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import io.herald.broker.Broker;
+import io.herald.broker.connection.ClientWatch;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.request.Change.SettleMessages;
 import io.herald.broker.request.Change.SettleMessages.Settled;
 import io.herald.broker.request.FailMessages;
@@ -43,8 +46,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -64,6 +69,9 @@ record ConsumeRoutes(Broker broker) {
    * would not receive the messages.
    */
   private static final Duration WAIT_MAX = Duration.ofSeconds(50);
+
+  /** By then, the probes of {@link ClientWatch} have detected a closed connection. */
+  private static final Duration PROBE_TIME = ClientWatch.GRACE.multipliedBy(2);
 
   private static final int AGENT_LENGTH_MAX = 256;
 
@@ -157,6 +165,34 @@ record ConsumeRoutes(Broker broker) {
       throw HttpError.invalid(
           "channel: must not be ephemeral, because it would be deleted between" + " requests");
     }
+    Duration wait = exchange.query().duration("wait", SHORTEST, WAIT_MAX).orElse(WAIT_DEFAULT);
+    return poll(exchange, topic, channel, wait, Signal.INPUT_ENDED)
+        .exceptionallyCompose(
+            failure ->
+                HttpError.rootOf(failure) instanceof CancellationException
+                    ? afterProbes(exchange)
+                        .thenCompose(
+                            done -> poll(exchange, topic, channel, SHORTEST, Signal.CLOSED))
+                    : CompletableFuture.failedStage(failure));
+  }
+
+  /** Completes if a client whose input has ended turns out to have only half-closed. */
+  private static CompletionStage<Done> afterProbes(Exchange exchange) {
+    CompletableFuture<Done> probed =
+        new CompletableFuture<Done>()
+            .completeOnTimeout(Done.getInstance(), PROBE_TIME.toNanos(), TimeUnit.NANOSECONDS);
+    return exchange
+        .cancellation()
+        .failing(probed, Signal.CLOSED)
+        .thenApplyAsync(Function.identity(), exchange.runtime().executor());
+  }
+
+  /** Waits for messages, and returns them to the channel if the signal is given first. */
+  private CompletionStage<HttpResponse> poll(
+      Exchange exchange, TopicName topic, ChannelName channel, Duration wait, Signal until) {
+    if (exchange.cancellation().has(until)) {
+      return CompletableFuture.failedStage(new CancellationException());
+    }
     QueryParameters query = exchange.query();
     CompletableFuture<Void> responded = new CompletableFuture<>();
     ReceiveRequest request =
@@ -164,12 +200,14 @@ record ConsumeRoutes(Broker broker) {
             topic,
             channel,
             (int) query.number("max", 1, MESSAGES_MAX, MESSAGES_DEFAULT),
-            query.duration("wait", SHORTEST, WAIT_MAX).orElse(WAIT_DEFAULT),
+            wait,
             query.duration("timeout", SHORTEST, Duration.ofDays(1)),
             client(exchange),
             responded);
     CompletionStage<List<Received>> received = broker.receive(request);
-    exchange.onDisconnect(() -> received.toCompletableFuture().cancel(false));
+    exchange
+        .cancellation()
+        .during(received, until, () -> received.toCompletableFuture().cancel(false));
     return received
         .thenApplyAsync(
             taken ->

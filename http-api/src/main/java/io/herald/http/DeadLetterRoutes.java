@@ -76,7 +76,10 @@ record DeadLetterRoutes(Broker broker) {
     boolean isDryRun = query.isTrue("dry_run");
     return exchange
         .holding(
-            REDRIVE_BYTES, () -> new Redrive(broker, topic, channel, limit, isDryRun).run(scan))
+            REDRIVE_BYTES,
+            () ->
+                new Redrive(broker, topic, channel, limit, isDryRun)
+                    .run(scan, exchange.cancellation()))
         .thenApply(outcome -> new Redriven(topic, channel, outcome));
   }
 

@@ -3,7 +3,7 @@ package io.herald.http;
 import static io.herald.http.route.Access.ADMIN_NODE;
 
 import akka.http.javadsl.model.HttpResponse;
-import akka.pattern.Patterns;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.config.HeapBudget;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
@@ -23,6 +23,7 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.management.JMException;
 import javax.management.ObjectName;
@@ -147,13 +148,20 @@ final class DebugRoutes {
         busy.set(false);
         throw new HttpError(503, "PROFILE_UNAVAILABLE");
       }
-      return Patterns.after(
-              length,
-              runtime.system().classicSystem().scheduler(),
-              runtime.materializer().executionContext(),
-              () -> CompletableFuture.completedFuture(read(recording)))
+      CompletableFuture<Recording> due =
+          new CompletableFuture<Recording>()
+              .completeOnTimeout(recording, length.toSeconds(), TimeUnit.SECONDS);
+      return exchange
+          .cancellation()
+          .failing(due, Signal.CLOSED)
+          .thenApplyAsync(FlightRecording::read, runtime.materializer().executionContext())
           .thenApply(bytes -> Responses.file("herald.jfr", bytes))
-          .whenComplete((answer, failure) -> busy.set(false));
+          .whenCompleteAsync(
+              (answer, failure) -> {
+                busy.set(false);
+                recording.close();
+              },
+              runtime.executor());
     }
 
     private static Duration length(String seconds) {
@@ -174,7 +182,7 @@ final class DebugRoutes {
     }
 
     private static byte[] read(Recording recording) {
-      try (recording) {
+      try {
         Path file = Files.createTempFile("herald", ".jfr");
         try {
           recording.dump(file);

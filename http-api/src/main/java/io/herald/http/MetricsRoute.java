@@ -9,6 +9,7 @@ import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.herald.broker.Broker;
 import io.herald.broker.limit.TopicTraffic;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.stats.TopicStats;
 import io.herald.http.access.Caller;
 import io.herald.http.metrics.MetricsPage;
@@ -70,8 +71,8 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
           MetricsPage page = new MetricsPage(accept, detail, topics, view.channel(), node);
           page.addLimits(limited);
           exchange.chargeStream(bytes);
-          exchange.onDisconnect(
-              page::discard); // releases the memory immediately; the stream ends later
+          // Releases the memory immediately; the stream ends later.
+          exchange.cancellation().on(Signal.CLOSED, page::discard);
           return CompletableFuture.completedFuture(response(page));
         });
   }

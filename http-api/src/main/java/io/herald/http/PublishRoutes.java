@@ -6,6 +6,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import akka.util.ByteString;
 import io.herald.broker.Broker;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.broker.request.Published;
 import io.herald.config.BrokerSettings;
@@ -101,19 +102,25 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
    * @param partition the partition that a Youzan client has chosen; negative = none
    */
   private record Options(
-      String key, int partition, long deferMillis, PublishMetadata metadata, String headers) {
+      String key,
+      int partition,
+      long deferMillis,
+      PublishMetadata metadata,
+      String headers,
+      Cancellation cancellation) {
     CompletionStage<Published> publish(Broker broker, TopicName topic, List<byte[]> bodies) {
       PublishMetadata ofAll = metadata.with(Headers.ofAll(headers, bodies.size()));
       return partition < 0
-          ? broker.publish(topic, key, bodies, deferMillis, ofAll)
+          ? broker.publish(topic, key, bodies, deferMillis, ofAll, cancellation)
           : broker
-              .ask(topic, new AwaitPartition(partition)) // fails if it does not exist
-              .thenCompose(exists -> broker.publishTo(topic, partition, bodies, ofAll));
+              .ask(topic, new AwaitPartition(partition), cancellation) // fails if it does not exist
+              .thenCompose(
+                  exists -> broker.publishTo(topic, partition, bodies, ofAll, cancellation));
     }
 
     CompletionStage<Published> publishRest(Broker broker, TopicName topic, List<byte[]> bodies) {
       PublishMetadata ofAll = metadata.with(Headers.ofAll(headers, bodies.size()));
-      return broker.publishRest(topic, key, partition, bodies, deferMillis, ofAll);
+      return broker.publishRest(topic, key, partition, bodies, deferMillis, ofAll, cancellation);
     }
   }
 
@@ -158,7 +165,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           partition,
           deferMillis,
           keys.once().map(from::once).orElse(from),
-          json);
+          json,
+          exchange.cancellation());
     } catch (PublishParameters.Invalid option) {
       String code = option.code().name().substring("E_".length());
       throw new HttpError(400, code + " - " + option.getMessage());

@@ -11,6 +11,7 @@ import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
@@ -64,6 +65,7 @@ final class MemoryBroker implements Broker {
   volatile BrokerException refusePublish;
   volatile int publishesBeforeRefusal;
   volatile boolean silent;
+  volatile Cancellation latestCancellation;
 
   /** Whether every publish is treated as a duplicate. */
   volatile boolean repeats;
@@ -87,19 +89,24 @@ final class MemoryBroker implements Broker {
 
   @Override
   public CompletionStage<Published> publishTo(
-      TopicName topic, int partition, List<byte[]> bodies, PublishMetadata metadata) {
-    return publish(topic, "", bodies, 0, metadata);
+      TopicName topic,
+      int partition,
+      List<byte[]> bodies,
+      PublishMetadata metadata,
+      Cancellation cancellation) {
+    return publish(topic, "", bodies, 0, metadata, cancellation);
   }
 
   @Override
-  public CompletionStage<Published> publish(TopicName topic, FramedMessages messages) {
+  public CompletionStage<Published> publish(
+      TopicName topic, FramedMessages messages, Cancellation cancellation) {
     List<byte[]> bodies = new ArrayList<>();
     byte[] frames = messages.frames();
     for (int at = 0; at < frames.length; at = MessageFrame.next(frames, at)) {
       int body = at + MessageFrame.HEADER_BYTES;
       bodies.add(Arrays.copyOfRange(frames, body, MessageFrame.next(frames, at)));
     }
-    return publish(topic, "", bodies, 0, messages.metadata());
+    return publish(topic, "", bodies, 0, messages.metadata(), cancellation);
   }
 
   @Override
@@ -108,7 +115,9 @@ final class MemoryBroker implements Broker {
       String key,
       List<byte[]> bodies,
       long deferMillis,
-      PublishMetadata metadata) {
+      PublishMetadata metadata,
+      Cancellation cancellation) {
+    latestCancellation = cancellation;
     if (silent) {
       return new CompletableFuture<>();
     }

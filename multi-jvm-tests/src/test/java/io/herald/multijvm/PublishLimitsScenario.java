@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
+import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import java.nio.ByteBuffer;
 import java.util.Collections;
@@ -71,6 +72,25 @@ abstract class PublishLimitsScenario extends ClientScenario {
     }
     assertThat(broker.http().get("/topic/describe?topic=" + topic).json().path("messages").asInt())
         .isEqualTo(FLOOD + 1);
+  }
+
+  @Test
+  void heldPublishesAreDiscardedWhenTheInputEnds() throws Exception {
+    limit("when-limited=wait");
+    try (NsqConnection publisher = broker.connect()) {
+      flood(publisher);
+      send(publisher);
+      Await.until("it is held", () -> counts(broker.http()).path("delayed_count").asInt() == 1);
+      send(publisher);
+      publisher.shutdownOutput();
+      Frame reply = publisher.read();
+      while (reply.isHeartbeat()) {
+        reply = publisher.read();
+      }
+      assertThat(reply.text()).startsWith("E_PUB_FAILED the client closed its connection");
+    }
+    assertThat(broker.http().get("/topic/describe?topic=" + topic).json().path("messages").asInt())
+        .isEqualTo(FLOOD);
   }
 
   @Test

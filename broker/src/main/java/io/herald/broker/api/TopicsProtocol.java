@@ -5,6 +5,7 @@ import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.TopicRequest;
@@ -38,8 +39,19 @@ public final class TopicsProtocol {
       String key,
       int partition,
       FramedMessages layout,
+      Cancellation cancellation,
       ActorRef<StatusReply<Published>> replyTo)
-      implements Command {}
+      implements Command {
+    /** A publish that is never canceled. */
+    public Publish(
+        TopicName topic,
+        String key,
+        int partition,
+        FramedMessages layout,
+        ActorRef<StatusReply<Published>> replyTo) {
+      this(topic, key, partition, layout, Cancellation.NONE, replyTo);
+    }
+  }
 
   /**
    * Subscribes a connection; creates the topic and channel if necessary.
@@ -104,8 +116,17 @@ public final class TopicsProtocol {
 
   /** Sends a request to an existing topic and its partitions. */
   public record Ask(
-      TopicName topic, TopicRequest request, ActorRef<StatusReply<PartitionResults>> replyTo)
-      implements Command {}
+      TopicName topic,
+      TopicRequest request,
+      Cancellation cancellation,
+      ActorRef<StatusReply<PartitionResults>> replyTo)
+      implements Command {
+    /** A request that is never canceled. */
+    public Ask(
+        TopicName topic, TopicRequest request, ActorRef<StatusReply<PartitionResults>> replyTo) {
+      this(topic, request, Cancellation.NONE, replyTo);
+    }
+  }
 
   /** Registers the topics of the embedded store at startup; no others exist. */
   public record Stored(List<TopicName> topics) implements Command {}

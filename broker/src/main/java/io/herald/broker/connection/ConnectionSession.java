@@ -26,6 +26,7 @@ import io.herald.broker.auth.AuthGrant;
 import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.NegotiatedSettings.Features;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
@@ -273,6 +274,31 @@ final class ConnectionSession {
       close(Closing.AFTER_REPLIES);
     } else {
       close(Closing.NOW);
+    }
+  }
+
+  /** Whether a publish is held by its topic's limit, or until there is memory for it. */
+  boolean isHolding() {
+    return publishing.isThrottled() || (reservation != null && !reservation.hasRoom());
+  }
+
+  /** Whether a command waits for something other than the store, such as a leader. */
+  boolean isBlocked() {
+    return isHolding()
+        || publishing.hasUnsent()
+        || isSubscribing()
+        || administered != null
+        || (authentication != null && authentication.isWaiting());
+  }
+
+  /** Rejects the publishes that no partition has, and drops the input behind them. */
+  void discardUnsent() {
+    if (publishing.hasUnsent()) {
+      publishing.discardUnsent();
+      close(Closing.AFTER_REPLIES);
+      sendReplies();
+    } else if (isHolding()) {
+      refuse(reservation.refusal(Cancellation.error().getMessage()));
     }
   }
 

@@ -14,6 +14,7 @@ import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.DeliveryMemory;
+import io.herald.broker.connection.ClientWatch.Input;
 import io.herald.broker.connection.SocketFlow.Bytes;
 import io.herald.broker.connection.SocketFlow.Output;
 import io.herald.broker.stats.ClientIdentity;
@@ -30,6 +31,7 @@ import io.netty.util.concurrent.FastThreadLocal;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import scala.Tuple2;
 import scala.runtime.BoxedUnit;
 
@@ -49,6 +51,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private static final String THROTTLED = "throttled";
   private static final String TURN = "turn";
   private static final String UNREAD = "unread";
+  private static final String WATCH = "watch";
 
   /** Limits for the socket's output buffer. */
   static final WriteBufferWaterMark WATER_MARKS = new WriteBufferWaterMark(64 << 10, 256 << 10);
@@ -92,6 +95,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private final long id;
   private final InetSocketAddress remote;
   private final Channel socket;
+  private final Supplier<Input> readAhead;
   private final Runnable firstCommandReceived;
   private final Runnable stopped;
 
@@ -104,6 +108,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       long id,
       InetSocketAddress remote,
       Channel socket,
+      Supplier<Input> readAhead,
       Runnable firstCommandReceived,
       Runnable stopped) {
     this.stopped = stopped;
@@ -111,6 +116,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     this.id = id;
     this.remote = remote;
     this.socket = socket;
+    this.readAhead = readAhead;
     this.firstCommandReceived = firstCommandReceived;
   }
 
@@ -126,6 +132,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
   private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler {
     private final ClientMemory memory = context.connections().memory();
+    private final ClientWatch watch = new ClientWatch();
+    private boolean isProbing; // the next write is a probe, which does not end the wait
     private ConnectionSession session;
     private ClientStats stats;
     private long beatMillis;
@@ -209,6 +217,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         onUnreadCheck();
         return;
       }
+      if (key.equals(WATCH)) {
+        onWatch();
+        return;
+      }
+      discardIfAbandoned();
       if (key.equals(TURN)) {
         session.tick();
         proceed();
@@ -221,6 +234,32 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         return;
       }
       onBeat();
+    }
+
+    /** Nothing is held for a client that may have left, because it would retry elsewhere. */
+    private void discardIfAbandoned() {
+      if (session.isHolding() && readAhead.get() == Input.ENDED) {
+        session.discardUnsent();
+      }
+    }
+
+    /** Checks on the client of a waiting command. The probe is a heartbeat, if it accepts those. */
+    private void onWatch() {
+      if (!session.isBlocked()) {
+        watch.reset();
+      } else if (watch.tick()) {
+        Input input = readAhead.get();
+        if (!socket.isActive()) {
+          end();
+        } else if (beatMillis == 0 && input == Input.ENDED) {
+          session.discardUnsent();
+        } else if (beatMillis > 0 && watch.isProbeDue(input) && session.outbound().isEmpty()) {
+          isProbing = true;
+          session.heartbeat();
+        }
+      }
+      proceed();
+      isProbing = false;
     }
 
     private void onBeat() {
@@ -323,9 +362,13 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       if (isEnded) {
         return;
       }
+      discardIfAbandoned();
       if (isAvailable(out)) {
         if (!session.outbound().isEmpty()) {
           push(out, new Bytes(session.outbound().nextWrite(socket.alloc())));
+          if (!isProbing) {
+            watch.reset();
+          }
           lastWriteNanos = System.nanoTime();
         } else if (session.isUpgradeDue()) {
           push(out, session.takeUpgrade());
@@ -338,6 +381,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         scheduleOnce(CLOSE, CLOSE_TIMEOUT);
       } else if (session.wantsInput() && !hasBeenPulled(in) && !isClosed(in)) {
         pull(in);
+      }
+      if (session.isBlocked() && !isTimerActive(WATCH)) {
+        scheduleOnce(WATCH, ClientWatch.TICK);
       }
       if (session.needsTick() && !isTimerActive(TURN)) {
         scheduleOnce(TURN, TICK_INTERVAL);

@@ -126,7 +126,7 @@ final class PublishReservation {
     }
   }
 
-  private ProtocolException refusal(String why) {
+  ProtocolException refusal(String why) {
     end(); // fail only once; the connection may stay open for earlier publishes
     return new ProtocolException(publish.kind().failure(), publish.command() + " failed: " + why);
   }

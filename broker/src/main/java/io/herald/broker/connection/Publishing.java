@@ -16,6 +16,7 @@ import io.herald.broker.publish.AppendSender;
 import io.herald.broker.publish.AppendSender.Destination;
 import io.herald.broker.publish.PublishAdmission;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.stats.ClientStats;
 import io.herald.config.ClientMemory;
 import io.herald.persistence.topic.TopicSpec;
@@ -350,11 +351,25 @@ final class Publishing {
     return held == null;
   }
 
+  /** Whether a publish is held, or waits to be resent. */
+  boolean hasUnsent() {
+    return held != null || sender.isWaiting();
+  }
+
+  /** Rejects those publishes, because the client may have left. */
+  void discardUnsent() {
+    BrokerException error = Cancellation.error();
+    sender.failWaiting(error);
+    if (held != null) {
+      refuseHeld(error.getMessage());
+    }
+  }
+
   /** Drops the held command when the connection closes. */
   void ended() {
     held = null;
     throttle.release();
-    sender.ended();
+    sender.failWaiting(Cancellation.error());
   }
 
   void replied(AppendReply reply) {

@@ -11,6 +11,7 @@ import akka.stream.stage.GraphStage;
 import akka.stream.stage.GraphStageLogic;
 import akka.stream.stage.InHandler;
 import akka.stream.stage.OutHandler;
+import io.herald.broker.connection.ClientWatch.Input;
 import io.herald.broker.transport.TransportLayer;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
@@ -105,6 +106,16 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   @Override
   public GraphStageLogic createLogic(Attributes attributes) {
     return new Logic();
+  }
+
+  /** Reads ahead until the next pull, to see the end of the input. Call this on the event loop. */
+  Input readAhead() {
+    Input input = Input.of(bridge.inputEnded || !channel.isActive(), bridge.arrivedBytes, memory);
+    bridge.isReadingAhead = input == Input.OPEN && !bridge.isStopped;
+    if (bridge.isReadingAhead) {
+      channel.read();
+    }
+    return input;
   }
 
   /** Sizes the buffer for each socket read. Also used for HTTP ports. */
@@ -306,6 +317,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
 
     @Override
     public void onPull() {
+      bridge.isReadingAhead = false;
       if (bridge.arrived.isEmpty() && !bridge.inputEnded && channel.isActive()) {
         channel.read();
       } else {
@@ -336,6 +348,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     private boolean inputEnded;
 
     private boolean isStopped;
+    private boolean isReadingAhead;
 
     /** Null until the stage runs. */
     private Logic logic;
@@ -421,6 +434,13 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
         announce();
       } else {
         ReferenceCountUtil.release(message);
+      }
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext context) {
+      if (isReadingAhead) {
+        var unused = readAhead();
       }
     }
 

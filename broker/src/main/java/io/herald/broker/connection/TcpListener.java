@@ -173,15 +173,17 @@ public final class TcpListener {
   private static RunnableGraph<akka.NotUsed> stream(
       Channel socket, EventLoops loops, ConnectionContext context, Runnable commanded) {
     EventLoop loop = socket.eventLoop();
+    SocketFlow flow = new SocketFlow(socket, context.connections().memory());
     ConnectionStage stage =
         new ConnectionStage(
             context,
             context.connections().nextId(),
             Listening.peer(socket),
             socket,
+            flow::readAhead,
             commanded,
             () -> releaseWhenClosed(socket));
-    return Flow.fromGraph(new SocketFlow(socket, context.connections().memory()))
+    return Flow.fromGraph(flow)
         .join(Flow.fromGraph(stage))
         .withAttributes(ActorAttributes.dispatcher(EventLoops.dispatcher(loops.indexOf(loop))));
   }

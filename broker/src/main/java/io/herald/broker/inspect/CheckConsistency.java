@@ -159,7 +159,7 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
     partition.when(
-        partition.auditArchive(Duration.ofMillis(archiveMillis), true),
+        partition.auditArchive(Duration.ofMillis(archiveMillis), true, replyTo.cancellation()),
         replyTo,
         audit -> count(partition, replyTo, ArchiveCheck.of(audit, partition.archive().id())));
   }

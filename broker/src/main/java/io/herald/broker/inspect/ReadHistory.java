@@ -47,7 +47,12 @@ public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
     long tail = access.tail();
     Headers.Layout layout = withKeys ? Headers.Layout.WITH_KEY : Headers.Layout.IF_ANY;
     access.when(
-        SearchMessages.scan(access, access.history(), from, offset -> new Part(offset, layout))
+        SearchMessages.scan(
+                access,
+                access.history(),
+                from,
+                replyTo.cancellation(),
+                offset -> new Part(offset, layout))
             .thenApply(part -> part.found(tail)),
         replyTo,
         replyTo::answer);

@@ -3,6 +3,7 @@ package io.herald.broker.inspect;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ReplyTarget;
@@ -94,6 +95,7 @@ public record SearchMessages(
                 access,
                 access.history().withCompacted(),
                 from,
+                replyTo.cancellation(),
                 start -> new HistorySearch(this, start))
             .thenApply(search -> search.found(tail)),
         replyTo,
@@ -106,7 +108,11 @@ public record SearchMessages(
    * @param visitor created with the first offset to examine, which may be inside a batch
    */
   static <V extends Predicate<MessageBatch>> CompletionStage<V> scan(
-      PartitionAccess access, PartitionHistory history, SeekTarget from, LongFunction<V> visitor) {
+      PartitionAccess access,
+      PartitionHistory history,
+      SeekTarget from,
+      Cancellation cancellation,
+      LongFunction<V> visitor) {
     if (access.id().topic().isEphemeral()) {
       return CompletableFuture.failedStage(
           new BrokerException(Reason.INVALID, "topic: ephemeral topics have no retained messages"));
@@ -118,7 +124,9 @@ public record SearchMessages(
             found -> {
               long start = Math.max(first, Math.min(found, tail));
               V made = visitor.apply(start);
-              return history.scan(start, made).thenApply(done -> made);
+              return history
+                  .scan(start, batch -> !cancellation.isCanceled() && made.test(batch))
+                  .thenApply(done -> made);
             });
   }
 

@@ -100,7 +100,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
     partition.when(
-        partition.auditArchive(AUDIT_LIMIT, !isChange()),
+        partition.auditArchive(AUDIT_LIMIT, !isChange(), replyTo.cancellation()),
         replyTo,
         audit -> {
           List<BadObject> lost = audit.bad().stream().filter(each -> !each.isLocal()).toList();

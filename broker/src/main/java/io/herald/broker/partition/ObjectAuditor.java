@@ -4,6 +4,7 @@ import io.herald.broker.archive.ArchiveAudit;
 import io.herald.broker.archive.ArchiveAudit.BadObject;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
+import io.herald.broker.request.Cancellation;
 import io.herald.config.NodeClock;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 
 /**
  * Compares a partition's manifest with the archive, for sweeps, {@code herald verify} and {@code
@@ -61,7 +63,7 @@ final class ObjectAuditor {
    *
    * @param readsAll whether to read other objects than the suspects
    */
-  CompletionStage<ArchiveAudit> audit(Duration limit, boolean readsAll) {
+  CompletionStage<ArchiveAudit> audit(Duration limit, boolean readsAll, Cancellation cancellation) {
     int objects = (int) log.manifest().segments().stream().filter(Segment::hasObject).count();
     if (objects == 0 || !archive.isConfigured()) {
       String error = objects == 0 ? "" : "this node has no --archive";
@@ -75,7 +77,8 @@ final class ObjectAuditor {
         () -> {
           if (!result.isDone()) {
             var unused = audit().thenAccept(result::complete);
-            run.readsUntil = Math.max(run.readsUntil, readsUntil);
+            run.callers.add(
+                () -> !cancellation.isCanceled() && NodeClock.monotonicMillis() < readsUntil);
           }
         };
     if (run == null) {
@@ -106,7 +109,7 @@ final class ObjectAuditor {
     private final List<BadObject> bad = new ArrayList<>();
     private final Set<Integer> archiveIds = new HashSet<>();
     private Map<String, Long> listed; // null until the listing is complete
-    private long readsUntil = Long.MIN_VALUE; // monotonic
+    private final List<BooleanSupplier> callers = new ArrayList<>(); // true while one wants reads
     private int reading;
     private int readingSuspects;
     private int read;
@@ -153,7 +156,7 @@ final class ObjectAuditor {
       while (mayRead
           && !others.isEmpty()
           && reading < OTHER_READS_MAX
-          && NodeClock.monotonicMillis() < readsUntil) {
+          && callers.stream().anyMatch(BooleanSupplier::getAsBoolean)) {
         readTo = others.element().endOffset();
         check(others.remove(), 0);
       }

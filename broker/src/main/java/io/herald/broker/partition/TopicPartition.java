@@ -46,6 +46,7 @@ import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.ChannelTask;
 import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.PartitionAccess;
@@ -68,7 +69,9 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -538,6 +541,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     if (isReady) {
       channels.housekeep(now);
     }
+    requests.housekeep();
     log.housekeep();
     lifecycle.housekeep();
   }
@@ -696,6 +700,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   /** Handles requests and gives them access to the partition. */
   private final class Requests implements PartitionAccess {
     private final HistoryReader history;
+    private final Map<ActorRef<?>, ReplyTarget> waiting = new HashMap<>(0); // by reply address
 
     Requests(HistoryReader history) {
       this.history = history;
@@ -819,8 +824,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
 
     @Override
-    public CompletionStage<ArchiveAudit> auditArchive(Duration limit, boolean readsAll) {
-      return log.tiering().objects().auditor.audit(limit, readsAll);
+    public CompletionStage<ArchiveAudit> auditArchive(
+        Duration limit, boolean readsAll, Cancellation cancellation) {
+      return log.tiering().objects().auditor.audit(limit, readsAll, cancellation);
     }
 
     @Override
@@ -863,6 +869,38 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
                     receiver.tell(message);
                     self.tell(new Resumed(next));
                   }));
+    }
+
+    @Override
+    public <T> void when(CompletionStage<T> stage, ReplyTarget replyTo, Consumer<T> next) {
+      if (!replyTo.isAnswered()) {
+        waiting.put(replyTo.replyTo(), replyTo);
+      }
+      when(
+          stage,
+          (value, failure) -> {
+            waiting.remove(replyTo.replyTo(), replyTo);
+            if (replyTo.cancellation().isCanceled()) {
+              replyTo.refuse(Cancellation.error());
+            } else if (failure != null) {
+              replyTo.refuse(failure);
+            } else {
+              next.accept(value);
+            }
+          });
+    }
+
+    @Override
+    public void cancel(ReplyTarget replyTo) {
+      ReplyTarget query = waiting.get(replyTo.replyTo());
+      if (query != null) {
+        query.cancellation().cancel();
+      }
+    }
+
+    /** Drops the requests that a channel has rejected, whose stages never complete. */
+    void housekeep() {
+      waiting.values().removeIf(ReplyTarget::isAnswered);
     }
 
     @Override

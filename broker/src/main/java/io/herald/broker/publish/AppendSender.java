@@ -124,6 +124,7 @@ public final class AppendSender {
   private long lastToken;
   private long unansweredBytes;
   private int outdatedRoutes;
+  private int waitingRoutes; // those that are not IN_USE
 
   /**
    * The first append that failed. Its error closes a connection, but only after the earlier
@@ -226,12 +227,17 @@ public final class AppendSender {
     resendIfDue(route);
   }
 
-  /** Drops the appends that wait to be resent, because the publisher is gone. */
-  public void ended() {
-    cancelResends(waiting -> true, outcome -> {});
+  /** Whether any append waits for its topic or partition to become available. */
+  public boolean isWaiting() {
+    return waitingRoutes > 0;
   }
 
-  /** Handles a reply after {@link #ended}. Nothing is resent. */
+  /** Fails the appends that no partition has. */
+  public void failWaiting(BrokerException error) {
+    cancelResends(waiting -> true, outcome -> outcome.failed(error));
+  }
+
+  /** Handles a reply after the publisher has left. Nothing is resent. */
   public void forget(AppendReply reply) {
     Unanswered answered = unanswered.get(reply.token());
     if (answered != null) {
@@ -263,6 +269,8 @@ public final class AppendSender {
   private void enter(Route route, RouteState next) {
     outdatedRoutes -= route.state == RouteState.OUTDATED ? 1 : 0;
     outdatedRoutes += next == RouteState.OUTDATED ? 1 : 0;
+    waitingRoutes +=
+        (route.state == RouteState.IN_USE ? 1 : 0) - (next == RouteState.IN_USE ? 1 : 0);
     route.state = next;
   }
 

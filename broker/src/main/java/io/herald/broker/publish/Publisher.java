@@ -21,6 +21,7 @@ import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.cluster.node.NodeActors;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
@@ -122,10 +123,18 @@ public final class Publisher {
    *     with a {@link PublishLimitException} or a {@link BrokerException}
    */
   public CompletionStage<Published> publish(
-      TopicName topic, String key, int partition, FramedMessages messages, Waiting waiting) {
+      TopicName topic,
+      String key,
+      int partition,
+      FramedMessages messages,
+      Waiting waiting,
+      Cancellation cancellation) {
+    if (cancellation.isCanceled()) {
+      return CompletableFuture.failedFuture(Cancellation.error());
+    }
     PublishAdmission admission = new PublishAdmission(traffic, directory, messages.metadata());
     if (admission.publisher().isEmpty()) {
-      return send(topic, key, partition, messages);
+      return send(topic, key, partition, messages, cancellation);
     }
     Verdict verdict = admission.admit(topic, messages.demand(), waiting);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
@@ -133,15 +142,21 @@ public final class Publisher {
     }
     admission.sent(topic, messages.metadata().headers(), messages.count(), messages.bodyBytes());
     boolean isLow = verdict.kind() == Verdict.Kind.OVERFLOW;
-    return send(topic, key, partition, isLow ? messages.forOverflow() : messages);
+    return send(topic, key, partition, isLow ? messages.forOverflow() : messages, cancellation);
   }
 
   private CompletionStage<Published> send(
-      TopicName topic, String key, int partition, FramedMessages messages) {
+      TopicName topic,
+      String key,
+      int partition,
+      FramedMessages messages,
+      Cancellation cancellation) {
     Supplier<CompletionStage<Published>> later =
         () ->
             detour.ask(
-                replyTo -> new TopicsProtocol.Publish(topic, key, partition, messages, replyTo));
+                replyTo ->
+                    new TopicsProtocol.Publish(
+                        topic, key, partition, messages, cancellation, replyTo));
     long token = lastToken.incrementAndGet();
     OpenTopic open = directory.isDraining() ? null : directory.find(topic);
     PartitionRef target =

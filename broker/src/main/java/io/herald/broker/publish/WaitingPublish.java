@@ -14,6 +14,7 @@ import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import java.time.Duration;
 
@@ -79,6 +80,9 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
 
   @Override
   public Behavior<Object> onMessage(Object message) {
+    if (publish.cancellation().isCanceled()) {
+      sender.failWaiting(Cancellation.error()); // before anything can resend it
+    }
     if (message instanceof AppendReply reply) {
       sender.replied(reply);
     } else if (message instanceof ConnectionMessage.TopicOpened opened) {

@@ -7,6 +7,7 @@ import io.herald.broker.inspect.StoredMessage;
 import io.herald.broker.redrive.ReadDeadLetters.DeadLettersRead;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.ChannelSettings;
@@ -61,6 +62,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
   private final boolean isDryRun;
   private final List<Selected> selected = new ArrayList<>(); // in this round
   private DeadLetterScan scan;
+  private Cancellation cancellation;
   private long redriven;
 
   /**
@@ -82,7 +84,8 @@ public final class Redrive implements DeadLetterScan.Visitor {
    * the archive does not return, it fails after the others, or before them if they must stay in
    * order.
    */
-  public CompletionStage<RedriveOutcome> run(DeadLetterScan letters) {
+  public CompletionStage<RedriveOutcome> run(DeadLetterScan letters, Cancellation ofCaller) {
+    cancellation = ofCaller;
     scan = letters;
     return scan.run(this)
         .thenApply(
@@ -121,7 +124,11 @@ public final class Redrive implements DeadLetterScan.Visitor {
       TopicName deadLetterTopic, int partition, DeadLettersRead round) {
     List<Selected> letters = List.copyOf(selected);
     selected.clear();
-    if (letters.isEmpty()) {
+    if (cancellation.isCanceled()) { // between rounds, so every stored message has been finished
+      throw isDryRun || redriven == letters.size()
+          ? Cancellation.error()
+          : BrokerException.unknown("the client has left");
+    } else if (letters.isEmpty()) {
       return CompletableFuture.completedFuture(null);
     } else if (scan.hasLeftAny() && letters.size() > round.room()) {
       throw new BrokerException(
@@ -181,7 +188,8 @@ public final class Redrive implements DeadLetterScan.Visitor {
   private CompletionStage<Void> publish(Batch batch) {
     List<byte[]> bodies = batch.letters().stream().map(each -> each.letter().failed()).toList();
     return broker
-        .publishTo(topic, batch.partition(), bodies, batch.metadata().to(channel))
+        .publishTo(
+            topic, batch.partition(), bodies, batch.metadata().to(channel), Cancellation.NONE)
         .thenCompose(
             published -> {
               CompletionStage<Void> sofar = CompletableFuture.completedFuture(null);

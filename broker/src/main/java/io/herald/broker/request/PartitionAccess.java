@@ -106,7 +106,8 @@ public interface PartitionAccess {
    *
    * @param readsAll whether to use the time to read objects that appear to be intact
    */
-  CompletionStage<ArchiveAudit> auditArchive(Duration limit, boolean readsAll);
+  CompletionStage<ArchiveAudit> auditArchive(
+      Duration limit, boolean readsAll, Cancellation cancellation);
 
   /** Stores that messages are lost. Channels skip them before they handle any later request. */
   void declareLost(List<MessagesLost> losses, Consumer<StatusReply<Done>> done);
@@ -161,20 +162,13 @@ public interface PartitionAccess {
   }
 
   /**
-   * Continues in the partition's actor with the result of {@code stage}. If the stage fails, the
-   * request is rejected.
+   * Continues in the partition's actor with the result of {@code stage}. If the stage fails or the
+   * request has been canceled, the request is rejected.
    */
-  default <T> void when(CompletionStage<T> stage, ReplyTarget replyTo, Consumer<T> next) {
-    when(
-        stage,
-        (value, failure) -> {
-          if (failure != null) {
-            replyTo.refuse(failure);
-          } else {
-            next.accept(value);
-          }
-        });
-  }
+  <T> void when(CompletionStage<T> stage, ReplyTarget replyTo, Consumer<T> next);
+
+  /** Cancels the waiting request that has the same reply address, if there is one. */
+  void cancel(ReplyTarget replyTo);
 
   /** Continues in the partition's actor when {@code stage} is complete. */
   <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next);

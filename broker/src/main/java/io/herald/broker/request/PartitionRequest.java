@@ -30,6 +30,14 @@ public interface PartitionRequest extends TopicRequest {
     return this;
   }
 
+  /** Cancels the running query that has the same reply address. Only that query replies. */
+  record Cancel(int partition) implements PartitionRequest {
+    @Override
+    public void handle(PartitionAccess access, ReplyTarget replyTo) {
+      access.cancel(replyTo);
+    }
+  }
+
   /** Waits until a partition is running. The reply is {@link Applied}. */
   record AwaitPartition(int partition) implements PartitionRequest, Retryable {
     /** Replies immediately, because a partition accepts requests only after it has recovered. */

@@ -10,6 +10,7 @@ import io.herald.broker.request.BrokerException.Reason;
 public final class ReplyTarget {
   private final int partition;
   private final ActorRef<PartitionReply> replyTo;
+  private final Cancellation cancellation = new Cancellation();
   private volatile boolean isAnswered;
 
   public ReplyTarget(int partition, ActorRef<PartitionReply> replyTo) {
@@ -19,6 +20,11 @@ public final class ReplyTarget {
 
   public ActorRef<PartitionReply> replyTo() {
     return replyTo;
+  }
+
+  /** Canceled when the client of a query has left. */
+  public Cancellation cancellation() {
+    return cancellation;
   }
 
   public boolean isAnswered() {

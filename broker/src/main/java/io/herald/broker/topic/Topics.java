@@ -38,9 +38,13 @@ import io.herald.broker.partition.TopicContext;
 import io.herald.broker.publish.WaitingPublish;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.ReplyCollector.Retry;
@@ -56,7 +60,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * Requests topics from a {@link Router} when they are first used on this node. While a topic is
@@ -343,20 +349,33 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         reason -> open.replyTo().tell(new OpenFailed(open.topic(), reason)));
   }
 
+  /** A canceled publish releases its messages at once, although the topic may stay unavailable. */
   private void onPublish(Publish publish) {
+    AtomicReference<Publish> waiting = new AtomicReference<>(publish);
+    Supplier<Optional<Publish>> take = () -> Optional.ofNullable(waiting.getAndSet(null));
+    Consumer<StatusReply<Published>> reject =
+        error -> take.get().ifPresent(taken -> taken.replyTo().tell(error));
+    publish
+        .cancellation()
+        .on(Signal.CLOSED, () -> reject.accept(StatusReply.error(Cancellation.error())));
     use(
         publish.topic(),
         TopicSpec.UNSPECIFIED,
-        () -> send(publish),
-        reason -> publish.replyTo().tell(notOpen(reason)));
+        () -> take.get().ifPresent(this::send),
+        reason -> reject.accept(notOpen(reason)));
   }
 
   private void send(Publish publish) {
-    OpenTopic topic = shared.directory().find(publish.topic());
     ActorRef<Command> self = getContext().getSelf();
-    getContext()
-        .spawnAnonymous(
-            WaitingPublish.create(shared.directory(), self, topic, publish, publishes++));
+    attempt(
+        publish.topic(),
+        reason -> publish.replyTo().tell(notOpen(reason)),
+        () -> {
+          OpenTopic topic = shared.directory().find(publish.topic());
+          getContext()
+              .spawnAnonymous(
+                  WaitingPublish.create(shared.directory(), self, topic, publish, publishes++));
+        });
   }
 
   private void subscribe(Subscribe subscribe, int attempts) {
@@ -626,13 +645,26 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     Duration timeout = isChange && !isShared ? DISK_TIMEOUT : REPLY_TIMEOUT;
     ActorRef<Command> self = getContext().getSelf();
     Consumer<ActorRef<PartitionReply>> asking =
-        replyTo -> self.tell(new AskAgain(ask.topic(), ask.request(), replyTo));
+        replyTo -> {
+          if (ask.cancellation().isCanceled()) {
+            replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, Cancellation.error()));
+          } else {
+            self.tell(new AskAgain(ask.topic(), ask.request(), replyTo));
+          }
+        };
     Optional<Retry> again =
         ask.request().isRetryable()
             ? Optional.of(new Retry(RETRY_INTERVAL, isShared, asking))
             : Optional.empty();
-    return getContext()
-        .spawnAnonymous(ReplyCollector.create(isChange, timeout, again, ask.replyTo()));
+    ActorRef<PartitionReply> collector =
+        getContext().spawnAnonymous(ReplyCollector.create(isChange, timeout, again, ask.replyTo()));
+    if (ask.request() instanceof PartitionRequest query) {
+      // The collector still waits for the replies, so the query's memory stays reserved until then.
+      var cancel =
+          new AskAgain(ask.topic(), new PartitionRequest.Cancel(query.partition()), collector);
+      ask.cancellation().on(Signal.CLOSED, () -> self.tell(cancel));
+    }
+    return collector;
   }
 
   private void toTopic(TopicName name, TopicProtocol.Ask command) {

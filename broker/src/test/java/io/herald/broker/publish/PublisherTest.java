@@ -15,6 +15,7 @@ import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.persistence.topic.TopicSpec;
@@ -123,7 +124,7 @@ class PublisherTest {
         FramedMessages.of(
             List.of(body.getBytes(StandardCharsets.UTF_8)), 0, PublishMetadata.UNKNOWN);
     return publisher
-        .publish(ORDERS, "", PartitionChoice.ANY, layout, Waiting.IMPOSSIBLE)
+        .publish(ORDERS, "", PartitionChoice.ANY, layout, Waiting.IMPOSSIBLE, Cancellation.NONE)
         .toCompletableFuture();
   }
 

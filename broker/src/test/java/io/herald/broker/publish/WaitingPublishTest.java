@@ -17,6 +17,7 @@ import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
@@ -38,6 +39,7 @@ class WaitingPublishTest {
           "",
           1,
           FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN),
+          new Cancellation(),
           caller.getRef());
   private BehaviorTestKit<Object> actor;
 
@@ -84,6 +86,16 @@ class WaitingPublishTest {
     assertThat(first.hasMessages()).isFalse();
     assertThat(second.getAllReceived()).hasSize(1);
     assertThat(actor.hasEffects()).isFalse();
+  }
+
+  @Test
+  void aCanceledPublishIsNotSentToTheNewLeader() {
+    start(0);
+    publish.cancellation().cancel();
+    open(2, 1, second);
+    tick();
+    assertThat(second.hasMessages()).isFalse();
+    assertFailed(Reason.NOT_STORED);
   }
 
   @Test

@@ -23,6 +23,7 @@ import io.herald.broker.redrive.DeadLetterScan;
 import io.herald.broker.redrive.FinishDeadLetters;
 import io.herald.broker.redrive.Redrive;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration;
@@ -66,6 +67,7 @@ class InterruptedRedriveTest {
   private static final ChannelName REDRIVE = new ChannelName("redrive");
 
   @TempDir private Path bucket;
+  private final Cancellation cancellation = new Cancellation();
   private PartitionWorld world;
   private ActorRef<TopicsProtocol.Command> topics;
 
@@ -103,6 +105,16 @@ class InterruptedRedriveTest {
     assertThat(redrive("m", 100, this::proceed).join().redriven()).isEqualTo(5);
     assertThat(depth(TOPIC, CHANNEL)).isEqualTo(12);
     assertThat(depth(DEAD, REDRIVE)).isZero();
+  }
+
+  @Test
+  void aCanceledRedriveCompletesItsRoundAndStops() {
+    addDeadLetters(300);
+    assertThat(redrive("m", 1000, () -> proceed().thenRun(cancellation::cancel)))
+        .failsWithin(TIMEOUT);
+    assertThat(depth(TOPIC, CHANNEL)).isEqualTo(250);
+    assertThat(depth(DEAD, REDRIVE)).isEqualTo(50);
+    assertThat(redrive("matches nothing", 1000, this::proceed)).failsWithin(TIMEOUT);
   }
 
   @Test
@@ -196,7 +208,7 @@ class InterruptedRedriveTest {
                 });
     var filter = new DeadLetterFilter(Set.of(), Set.of(), Optional.of(contains));
     return new Redrive(broker, TOPIC, CHANNEL, limit, false)
-        .run(new DeadLetterScan(broker, Runnable::run, TOPIC, CHANNEL, filter))
+        .run(new DeadLetterScan(broker, Runnable::run, TOPIC, CHANNEL, filter), cancellation)
         .toCompletableFuture();
   }
 

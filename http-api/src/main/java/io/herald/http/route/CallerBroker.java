@@ -5,6 +5,7 @@ import io.herald.broker.Broker;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
@@ -28,12 +29,17 @@ import java.util.stream.Collectors;
  * A view of the broker restricted to one caller: an operation on a topic that the caller may not
  * use fails with 403. This covers topics that a handler discovers only while it runs, such as a
  * channel's dead-letter topic. {@link #stats} is not filtered.
+ *
+ * <p>The queries of a GET request end when its client leaves. Those of other requests do not,
+ * because a change must not stop halfway.
  */
 public final class CallerBroker implements Broker {
   private final Broker broker;
   private final Caller caller;
+  private final Cancellation ofQueries;
 
-  private CallerBroker(Broker broker, Caller caller) {
+  private CallerBroker(Broker broker, Caller caller, Cancellation ofQueries) {
+    this.ofQueries = ofQueries;
     this.broker = broker;
     this.caller = caller;
   }
@@ -41,11 +47,10 @@ public final class CallerBroker implements Broker {
   /** The broker for each request. Route classes get this instead of the broker itself. */
   public static Function<Exchange, Broker> of(Broker broker) {
     return exchange ->
-        exchange
-            .caller()
-            .filter(Caller::isLimited)
-            .<Broker>map(caller -> new CallerBroker(broker, caller))
-            .orElse(broker);
+        new CallerBroker(
+            broker,
+            exchange.caller().orElse(Caller.ANONYMOUS),
+            exchange.method().equals("GET") ? exchange.cancellation() : Cancellation.NONE);
   }
 
   private <T> CompletionStage<T> on(TopicName topic, Supplier<CompletionStage<T>> operation) {
@@ -60,19 +65,25 @@ public final class CallerBroker implements Broker {
       String key,
       List<byte[]> bodies,
       long deferMillis,
-      PublishMetadata metadata) {
-    return on(topic, () -> broker.publish(topic, key, bodies, deferMillis, metadata));
+      PublishMetadata metadata,
+      Cancellation cancellation) {
+    return on(topic, () -> broker.publish(topic, key, bodies, deferMillis, metadata, cancellation));
   }
 
   @Override
-  public CompletionStage<Published> publish(TopicName topic, FramedMessages messages) {
-    return on(topic, () -> broker.publish(topic, messages));
+  public CompletionStage<Published> publish(
+      TopicName topic, FramedMessages messages, Cancellation cancellation) {
+    return on(topic, () -> broker.publish(topic, messages, cancellation));
   }
 
   @Override
   public CompletionStage<Published> publishTo(
-      TopicName topic, int partition, List<byte[]> bodies, PublishMetadata metadata) {
-    return on(topic, () -> broker.publishTo(topic, partition, bodies, metadata));
+      TopicName topic,
+      int partition,
+      List<byte[]> bodies,
+      PublishMetadata metadata,
+      Cancellation cancellation) {
+    return on(topic, () -> broker.publishTo(topic, partition, bodies, metadata, cancellation));
   }
 
   @Override
@@ -98,7 +109,7 @@ public final class CallerBroker implements Broker {
 
   @Override
   public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
-    return on(topic, () -> broker.ask(topic, request));
+    return on(topic, () -> broker.ask(topic, request, ofQueries));
   }
 
   @Override

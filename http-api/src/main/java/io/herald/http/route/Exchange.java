@@ -12,6 +12,8 @@ import akka.http.javadsl.model.RequestEntity;
 import akka.http.scaladsl.model.EntityStreamSizeException;
 import akka.stream.javadsl.Sink;
 import akka.util.ByteString;
+import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.config.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
@@ -69,6 +71,7 @@ public final class Exchange {
   private final String parameter;
   private QueryParameters query;
   private boolean bodyTaken;
+  private volatile boolean isBodyHeld; // it has had to wait for memory
   private HeapBudget.Reservation reservation; // null = none yet
   private boolean isHolding; // holds memory from the response queue
   private long fanOutBytes;
@@ -339,7 +342,14 @@ public final class Exchange {
             Done.getInstance(), (done, chunk) -> sink.apply(chunk), runtime.materializer())
         .exceptionallyComposeAsync(
             broken -> CompletableFuture.failedStage(new HttpError(400, "INVALID_REQUEST")),
-            Runnable::run); // otherwise later stages run in the common pool, as with any Akka stage
+            Runnable::run) // otherwise later stages run in the common pool, as with any Akka stage
+        .thenApply(
+            done -> {
+              if (isBodyHeld && cancellation().has(Signal.INPUT_ENDED)) {
+                throw HttpError.lowOnMemory(); // the end of the input was hidden behind the body
+              }
+              return done;
+            });
   }
 
   /** Reads and discards an unwanted body so that the connection can be reused. */
@@ -394,7 +404,7 @@ public final class Exchange {
         line.spend(
                 bytes,
                 runtime.executor(),
-                stop -> limitWait(stop, isWaiting, answer),
+                stop -> limitWait(line, stop, isWaiting, answer),
                 place ->
                     isWaiting.getAndSet(false)
                         ? runWith(place, work)
@@ -441,7 +451,11 @@ public final class Exchange {
   }
 
   /** Stops waiting when the client disconnects or the wait times out. */
-  private void limitWait(Runnable stop, AtomicBoolean isWaiting, CompletableFuture<?> answer) {
+  private void limitWait(
+      HeapBudget.WaitQueue line,
+      Runnable stop,
+      AtomicBoolean isWaiting,
+      CompletableFuture<?> answer) {
     Runnable late =
         () -> {
           if (isWaiting.getAndSet(false)) {
@@ -451,7 +465,8 @@ public final class Exchange {
         };
     Cancellable timer = runtime.materializer().scheduleOnce(MEMORY_WAIT_MAX, late);
     var unused = answer.whenComplete((done, failure) -> timer.cancel());
-    onDisconnect(late);
+    isBodyHeld = line.equals(runtime.memory().publishes());
+    cancellation().during(answer, isBodyHeld ? Signal.INPUT_ENDED : Signal.CLOSED, late);
   }
 
   /** Charges the bytes of heap that a streamed response retains, until it has been sent. */
@@ -461,11 +476,9 @@ public final class Exchange {
         .ifPresent(connection -> connection.chargeStream(bytes));
   }
 
-  /** Runs this action if the client disconnects before it gets a response. */
-  public void onDisconnect(Runnable action) {
-    request
-        .getAttribute(HttpConnection.OF_REQUEST)
-        .ifPresent(connection -> connection.onDisconnect(action));
+  /** Signals that the client has left before its response was complete. */
+  public Cancellation cancellation() {
+    return request.getAttribute(HttpConnection.CANCELLATION).orElse(Cancellation.NONE);
   }
 
   /** Whether this request's connection is closed; false if the request has no connection. */

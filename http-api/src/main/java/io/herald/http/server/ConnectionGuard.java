@@ -25,6 +25,7 @@ import akka.stream.stage.InHandler;
 import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import akka.util.ByteString;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.config.ClientMemory;
 import java.time.Duration;
@@ -106,9 +107,11 @@ final class ConnectionGuard
    * Tracks a response. A streamed response, such as the one for an open console page, is in
    * progress until the stream ends.
    */
-  private HttpResponse watched(HttpResponse response) {
+  private HttpResponse watched(HttpResponse response, Cancellation request) {
+    connection.watch().responding();
     ResponseEntity body = response.entity();
     if (body.isStrict()) {
+      connection.watch().end(request);
       connection.answered();
       connection.addUnread(body.getContentLengthOption().orElse(0));
       return response;
@@ -122,6 +125,7 @@ final class ConnectionGuard
                   end.whenComplete(
                       (done, failure) -> {
                         connection.streams(false);
+                        connection.watch().end(request);
                         connection.answered();
                       });
                   return source;
@@ -134,6 +138,7 @@ final class ConnectionGuard
     private static final String UNREAD = "unread response";
     private static final Duration READ_TIME = Duration.ofSeconds(10);
 
+    private Cancellation cancellation = Cancellation.NONE; // of the latest request
     private boolean answering;
     private boolean stopping;
     private boolean isStreaming; // whether the latest response is a stream
@@ -204,12 +209,13 @@ final class ConnectionGuard
       connection.served();
       cancelTimer(FIRST_REQUEST);
       answering = true;
-      return prepared(request);
+      cancellation = connection.watch().begin(request.entity().isStrict());
+      return prepared(request).addAttribute(HttpConnection.CANCELLATION, cancellation);
     }
 
     private HttpResponse end(HttpResponse made) {
       answering = false;
-      HttpResponse response = watched(made);
+      HttpResponse response = watched(made, cancellation);
       isStreaming = !made.entity().isStrict();
       checkLater();
       return stopping ? response.addHeader(Connection.create("close")) : response;
@@ -347,6 +353,7 @@ final class ConnectionGuard
       @Override
       public void onUpstreamFinish() {
         connection.hasBody();
+        connection.watch().bodyEnded();
         complete(out);
       }
 

@@ -9,6 +9,7 @@ import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
 import akka.util.ByteString;
 import io.herald.broker.api.FramedMessages;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.config.ClientMemory;
@@ -43,10 +44,12 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>Runs on the event loop of its socket. Only one {@link PublishRun} is stored at a time, which
- * preserves publish order. In the meantime, at most one more chunk of input is read.
+ * preserves publish order. In the meantime, only a little more input is read; see {@link
+ * RequestWatch}.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
-final class FastPathConnection extends ChannelInboundHandlerAdapter {
+final class FastPathConnection extends ChannelInboundHandlerAdapter
+    implements RequestWatch.Transport {
   private static final Logger LOG = LoggerFactory.getLogger(FastPathConnection.class);
 
   /**
@@ -79,6 +82,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   private ChannelHandlerContext context;
   private ByteBuf unread = Unpooled.EMPTY_BUFFER;
   private long reservedBytes; // from the client memory budget
+  private Cancellation cancellation = Cancellation.NONE; // of the latest run
   private boolean isAnswering;
   private boolean isInputEnded;
   private boolean isStopping;
@@ -114,6 +118,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   @Override
   public void handlerAdded(ChannelHandlerContext added) {
     context = added;
+    connection.watch().servedBy(this);
     long interval = Math.min(CHECK_INTERVAL.toNanos(), timeouts.firstRequest / CHECKS_PER_TIMEOUT);
     checks =
         context
@@ -136,6 +141,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelReadComplete(ChannelHandlerContext from) {
+    connection.watch().readCompleted();
     serve();
   }
 
@@ -143,6 +149,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   public void userEventTriggered(ChannelHandlerContext from, Object event) {
     if (SocketStage.isInputEnd(event)) {
       isInputEnded = true;
+      connection.watch().inputEnded();
       serve();
     }
   }
@@ -182,6 +189,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
 
   private void publish() {
     connection.served();
+    cancellation = connection.watch().begin(true);
     isAnswering = true;
     turns++;
     newBytes = connection.bodyRateMin();
@@ -203,13 +211,15 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
   private void send(TopicName topic, FramedMessages messages) {
     fastPath
         .broker()
-        .publish(topic, messages)
+        .publish(topic, messages, cancellation)
         .whenComplete(
             (published, failure) -> context.executor().execute(() -> answer(published, failure)));
   }
 
   private void answer(Published published, Throwable failure) {
     release();
+    connection.watch().responding();
+    connection.watch().end(cancellation);
     connection.answered();
     isAnswering = false;
     turns++;
@@ -229,12 +239,27 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
       }
     }
     run.forget();
-    context.writeAndFlush(answers, context.voidPromise());
+    write(answers);
     if (isLast) {
       close();
     } else {
       serve();
     }
+  }
+
+  private void write(ByteBuf responses) {
+    context.writeAndFlush(
+        responses.skipBytes(connection.watch().takeProbedBytes()), context.voidPromise());
+  }
+
+  @Override
+  public long bufferedBytes() {
+    return unread.readableBytes();
+  }
+
+  @Override
+  public void betweenResponses(Runnable probe) {
+    probe.run();
   }
 
   private HttpResponse refusal(Throwable failure) {
@@ -300,7 +325,8 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter {
 
   private void answerLate() {
     byte[] late = FastPathResponse.bytes(Responses.error(HttpError.timedOut(false)), "");
-    context.writeAndFlush(Unpooled.wrappedBuffer(late), context.voidPromise());
+    connection.watch().responding();
+    write(Unpooled.wrappedBuffer(late));
     close();
   }
 

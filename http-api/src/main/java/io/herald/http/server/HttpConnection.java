@@ -6,6 +6,7 @@ import akka.Done;
 import akka.http.javadsl.model.AttributeKey;
 import io.herald.broker.connection.ClientErrorLog;
 import io.herald.broker.connection.Listening;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.tls.HandshakeFailure;
@@ -35,6 +36,10 @@ public final class HttpConnection {
   public static final AttributeKey<HttpConnection> OF_REQUEST =
       AttributeKey.create("connection", HttpConnection.class);
 
+  /** Signals that the client of a request has left; absent if the request must complete. */
+  public static final AttributeKey<Cancellation> CANCELLATION =
+      AttributeKey.create("cancellation", Cancellation.class);
+
   private static final double NANOS_PER_SECOND = 1e9;
   private static final long ORIGIN = System.nanoTime();
   private static final long NEVER = Long.MAX_VALUE;
@@ -63,7 +68,7 @@ public final class HttpConnection {
   private final long opened = now();
   private final CompletableFuture<Done> ended = new CompletableFuture<>();
   private Runnable stopping; // null until something serves the connection
-  private Runnable gone = () -> {};
+  private final RequestWatch watch;
   private boolean isStopping;
   private volatile boolean hasAsked;
 
@@ -88,20 +93,16 @@ public final class HttpConnection {
     this.socket = socket;
     this.counters = counters;
     this.memory = memory;
+    this.watch = new RequestWatch(socket, memory);
     this.peer = Listening.peer(socket);
     socket
         .closeFuture()
         .addListener(
             closed -> {
               ended.complete(Done.getInstance());
-              end();
+              count();
+              watch.closed();
             });
-  }
-
-  private synchronized void end() {
-    count();
-    gone.run();
-    gone = () -> {}; // it may refer to a response, which is no longer charged
   }
 
   /** Whether either side has closed the connection. */
@@ -109,13 +110,8 @@ public final class HttpConnection {
     return ended.isDone();
   }
 
-  /** Runs this action if the client disconnects before the current request gets its response. */
-  public synchronized void onDisconnect(Runnable action) {
-    if (ended.isDone()) {
-      action.run();
-    } else {
-      gone = action;
-    }
+  RequestWatch watch() {
+    return watch;
   }
 
   /**
@@ -226,7 +222,7 @@ public final class HttpConnection {
 
   /** Records that the response has been sent and the next request may arrive. */
   void answered() {
-    onDisconnect(() -> {});
+
     requestDue = now() + SEND_PAUSE_MAX;
     isServed = false;
   }

@@ -3,6 +3,7 @@ package io.herald.http.server;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import akka.Done;
+import akka.japi.function.Effect;
 import akka.stream.Attributes;
 import akka.stream.FlowShape;
 import akka.stream.Inlet;
@@ -25,6 +26,7 @@ import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.ReferenceCountUtil;
 import io.netty.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
 /**
@@ -103,8 +105,9 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
 
   @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
   private final class Logic extends GraphStageLogic implements InHandler, OutHandler {
-    private final AsyncCallback<ByteString> onRead =
-        createAsyncCallback(bytes -> emit(fromSocket, bytes));
+    private final AtomicLong bufferedBytes = new AtomicLong();
+    private final AsyncCallback<ByteString> onRead = createAsyncCallback(this::forward);
+    private final AsyncCallback<Runnable> onProbe = createAsyncCallback(this::probe);
     private final AsyncCallback<Done> onInputEnd = createAsyncCallback(end -> complete(fromSocket));
     private final AsyncCallback<Done> onWritable = createAsyncCallback(end -> written(0));
     private final AsyncCallback<Done> onClosed = createAsyncCallback(end -> completeStage());
@@ -125,16 +128,37 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
 
     /** Takes over the socket. Runs on the event loop. */
     private void takeOver() {
-      socket.pipeline().addLast(new Bridge());
+      Bridge bridge = new Bridge();
+      socket.pipeline().addLast(bridge);
+      connection.watch().servedBy(bridge);
       ByteString first = received.get();
       if (!first.isEmpty()) {
-        onRead.invoke(first);
+        arrived(first);
       }
       if (isInputEnded(socket)) {
+        connection.watch().inputEnded();
         onInputEnd.invoke(Done.getInstance());
       }
       if (!socket.isActive()) {
         onClosed.invoke(Done.getInstance());
+      }
+    }
+
+    private void arrived(ByteString bytes) {
+      bufferedBytes.addAndGet(bytes.size());
+      onRead.invoke(bytes);
+    }
+
+    private void forward(ByteString bytes) {
+      int size = bytes.size();
+      Effect taken = () -> bufferedBytes.addAndGet(-size);
+      emit(fromSocket, bytes, taken);
+    }
+
+    /** Without demand, the end of the previous response may still be on its way here. */
+    private void probe(Runnable probe) {
+      if (hasBeenPulled(toSocket)) {
+        probe.run();
       }
     }
 
@@ -154,7 +178,7 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
 
     @Override
     public void onPush() {
-      ByteString bytes = grab(toSocket);
+      ByteString bytes = grab(toSocket).drop(connection.watch().takeProbedBytes());
       ByteBuf output =
           socket.alloc().ioBuffer(bytes.size()); // otherwise the event loop would copy it
       bytes.getByteBuffers().forEach(output::writeBytes);
@@ -195,11 +219,27 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
     public void onDownstreamFinish(Throwable cause) {}
 
     /** Forwards socket events to the stage. Runs on the event loop. */
-    private final class Bridge extends ChannelInboundHandlerAdapter {
+    private final class Bridge extends ChannelInboundHandlerAdapter
+        implements RequestWatch.Transport {
+      @Override
+      public long bufferedBytes() {
+        return bufferedBytes.get();
+      }
+
+      @Override
+      public void betweenResponses(Runnable probe) {
+        onProbe.invoke(probe);
+      }
+
+      @Override
+      public void channelReadComplete(ChannelHandlerContext context) {
+        connection.watch().readCompleted();
+      }
+
       @Override
       public void channelRead(ChannelHandlerContext context, Object chunk) {
         if (!hasHungUp) {
-          onRead.invoke(ByteString.fromArrayUnsafe(ByteBufUtil.getBytes((ByteBuf) chunk)));
+          arrived(ByteString.fromArrayUnsafe(ByteBufUtil.getBytes((ByteBuf) chunk)));
         }
         ReferenceCountUtil.release(chunk);
       }
@@ -214,6 +254,7 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
         if (isInputEnd(event) && hasHungUp) {
           context.close();
         } else if (isInputEnd(event)) {
+          connection.watch().inputEnded();
           onInputEnd.invoke(Done.getInstance());
         }
       }

@@ -22,7 +22,8 @@ public final class ResponseDeadline {
 
   /**
    * Sends a request. If the body is not complete one second after the request's timeout, the future
-   * fails with a {@code TimeoutException} and the connection is closed.
+   * fails with a {@code TimeoutException} and the connection is closed. Failing the future also
+   * closes it.
    *
    * @param request the request, which must have a timeout
    */
@@ -33,14 +34,15 @@ public final class ResponseDeadline {
     // After malformed headers, the JDK fails the future but leaves the connection open. Only a
     // derived future that is still incomplete can then cancel the exchange.
     CompletableFuture<Void> exchange = answer.newIncompleteFuture();
-    return answer
-        .copy()
-        .orTimeout(limit.toNanos(), TimeUnit.NANOSECONDS)
-        .whenComplete(
+    CompletableFuture<HttpResponse<T>> result =
+        answer.copy().orTimeout(limit.toNanos(), TimeUnit.NANOSECONDS);
+    var unused =
+        result.whenComplete(
             (done, failure) -> {
               if (failure != null) {
                 exchange.cancel(true); // closes the connection
               }
             });
+    return result;
   }
 }

@@ -1,0 +1,67 @@
+package io.herald.broker.connection;
+
+import io.herald.config.ClientMemory;
+import java.time.Duration;
+
+/**
+ * The rules for finding out whether the client of a waiting request is still there, over TCP and
+ * HTTP. The connection reads ahead to see the end of the input. However, a close and a half-close
+ * look the same, and the end may be behind more input than the node can buffer. The connection then
+ * writes a probe, which a closed socket answers with a reset. Not thread-safe.
+ */
+public final class ClientWatch {
+  /** The interval of {@link #tick}. */
+  public static final Duration TICK = Duration.ofMillis(100);
+
+  private static final int GRACE_TICKS = 10;
+
+  /** Ordinary requests complete within this time, even if the client has not waited for them. */
+  public static final Duration GRACE = TICK.multipliedBy(GRACE_TICKS);
+
+  private static final int READ_AHEAD_BYTES = 64 << 10;
+
+  /** What a connection has seen of its input. */
+  public enum Input {
+    /** The socket is being read, so its end would be noticed. */
+    OPEN,
+    /** The read-ahead buffer is full. */
+    UNREAD,
+    /** The client has closed or half-closed the connection. */
+    ENDED;
+
+    /** The state of a connection that buffers this many bytes behind its waiting request. */
+    public static Input of(boolean isEnded, long bufferedBytes, ClientMemory memory) {
+      boolean hasRoom =
+          bufferedBytes == 0
+              || (bufferedBytes < READ_AHEAD_BYTES && memory.bytes() < memory.bytesMax() / 4);
+      return isEnded ? ENDED : hasRoom ? OPEN : UNREAD;
+    }
+  }
+
+  private int ticks;
+  private int endedTicks;
+
+  /** Starts over, because the wait has ended or the client has been sent a reply. */
+  public void reset() {
+    ticks = 0;
+    endedTicks = 0;
+  }
+
+  /** Counts one interval of waiting, and returns whether it has lasted for {@link #GRACE}. */
+  public boolean tick() {
+    return ++ticks >= GRACE_TICKS;
+  }
+
+  /**
+   * Whether to write a probe; call once after each {@link #tick} that returns true. A reset fails
+   * only a later write, so probes are repeated at doubling intervals until one exceeds the round
+   * trip.
+   */
+  public boolean isProbeDue(Input input) {
+    return switch (input) {
+      case OPEN -> false;
+      case UNREAD -> ticks % GRACE_TICKS == 0;
+      case ENDED -> Integer.bitCount(++endedTicks) == 1;
+    };
+  }
+}

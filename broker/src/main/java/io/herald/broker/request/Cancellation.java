@@ -1,0 +1,108 @@
+package io.herald.broker.request;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Signals to the work of one request that its client has left. Work that waits registers an action,
+ * and work that runs in steps checks between them. Thread-safe.
+ */
+public final class Cancellation {
+  /** For work that must complete, or that has no client. It ignores all signals. */
+  public static final Cancellation NONE = new Cancellation();
+
+  /** What is known about the client. */
+  public enum Signal {
+    /** It has closed or half-closed its connection, so nothing may be held for it any longer. */
+    INPUT_ENDED,
+    /** It cannot receive a response. Implies {@link #INPUT_ENDED}. */
+    CLOSED
+  }
+
+  private Map<Runnable, Signal> actions; // null until needed, because most requests never wait
+  private volatile Signal latest; // null while the client is connected
+
+  /** The error of canceled work that has stored nothing. */
+  public static BrokerException error() {
+    return BrokerException.notStored(
+        "the client closed its connection while the request was waiting; nothing is stored");
+  }
+
+  /** Whether this signal, or one that implies it, has been given. */
+  public boolean has(Signal signal) {
+    Signal given = latest;
+    return given == signal || given == Signal.CLOSED;
+  }
+
+  /** Whether the client is known to be gone. */
+  public boolean isCanceled() {
+    return has(Signal.CLOSED);
+  }
+
+  /** Signals {@link Signal#CLOSED}. */
+  public void cancel() {
+    signal(Signal.CLOSED);
+  }
+
+  /** Runs the actions that wait for this signal on the calling thread. Idempotent. */
+  public void signal(Signal signal) {
+    if (!equals(NONE)) {
+      takeDue(signal).forEach(Runnable::run);
+    }
+  }
+
+  private synchronized List<Runnable> takeDue(Signal signal) {
+    latest = isCanceled() ? latest : signal;
+    if (actions == null) {
+      return List.of();
+    }
+    List<Runnable> due =
+        actions.keySet().stream().filter(action -> has(actions.get(action))).toList();
+    due.forEach(actions::remove);
+    return due;
+  }
+
+  /** Runs an action once, now or when the signal is given. It must not block. */
+  public void on(Signal signal, Runnable action) {
+    if (!equals(NONE) && !tryAdd(signal, action)) {
+      action.run();
+    }
+  }
+
+  /** Like {@link #on}, but drops the action when the work completes. */
+  public void during(CompletionStage<?> work, Signal signal, Runnable action) {
+    if (!equals(NONE)) {
+      on(signal, action);
+      var unused = work.whenComplete((done, failure) -> remove(action));
+    }
+  }
+
+  /** Returns the work, and fails it with {@link #error} if the signal is given first. */
+  public <T> CompletableFuture<T> failing(CompletableFuture<T> work, Signal signal) {
+    during(work, signal, () -> work.completeExceptionally(error()));
+    return work;
+  }
+
+  private synchronized boolean tryAdd(Signal signal, Runnable action) {
+    if (has(signal)) {
+      return false;
+    }
+    actions = actions == null ? new HashMap<>() : actions;
+    actions.put(action, signal);
+    return true;
+  }
+
+  private synchronized void remove(Runnable action) {
+    if (actions != null) {
+      actions.remove(action);
+    }
+  }
+
+  /** Drops all actions, and the memory that they refer to, because the request has ended. */
+  public synchronized void clear() {
+    actions = null;
+  }
+}
