@@ -14,6 +14,8 @@ import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests publish-rate and when-limited. The limit is one message per second, so that one large
@@ -127,6 +129,20 @@ abstract class PublishLimitsScenario extends ClientScenario {
       quiet.pub(topic, "fine");
     }
     assertThat(broker.http().post("/pub?topic=" + topic, "fine").status()).isEqualTo(200);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"wait", "refuse", "overflow"})
+  void quietPublishersDoNotPayForAnothersBatch(String action) throws Exception {
+    limit("when-limited=" + action);
+    try (NsqConnection loud = connect("{\"client_id\":\"loud\"}");
+        NsqConnection quiet = connect("{\"client_id\":\"quiet\"}")) {
+      flood(loud);
+      quiet.pub(topic, "fine");
+    }
+    assertThat(broker.http().post("/pub?topic=" + topic, "fine").status()).isEqualTo(200);
+    assertThat(counts(broker.http()).path("delayed_count").asInt()).isZero();
+    assertThat(counts(broker.http()).path("overflowed_count").asInt()).isZero();
   }
 
   @Test

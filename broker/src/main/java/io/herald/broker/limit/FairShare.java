@@ -1,79 +1,174 @@
 package io.herald.broker.limit;
 
-import java.util.HashSet;
-import java.util.Set;
+import java.util.Comparator;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 
 /**
- * Divides one limit equally among the publishers that wait for it, whatever the size of their
- * publishes (start-time fair queuing). Each publisher has a position: how much of the limit it has
- * used, in milliseconds. The floor is the lowest position of a waiting publisher, and a publisher's
- * distance from it determines how full the bucket must be:
+ * Decides which publishers are below their fair share of a limit that they have in common. Each
+ * publish is a debt of its own publisher, and the limit repays all debts at equal speed (processor
+ * sharing). What one publisher leaves unused thus goes to the others, and nobody inherits a debt.
  *
- * <pre>
- *   below the floor      not empty     quiet publishers, for which half of the burst is kept
- *   within a round       half full     the waiting publishers whose turn it is
- *   further ahead        nearly full   only what the others have left unused
- * </pre>
- *
- * <p>Publishers ask again while they wait, so one that has disconnected just drops out.
+ * <p>Costs and debts are in milliseconds of the whole limit. The total debt is bounded however many
+ * names publishers use, because more debtors leave each of them a smaller allowance.
  */
 final class FairShare {
-  /** How long a publisher counts as waiting; several times the interval at which it asks. */
-  private static final long WAITING_MILLIS = 400;
+  /** A publish is oversized if its publisher's share takes longer than this to repay it. */
+  private static final double OVERSIZED_MILLIS = 10_000;
 
-  /** The part of the limit that all waiting publishers together may use in one round. */
-  private static final double ROUND_MILLIS = 400;
+  /** The number of oversized publishes that may be repaid at the same time. */
+  private static final int OVERSIZED_MAX = 8;
 
-  private static final long UPDATE_MILLIS = 10;
-  private static final double IN_TURN_LEVEL = 0.5;
-  private static final double AHEAD_LEVEL = 0.95;
+  /** The number of new names that get a share each. Further ones have one share together. */
+  private static final int NEW_NAMES_MAX = 8;
 
-  /** The state of one publisher. */
-  static final class Turn {
-    private double position;
-    private long waitedMillis;
+  /** The state of one publisher. Positions are values of {@link FairShare#repaid}. */
+  static final class Account {
+    private final FairShare owner;
+    private final long number;
+    private double repaidAt;
+    private double publishedAt;
+    private boolean isOversized;
+    private boolean isNew;
+
+    private Account(FairShare owner) {
+      this.owner = owner;
+      this.number = owner.accounts++;
+      this.publishedAt = owner.repaid;
+    }
   }
 
-  private final Set<Turn> waiting = new HashSet<>();
-  private double floor;
-  private double quantum = ROUND_MILLIS;
+  private static final Comparator<Account> SMALLEST_DEBT_FIRST =
+      Comparator.<Account>comparingDouble(account -> account.repaidAt)
+          .thenComparingLong(account -> account.number);
+
+  private final NavigableSet<Account> debtors = new TreeSet<>(SMALLEST_DEBT_FIRST);
+  private final Account common;
+
+  /** What a publisher that was always in debt would have repaid by now. */
+  private double repaid;
+
+  private double speed = 1;
   private long updatedMillis;
+  private long accounts;
+  private int oversized;
+  private int newNames;
+  private double debtorMillis;
+
+  FairShare(long now) {
+    updatedMillis = now;
+    common = new Account(this);
+  }
+
+  /** Returns the account if it belongs to this limit, and a new one otherwise or for null. */
+  Account open(Account known) {
+    return known != null && known.owner == this ? known : new Account(this);
+  }
+
+  /** Sets the part of the limit that this node may use: above 0, and at most 1. */
+  void speed(double part) {
+    speed = part;
+  }
+
+  /** Repays debts for the time that has passed. Call it before the other methods. */
+  void advance(long now) {
+    double left = (now - updatedMillis) * speed;
+    updatedMillis = now;
+    while (left > 0 && !debtors.isEmpty()) {
+      Account first = debtors.first();
+      int count = debtors.size();
+      double needed = debt(first) * count;
+      debtorMillis += count * Math.min(left, needed) / speed;
+      repaid = needed <= left ? first.repaidAt : repaid + left / count;
+      left -= needed;
+      while (!debtors.isEmpty() && debt(debtors.first()) == 0) {
+        remove(debtors.first());
+      }
+    }
+    repaid += Math.max(0, left);
+  }
 
   /**
-   * How full the bucket must be (0 to 1) for this publisher's next publish.
+   * The estimated time until a publish is within its publisher's share; 0 = now.
    *
-   * @param isQuiet whether the publisher may be preferred if it has used less than the others
+   * @param own null if there is no room to track the publisher
    */
-  double levelFor(Turn turn, boolean isQuiet, long now) {
-    if (!waiting.isEmpty() && now - updatedMillis >= UPDATE_MILLIS) {
-      update(now);
+  long millisUntil(Account own, boolean isNew, double cost) {
+    Account account = payer(own, isNew, cost);
+    double share = share(account);
+    double missing = debt(account) - Math.max(0, share * PublishLimiter.BURST_MILLIS - cost);
+    if (isOversized(account, cost) && oversized > 0) {
+      if (oversized >= OVERSIZED_MAX) {
+        return Long.MAX_VALUE;
+      }
+      // It must have saved up, or every publisher could exceed the limit by a huge batch at once.
+      missing = Math.max(missing, cost - (repaid - account.publishedAt));
     }
-    if (waiting.isEmpty()) {
-      turn.position = floor - quantum; // usage counts only while publishers compete
-      return 0;
-    }
-    turn.position = Math.max(turn.position, floor - quantum);
-    if (turn.position < floor && isQuiet) {
-      return 0;
-    }
-    return turn.position < floor + quantum ? IN_TURN_LEVEL : AHEAD_LEVEL;
+    return (long) Math.ceil(Math.max(0, missing) / share);
   }
 
-  private void update(long now) {
-    updatedMillis = now;
-    waiting.removeIf(turn -> now - turn.waitedMillis > WAITING_MILLIS);
-    floor = Math.max(floor, waiting.stream().mapToDouble(turn -> turn.position).min().orElse(0));
-    quantum = ROUND_MILLIS / Math.max(1, waiting.size());
+  /** Charges a publish that has been allowed. */
+  void use(Account own, boolean isNew, double cost) {
+    Account account = payer(own, isNew, cost);
+    boolean isOversized = isOversized(account, cost);
+    remove(account);
+    account.repaidAt = Math.max(Math.nextUp(repaid), repaid + debt(account) + cost);
+    account.publishedAt = repaid;
+    account.isOversized = isOversized;
+    account.isNew = isNew;
+    add(account);
   }
 
-  void used(Turn turn, double millis) {
-    turn.position += millis;
+  /**
+   * Reduces a debt to one burst, because the limit is not exhausted. Debts would otherwise grow
+   * while one publisher uses up the messages and another the bytes.
+   */
+  void forgive(Account own, boolean isNew, double cost) {
+    Account account = payer(own, isNew, cost);
+    if (debt(account) > PublishLimiter.BURST_MILLIS) {
+      remove(account);
+      account.repaidAt = repaid + PublishLimiter.BURST_MILLIS;
+      add(account);
+    }
   }
 
-  void waits(Turn turn, long now) {
-    turn.waitedMillis = now;
-    if (waiting.add(turn)) {
-      turn.position = Math.max(turn.position, floor);
+  /** The average number of debtors since the previous call, which was this long ago. */
+  double takeDebtors(long millis) {
+    double average = debtorMillis / millis;
+    debtorMillis = 0;
+    return average;
+  }
+
+  private Account payer(Account own, boolean isNew, double cost) {
+    if (own == null) {
+      return common;
+    }
+    boolean isOneTooMany = isNew && newNames >= NEW_NAMES_MAX && debt(own) == 0;
+    return isOneTooMany && !isOversized(own, cost) ? common : own;
+  }
+
+  private double debt(Account account) {
+    return Math.max(0, account.repaidAt - repaid);
+  }
+
+  private double share(Account account) {
+    return speed / (debtors.size() + (debt(account) > 0 ? 0 : 1));
+  }
+
+  private boolean isOversized(Account account, double cost) {
+    return cost >= share(account) * OVERSIZED_MILLIS;
+  }
+
+  private void add(Account account) {
+    debtors.add(account);
+    oversized += account.isOversized ? 1 : 0;
+    newNames += account.isNew ? 1 : 0;
+  }
+
+  private void remove(Account account) {
+    if (debtors.remove(account)) {
+      oversized -= account.isOversized ? 1 : 0;
+      newNames -= account.isNew ? 1 : 0;
     }
   }
 }

@@ -1,24 +1,30 @@
 package io.herald.broker.limit;
 
 import io.herald.broker.delivery.RateLimit;
+import io.herald.broker.limit.Demand.Part;
 import io.herald.cluster.membership.PublishUsage;
+import java.util.List;
 
 /**
  * The token buckets of a topic, a publisher or a header value. A publish is allowed whenever they
  * are not empty, and may leave them in debt. One that is larger than the burst therefore gets
- * through whole, and delays the next.
+ * through whole, and delays the next. If several members share the buckets, those below their
+ * {@link FairShare} are allowed even then.
  */
 final class Group {
   final String name;
   final long createdMillis;
   long seenMillis;
 
-  /** See {@link FairShare}. */
-  final FairShare.Turn turn = new FairShare.Turn();
+  private final Rate limit;
+  private FairShare members; // null until it has any
+  private FairShare.Account account; // as a member of another group; null until it is one
+  private double competitors = 1; // as last reported to the other nodes
 
   private final RateLimit messages;
   private final RateLimit bytes;
   private Rate rate;
+  private List<PublishUsage> elsewhere = List.of(); // from which the rate was computed
 
   // Since the last call of takeUsage.
   private long usedMessages;
@@ -30,21 +36,24 @@ final class Group {
     this.name = name;
     this.createdMillis = now;
     this.seenMillis = now;
+    this.limit = rate;
     this.rate = rate;
     this.messages = RateLimit.full(rate.messages(), burstMillis, now);
     this.bytes = RateLimit.full(rate.bytes(), burstMillis, now);
   }
 
-  Rate rate() {
-    return rate;
+  /** Limits this node to the part that the other nodes leave to it. */
+  void shareWith(List<PublishUsage> others) {
+    if (!others.equals(elsewhere)) {
+      elsewhere = others;
+      updateRate();
+    }
   }
 
-  void rate(Rate changed) {
-    if (!changed.equals(rate)) {
-      rate = changed;
-      messages.set(changed.messages());
-      bytes.set(changed.bytes());
-    }
+  private void updateRate() {
+    rate = ClusterShare.of(limit, competitors, elsewhere);
+    messages.set(rate.messages());
+    bytes.set(rate.bytes());
   }
 
   /** The time until both buckets are filled to this level (0 to 1) and not empty; 0 = now. */
@@ -60,19 +69,63 @@ final class Group {
     usedBytes += byteCount;
   }
 
+  /**
+   * Like {@link #millisUntil}, for a publish of one of the members that share this limit.
+   *
+   * @param member null if there is no room to track it
+   */
+  long millisUntilAllowed(Group member, Part part, long now) {
+    if (members == null) {
+      members = new FairShare(now);
+    }
+    members.advance(now);
+    members.speed(rate.partOf(limit));
+    return Math.min(
+        millisUntil(0, now),
+        members.millisUntil(accountOf(member), GroupTable.isNew(member, now), cost(part)));
+  }
+
+  /** Takes tokens for a member. Call {@link #millisUntilAllowed} first. */
+  void useFor(Group member, Part part, long now) {
+    boolean isNew = GroupTable.isNew(member, now);
+    if (millisUntil(0, now) == 0) {
+      members.forgive(accountOf(member), isNew, cost(part));
+    }
+    members.use(accountOf(member), isNew, cost(part));
+    use(part.messages(), part.bytes());
+  }
+
+  private FairShare.Account accountOf(Group member) {
+    if (member == null) {
+      return null;
+    }
+    member.account = members.open(member.account);
+    return member.account;
+  }
+
+  private double cost(Part part) {
+    return limit.millisFor((double) part.messages(), (double) part.bytes());
+  }
+
   void limited() {
     wasLimited = true;
   }
 
   /** The usage since the previous call, which was this many milliseconds ago. */
   PublishUsage takeUsage(String topic, long millis, long now) {
+    if (members != null) {
+      members.advance(now);
+      competitors = Math.max(1, members.takeDebtors(millis));
+      updateRate();
+    }
     PublishUsage usage =
         new PublishUsage(
             topic,
             name,
             1000.0 * usedMessages / millis,
             1000.0 * usedBytes / millis,
-            wasLimited || millisUntil(0, now) > 0);
+            wasLimited || millisUntil(0, now) > 0,
+            competitors);
     usedMessages = 0;
     usedBytes = 0;
     wasLimited = false;

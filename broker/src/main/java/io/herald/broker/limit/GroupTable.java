@@ -25,7 +25,7 @@ final class GroupTable {
   private static final int NAME_CHARS_MAX = 128;
 
   /** The heap that a group and its map entry use, without the characters of its name. */
-  private static final int GROUP_BYTES = 320;
+  private static final int GROUP_BYTES = 512;
 
   private final Rate limit;
   private final HeapBudget budget;
@@ -42,7 +42,7 @@ final class GroupTable {
   }
 
   static boolean isNew(Group group, long now) {
-    return now - group.createdMillis < NEW_MILLIS;
+    return group == null || now - group.createdMillis < NEW_MILLIS;
   }
 
   /** Finds or adds a group; null if there is no room for it. */

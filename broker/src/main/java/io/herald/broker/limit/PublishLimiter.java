@@ -1,8 +1,6 @@
 package io.herald.broker.limit;
 
-import static java.util.stream.Collectors.collectingAndThen;
 import static java.util.stream.Collectors.groupingBy;
-import static java.util.stream.Collectors.toList;
 
 import io.herald.broker.limit.Demand.Part;
 import io.herald.cluster.membership.PublishUsage;
@@ -63,9 +61,9 @@ final class PublishLimiter {
   private final GroupTable table;
   private final Group wholeTopic;
   private final Group newNames;
-  private final FairShare fairShare = new FairShare();
-  private Map<String, Rate> shares = Map.of(); // of the groups that other nodes use too
-  private long sharesMillis;
+
+  private Map<String, List<PublishUsage>> elsewhere = Map.of(); // by group
+  private long elsewhereMillis;
   private long usageMillis;
 
   PublishLimiter(Rule rule, HeapBudget budget, long now) {
@@ -87,81 +85,83 @@ final class PublishLimiter {
    * @param isForced whether it is allowed even above the limit
    */
   long tryUse(Demand demand, boolean isForced, long now) {
-    if (!shares.isEmpty() && now - sharesMillis > USAGE_VALID_MILLIS) {
-      shares = Map.of();
+    if (!elsewhere.isEmpty() && now - elsewhereMillis > USAGE_VALID_MILLIS) {
+      elsewhere = Map.of();
     }
-    return rule.by().equals(LimitBy.TOPIC)
-        ? tryTopic(demand, isForced, now)
-        : tryGroups(demand, isForced, now);
-  }
-
-  private long tryTopic(Demand demand, boolean isForced, long now) {
-    FairShare.Turn turn = null;
-    double level = 0;
-    if (rule.whenLimited() == WhenLimited.WAIT) {
-      Group publisher = table.use(demand.publisher(), now);
-      boolean isEstablished = !isNew(publisher, now);
-      turn = (isEstablished ? publisher : newNames).turn;
-      level = fairShare.levelFor(turn, isEstablished, now);
-    }
-    long wait = millisUntil(wholeTopic, level, now);
-    wait = isForced ? 0 : wait;
-    if (wait == 0) {
-      wholeTopic.use(demand.messages(), demand.bytes());
-    }
-    if (turn != null && wait == 0) {
-      fairShare.used(turn, wholeTopic.rate().millisFor(demand.messages(), (double) demand.bytes()));
-    } else if (turn != null) {
-      fairShare.waits(turn, now);
-    }
-    return wait;
-  }
-
-  private long tryGroups(Demand demand, boolean isForced, long now) {
     List<Part> parts = demand.parts(rule.by());
-    Group[] groups = new Group[parts.size()];
+    Claim[] claims = new Claim[parts.size()];
     long wait = 0;
-    for (int n = 0; n < groups.length; n++) {
-      groups[n] = table.use(parts.get(n).group(), now);
-      wait = Math.max(wait, groups[n] == null ? 0 : millisUntil(groups[n], 0, now));
-      if (isNew(groups[n], now)) {
-        long forNewNames = newNames.millisUntil(0, now);
-        long untilEstablished = groups[n] == null ? forNewNames : GroupTable.NEW_MILLIS;
-        wait = Math.max(wait, Math.min(forNewNames, untilEstablished));
-      }
+    for (int n = 0; n < claims.length; n++) {
+      claims[n] = claim(parts.get(n), demand, now);
+      wait = Math.max(wait, millisUntil(claims[n], now));
     }
-    wait = isForced ? 0 : wait;
-    for (int n = 0; n < groups.length && wait == 0; n++) {
-      use(groups[n], parts.get(n), now);
+    if (wait > 0 && !isForced) {
+      return wait;
     }
-    return wait;
+    for (Claim claim : claims) {
+      use(claim, now);
+    }
+    return 0;
   }
 
-  private void use(Group group, Part part, long now) {
-    if (group != null) {
-      group.use(part.messages(), part.bytes());
+  /**
+   * One part of a publish, and the limits that it counts against.
+   *
+   * @param group null if there is no room to track it
+   * @param member the publisher within the group; null if there is no room, or the limit is its own
+   * @param isNew whether the part also counts against the limit of all new names
+   */
+  private record Claim(Part part, Group group, Group member, boolean isNew) {}
+
+  private Claim claim(Part part, Demand demand, long now) {
+    boolean isTopic = rule.by().equals(LimitBy.TOPIC);
+    Group group = isTopic ? wholeTopic : table.use(part.group(), now);
+    Group member = null;
+    if (group != null && isShared()) {
+      member =
+          table.use(isTopic ? demand.publisher() : part.group() + '\n' + demand.publisher(), now);
     }
-    if (isNew(group, now)) {
-      // One new publisher with a huge publish must not lock out the other new ones.
-      boolean isCapped = group != null && newNames.millisUntil(0.5, now) == 0;
-      double millis = limit.millisFor((double) part.messages(), (double) part.bytes());
-      double scale = isCapped ? Math.min(1, NEW_NAME_MILLIS_MAX / millis) : 1;
-      newNames.use(
-          (long) Math.ceil(scale * part.messages()), (long) Math.ceil(scale * part.bytes()));
-    }
+    return new Claim(part, group, member, !isTopic && GroupTable.isNew(group, now));
   }
 
-  private static boolean isNew(Group group, long now) {
-    return group == null || GroupTable.isNew(group, now);
+  private boolean isShared() {
+    return !rule.by().equals(LimitBy.PUBLISHER);
   }
 
-  private long millisUntil(Group group, double level, long now) {
-    group.rate(shares.isEmpty() ? limit : shares.getOrDefault(group.name, limit));
-    long wait = group.millisUntil(level, now);
+  private long millisUntil(Claim claim, long now) {
+    Group group = claim.group();
+    long forNewNames = claim.isNew() ? newNames.millisUntilAllowed(group, claim.part(), now) : 0;
+    if (group == null) {
+      return forNewNames;
+    }
+    group.shareWith(elsewhere.getOrDefault(group.name, List.of()));
+    long wait =
+        isShared()
+            ? group.millisUntilAllowed(claim.member(), claim.part(), now)
+            : group.millisUntil(0, now);
     if (wait > 0) {
       group.limited();
     }
-    return wait;
+    return Math.max(wait, Math.min(forNewNames, GroupTable.NEW_MILLIS));
+  }
+
+  private void use(Claim claim, long now) {
+    Group group = claim.group();
+    Part part = claim.part();
+    if (group != null && isShared()) {
+      group.useFor(claim.member(), part, now);
+    } else if (group != null) {
+      group.use(part.messages(), part.bytes());
+    }
+    if (claim.isNew()) {
+      // One new publisher with a huge publish must not take the bursts of the other new ones.
+      boolean isCapped = group != null && newNames.millisUntil(0.5, now) == 0;
+      double millis = limit.millisFor((double) part.messages(), (double) part.bytes());
+      double scale = isCapped ? Math.min(1, NEW_NAME_MILLIS_MAX / millis) : 1;
+      long messages = (long) Math.ceil(scale * part.messages());
+      long bytes = (long) Math.ceil(scale * part.bytes());
+      newNames.useFor(group, new Part(part.group(), messages, bytes), now);
+    }
   }
 
   /** What each group has used since the previous call. Omits groups that have used nothing. */
@@ -182,13 +182,8 @@ final class PublishLimiter {
 
   /** Replaces what the other nodes use of this topic's limit. */
   void usedElsewhere(List<PublishUsage> usages, long now) {
-    sharesMillis = now;
-    shares =
-        usages.stream()
-            .collect(
-                groupingBy(
-                    PublishUsage::group,
-                    collectingAndThen(toList(), others -> ClusterShare.of(limit, others))));
+    elsewhereMillis = now;
+    elsewhere = usages.stream().collect(groupingBy(PublishUsage::group));
   }
 
   void sweep(long now) {

@@ -2,6 +2,13 @@ package io.herald.broker.limit;
 
 /** Messages and body bytes per second. In a limit, 0 means unlimited. */
 record Rate(double messages, double bytes) {
+  /** The part of a limit that this rate is, in the unit in which it is smaller. */
+  double partOf(Rate limit) {
+    return Math.min(
+        limit.messages == 0 ? 1 : messages / limit.messages,
+        limit.bytes == 0 ? 1 : bytes / limit.bytes);
+  }
+
   /** How long this limit takes to allow these messages, in milliseconds. */
   double millisFor(double messageCount, double byteCount) {
     return 1000

@@ -8,7 +8,7 @@
  *          ├─ LoudestPublishers
  *          └─ PublishLimiter     only if the topic has a limit
  *               ├─ GroupTable    a Group, with its token buckets, per publisher or header value
- *               ├─ FairShare     the order in which waiting publishers get a topic-wide limit
+ *               ├─ FairShare     which of the publishers that share a limit are below their share
  *               └─ ClusterShare  the part of a limit that the other nodes leave to this one
  * </pre>
  *

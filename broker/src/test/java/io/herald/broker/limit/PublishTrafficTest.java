@@ -23,6 +23,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Simulates publishers against the limits, on a clock that the test advances. */
@@ -201,6 +202,66 @@ class PublishTrafficTest {
     assertThat(flood.stored).isCloseTo(57_000, withinPercentage(2));
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "publish-rate=100, topic, refuse, 1000",
+    "publish-rate=100, topic, wait, 100000",
+    "publish-rate=100, topic, overflow, 1",
+    "publish-byte-rate=10000, topic, refuse, 300",
+    "publish-rate=100, header:tenant, refuse, 1000"
+  })
+  void publishersBelowTheirShareNeverPayForAFlood(
+      String rate, String by, String action, int batch) {
+    TopicTraffic topic = limit(node, rate, "publish-limit-by=" + by, "when-limited=" + action);
+    new Client(topic, "flood", batch, 0);
+    List<Client> quiet =
+        List.of(
+            new Client(topic, "batches", 150, 20_000),
+            new Client(topic, "steady", 1, 40),
+            new Client(topic, "rare", 1, 7_000));
+    run(300);
+    assertThat(quiet).allSatisfy(client -> assertThat(client.waits).as(client.name).isZero());
+    assertThat(stored()).isBetween(29_000L, 30_400L + batch);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 50, 5000})
+  void manyNamesDoNotMultiplyATopicsLimit(int batch) {
+    TopicTraffic topic = limit(node, "publish-rate=100");
+    IntStream.range(0, 200).forEach(n -> new Client(topic, "client-" + n, batch, 0));
+    long[] cycled = {0};
+    run(
+        40,
+        millis -> cycled[0] += publish(topic, "n" + millis, batch).waitMillis() == 0 ? batch : 0);
+    assertThat(stored() + cycled[0]).isBetween(4_000L, 5_500L);
+  }
+
+  @Test
+  void aNewPublisherDoesNotPayForTheBatchesOfOtherNewOnes() {
+    TopicTraffic topic = limit(node, "publish-rate=100", "publish-limit-by=publisher");
+    IntStream.range(0, 20).forEach(n -> publish(topic, "flood-" + n, 100_000));
+    assertThat(publish(topic, "quiet", 1).kind()).isEqualTo(Kind.ADMIT);
+  }
+
+  @Test
+  void quietPublishersDoNotPayForAFloodOnAnotherNode() {
+    PublishTraffic other = new PublishTraffic(budget, () -> now);
+    new Client(limit(other, "publish-rate=1000"), "flood", 100, 0);
+    TopicTraffic topic = limit(node, "publish-rate=1000");
+    IntStream.range(0, 10).forEach(n -> new Client(topic, "quiet-" + n, 1, 13 + n / 2));
+    LongConsumer heartbeats =
+        millis -> {
+          if (millis % 500 == 0) {
+            node.received("other", other.own());
+            other.received("node", node.own());
+          }
+        };
+    run(5, heartbeats);
+    run(60, heartbeats);
+    assertThat(clients.subList(1, 11)).allSatisfy(client -> assertThat(client.waits).isZero());
+    assertThat(stored()).isCloseTo(60_000, withinPercentage(10));
+  }
+
   @Test
   void eachPublisherHasASeparateLimit() {
     TopicTraffic topic = limit(node, "publish-rate=1", "publish-limit-by=publisher");
@@ -221,7 +282,7 @@ class PublishTrafficTest {
     assertThat(publishWith(topic, "p", quiet)).as("has used nothing").isEqualTo(Kind.ADMIT);
     assertThat(publishWith(topic, "p", "{\"tenant\":\"7\"}")).isEqualTo(Kind.WAIT);
     assertThat(publish(topic, "p", 2).kind()).as("without the header").isEqualTo(Kind.ADMIT);
-    assertThat(publish(topic, "q", 1).kind()).isEqualTo(Kind.WAIT);
+    assertThat(publishWith(topic, "p", "{\"other\":1}")).isEqualTo(Kind.WAIT);
   }
 
   @ParameterizedTest

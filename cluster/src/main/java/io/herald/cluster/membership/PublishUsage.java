@@ -8,13 +8,16 @@ import java.util.List;
  *
  * @param group the publisher or header value; empty if the limit is for the whole topic
  * @param isLimited whether the node has received more than it allowed
+ * @param competitors the average number of publishers that competed for the limit; below 1 counts
+ *     as 1
  */
 public record PublishUsage(
     String topic,
     String group,
     double messagesPerSecond,
     double bytesPerSecond,
-    boolean isLimited) {
+    boolean isLimited,
+    double competitors) {
 
   /** Supplies and consumes usage. Its methods are called for each heartbeat and must not block. */
   public interface Exchange {
