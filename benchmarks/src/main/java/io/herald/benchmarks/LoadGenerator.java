@@ -164,7 +164,7 @@ final class LoadGenerator {
    * each key's order. There is one publisher, so that the order is defined.
    */
   Measurement orderByKey(int keys, int consumers) throws Exception {
-    target.createOrderedChannel(topic, CHANNEL);
+    target.createOrderedChannel(topic, CHANNEL, "key");
     ChannelConsumers channel =
         new ChannelConsumers(topic, CHANNEL, Receipts.inKeyOrder(count, keys));
     channel.connect(target, consumers, READY);
@@ -192,6 +192,17 @@ final class LoadGenerator {
     try (LoadLoop deliveries = new LoadLoop(channel.connections());
         LoadLoop answers = new LoadLoop(List.of(publisher))) {
       return receipts.verified(measure(count, List.of(deliveries, answers, publisher::publish)));
+    }
+  }
+
+  /** Like {@link #latency}, while another topic overloads the broker. */
+  Measurement latencyWithNoise(int perSecond) throws Exception {
+    topics.add(topic + "-noise");
+    try (NoisyNeighbor neighbor = new NoisyNeighbor()) {
+      neighbor.start(target, topic + "-noise");
+      Measurement quiet = latency(perSecond);
+      neighbor.verify();
+      return quiet;
     }
   }
 

@@ -66,23 +66,24 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
    */
   boolean hasOrderBy() throws IOException, InterruptedException {
     String topic = "bench-probe-" + System.nanoTime();
-    int status = orderByKey(topic, "channel").statusCode();
+    int status = orderBy(topic, "channel", "key").statusCode();
     deleteTopic(topic);
     return status != HttpURLConnection.HTTP_NOT_FOUND
         && status != HttpURLConnection.HTTP_BAD_REQUEST;
   }
 
-  /** Creates a channel with {@code order-by=key}; requires Herald and its HTTP port. */
-  void createOrderedChannel(String topic, String channel) throws IOException, InterruptedException {
-    HttpResponse<String> response = orderByKey(topic, channel);
+  /** Creates a channel with this {@code order-by}; requires Herald and its HTTP port. */
+  void createOrderedChannel(String topic, String channel, String key)
+      throws IOException, InterruptedException {
+    HttpResponse<String> response = orderBy(topic, channel, key);
     if (response.statusCode() != HttpURLConnection.HTTP_OK) {
       throw new IllegalStateException("cannot set order-by: " + response.body());
     }
   }
 
-  private HttpResponse<String> orderByKey(String topic, String channel)
+  private HttpResponse<String> orderBy(String topic, String channel, String key)
       throws IOException, InterruptedException {
-    String wanted = "{\"channels\": {\"%s\": {\"order-by\": \"key\"}}}".formatted(channel);
+    String wanted = "{\"channels\": {\"%s\": {\"order-by\": \"%s\"}}}".formatted(channel, key);
     return HTTP.send(
         request("/topic/apply?topic=" + topic).POST(BodyPublishers.ofString(wanted)).build(),
         BodyHandlers.ofString());

@@ -41,7 +41,11 @@ enum Workload {
   LATENCY(
       "latency from publish to delivery at 10,000 messages per second",
       50_000,
-      load -> load.latency(10_000));
+      load -> load.latency(10_000)),
+  NOISY(
+      "latency at 500 messages per second, while 200 channels of another topic parse JSON",
+      2_500,
+      load -> load.latencyWithNoise(500));
 
   private final String description;
   private final long messages;
@@ -77,10 +81,11 @@ enum Workload {
 
   /** Why this load cannot run against the broker; empty if it can. */
   Optional<String> skipReason(Target target) throws IOException, InterruptedException {
-    if ((this == KEYS10K || word().startsWith("http")) && target.httpPort().isEmpty()) {
+    boolean isOrdered = this == KEYS10K || this == NOISY;
+    if ((isOrdered || word().startsWith("http")) && target.httpPort().isEmpty()) {
       return Optional.of("requires the HTTP port, as in name=host:port/httpPort");
     }
-    return this == KEYS10K && !target.hasOrderBy()
+    return isOrdered && !target.hasOrderBy()
         ? Optional.of("requires order-by, which this broker does not have")
         : Optional.empty();
   }

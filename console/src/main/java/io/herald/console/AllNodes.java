@@ -129,7 +129,7 @@ public final class AllNodes {
     } else {
       outcome = changes.make(user, method, path, query, body);
     }
-    return outcome.thenApplyAsync(this::answer, nodes.executor());
+    return outcome.thenApplyAsync(this::answer, nodes.account(user));
   }
 
   private CompletionStage<Outcome> ask(
@@ -137,6 +137,7 @@ public final class AllNodes {
     String target = "/" + path + "?" + user.rawQuery();
     return nodes
         .gather(
+            user,
             of,
             node ->
                 node.isHerald() || path.equals(STATS)

@@ -85,7 +85,7 @@ record Changes(
     String raw = user.rawQuery();
     String target = "/" + path + "?" + raw;
     if (OF_CLUSTER.contains(path)) {
-      return one(nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
+      return one(user, nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
     }
     if (path.equals("cluster/drain")) {
       return drain(user, query.require("node", "MISSING_ARG_NODE"), without(raw, "node"));
@@ -97,7 +97,7 @@ record Changes(
     }
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     if (path.equals("topic/delete") && query.isTrue("name_only")) { // only its name is left
-      return one(nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
+      return one(user, nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
     }
     List<Node> holders = nodes.of(topic);
     if (path.equals("topic/delete") || path.equals("channel/delete")) {
@@ -141,7 +141,7 @@ record Changes(
   private CompletionStage<Outcome> all(
       List<Node> of, ConsoleUser user, String method, String target, byte[] body) {
     return nodes
-        .gather(of, node -> nodes.ask(node, user, method, target, body, Nodes.LONG_TIMEOUT))
+        .gather(user, of, node -> nodes.ask(node, user, method, target, body, Nodes.LONG_TIMEOUT))
         .thenApply(Changes::outcome);
   }
 
@@ -194,7 +194,8 @@ record Changes(
   }
 
   private CompletionStage<Gathered<Reply>> gather(List<Node> of, ConsoleUser user, String target) {
-    return nodes.gather(of, node -> nodes.ask(node, user, "POST", target, Nodes.LONG_TIMEOUT));
+    return nodes.gather(
+        user, of, node -> nodes.ask(node, user, "POST", target, Nodes.LONG_TIMEOUT));
   }
 
   private static boolean isBeforeHistory(Reply reply) {
@@ -238,8 +239,8 @@ record Changes(
     return new Outcome(answers, problems);
   }
 
-  private CompletionStage<Outcome> one(Node node, CompletionStage<Reply> reply) {
-    return nodes.gather(List.of(node), any -> reply).thenApply(Changes::outcome);
+  private CompletionStage<Outcome> one(ConsoleUser user, Node node, CompletionStage<Reply> reply) {
+    return nodes.gather(user, List.of(node), any -> reply).thenApply(Changes::outcome);
   }
 
   /** Drains a node through its lookup port, which serves the cluster endpoints. */
@@ -247,7 +248,7 @@ record Changes(
     Node node = nodes.named(name);
     String target = "/cluster/drain?" + query;
     if (node.isSelf()) {
-      return one(node, nodes.ask(lookup, user.ask("POST", target, new byte[0])));
+      return one(user, node, nodes.ask(lookup, user.ask("POST", target, new byte[0])));
     }
     Endpoint port =
         cluster.get().members().stream()
@@ -259,7 +260,7 @@ record Changes(
             .orElseThrow(() -> new HttpError(409, "NOT_HERALD", "the console cannot stop an nsqd"));
     Node atLookup =
         new Node(port.toString(), port.host(), port.port(), node.version(), false, true);
-    return one(node, nodes.ask(atLookup, user, "POST", target, Nodes.LONG_TIMEOUT));
+    return one(user, node, nodes.ask(atLookup, user, "POST", target, Nodes.LONG_TIMEOUT));
   }
 
   /** Removes a parameter from a raw query. */

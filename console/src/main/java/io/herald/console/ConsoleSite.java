@@ -442,10 +442,13 @@ public final class ConsoleSite implements HttpSite {
     return ConsoleUser.of(request, gate, sessions);
   }
 
-  /** Like {@link #user}, for a query that is rejected while the HTTP threads are overloaded. */
+  /**
+   * Like {@link #user}, for a query that is rejected while the user is over its share of the HTTP
+   * threads.
+   */
   private ConsoleUser querying(HttpRequest request) {
     ConsoleUser user = user(request);
-    runtime.queryTime().admit();
+    user.account(runtime).admit();
     return user;
   }
 
@@ -481,7 +484,7 @@ public final class ConsoleSite implements HttpSite {
   private CompletionStage<HttpResponse> api(ConsoleUser user, String path, byte[] body) {
     return nsqadmin
         .answer(user, path, user.query(), body)
-        .thenApplyAsync(Responses::json, runtime.executor());
+        .thenApplyAsync(Responses::json, user.account(runtime));
   }
 
   private CompletionStage<HttpResponse> render(HttpRequest request) {
@@ -512,7 +515,7 @@ public final class ConsoleSite implements HttpSite {
             .filter(it -> it.value().contains("text/event-stream"))
             .isPresent();
     if (!isStream) {
-      return view.answer(user, query).thenApplyAsync(Responses::json, runtime.executor());
+      return view.answer(user, query).thenApplyAsync(Responses::json, user.account(runtime));
     }
     Source<ByteString, ?> events =
         Source.tick(Duration.ZERO, EVERY, name)

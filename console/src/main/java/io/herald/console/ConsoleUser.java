@@ -15,6 +15,8 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpConnection;
+import io.herald.http.server.HttpRuntime;
+import io.herald.http.server.QueryTime;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
@@ -87,6 +89,10 @@ record ConsoleUser(HttpRequest request, Caller caller) {
   /** The request's parameters as they were sent. */
   String rawQuery() {
     return request.getUri().rawQueryString().orElse("");
+  }
+
+  QueryTime.Account account(HttpRuntime runtime) {
+    return runtime.queryTime().of(caller.name(), request);
   }
 
   QueryParameters query() {

@@ -112,7 +112,7 @@ final class CounterPoller {
       seen.values().stream().filter(isOld).forEach(Seen::release);
       seen.values().removeIf(isOld);
     }
-    return nodes.gather(nodes.all(), node -> observe(node, user));
+    return nodes.gather(user, nodes.all(), node -> observe(node, user));
   }
 
   /** Drops the latest readings, so that the next viewer sees recent changes. */
@@ -153,7 +153,7 @@ final class CounterPoller {
   private CompletionStage<Moment> ask(Node node, ConsoleUser user) {
     if (node.isSelf()) {
       Broker own = broker.orElseThrow();
-      return own.counted().thenApplyAsync(done -> own(own), nodes.executor());
+      return own.counted().thenApplyAsync(done -> own(own), nodes.account(user));
     }
     return nodes
         .ask(node, user, "GET", "/stats?format=json&include_clients=false", Nodes.SHORT_TIMEOUT)

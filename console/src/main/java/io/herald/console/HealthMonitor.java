@@ -59,6 +59,7 @@ final class HealthMonitor {
         && lastCheck.compareAndSet(last, new CheckResult(now, last.unbalanced()))) {
       nodes
           .gather(
+              user,
               nodes.heralds(),
               node -> nodes.ask(node, user.detached(), "GET", "/verify", Nodes.LONG_TIMEOUT))
           .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));

@@ -48,7 +48,7 @@ record MessageViews(Nodes nodes) {
   /** The newest messages, without consuming them. */
   CompletionStage<Messages> newest(ConsoleUser user, String topic, long limit) {
     return nodes
-        .gather(nodes.heralds(topic), node -> newest(node, user, topic, limit))
+        .gather(user, nodes.heralds(topic), node -> newest(node, user, topic, limit))
         .thenApply(
             gathered -> {
               Collection<Messages> all = gathered.orRefusal().answers().values();
@@ -119,7 +119,7 @@ record MessageViews(Nodes nodes) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String target = "/message/search?" + user.rawQuery();
     return nodes
-        .gather(nodes.heralds(topic), node -> scan(node, user, target))
+        .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
         .thenApply(gathered -> Matches.of(gathered.orRefusal()));
   }
 
@@ -218,11 +218,12 @@ record MessageViews(Nodes nodes) {
    */
   CompletionStage<Optional<Peeked>> peek(
       ConsoleUser user, String topic, String query, String skip) {
-    return gather(topic, query, skip, (node, target) -> nodes.get(node, user, target))
+    return gather(user, topic, query, skip, (node, target) -> nodes.get(node, user, target))
         .thenApply(gathered -> Optional.of(page(skip, gathered)));
   }
 
   private CompletionStage<Gathered<JsonNode>> gather(
+      ConsoleUser user,
       String topic,
       String query,
       String skip,
@@ -233,6 +234,7 @@ record MessageViews(Nodes nodes) {
       places.put(place.substring(0, Math.max(0, slash)), place.substring(slash + 1));
     }
     return nodes.gather(
+        user,
         nodes.heralds(topic),
         node -> {
           String from = Paths.encode(places.getOrDefault(node.name(), "0"));
@@ -247,6 +249,7 @@ record MessageViews(Nodes nodes) {
     long limit = query.number("limit", 1, PAGE, PAGE);
     String skip = query.find("skip").orElse("");
     return gather(
+            user,
             topic,
             filters + "&state=dead&limit=" + limit,
             skip,
@@ -261,7 +264,7 @@ record MessageViews(Nodes nodes) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String target = "/channel/dead/reasons?" + user.rawQuery();
     return nodes
-        .gather(nodes.heralds(topic), node -> scan(node, user, target))
+        .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
         .thenApply(
             gathered ->
                 new Reasons(
@@ -279,7 +282,7 @@ record MessageViews(Nodes nodes) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String target = "/channel/keys?" + user.rawQuery() + "&limit=" + KEYS;
     return nodes
-        .gather(nodes.heralds(topic), node -> scan(node, user, target))
+        .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
         .thenApply(
             gathered ->
                 new Keys(

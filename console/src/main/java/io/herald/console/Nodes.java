@@ -22,6 +22,7 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
+import io.herald.http.server.QueryTime;
 import io.herald.lookup.registry.Directory;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.http.BoundedBody;
@@ -44,7 +45,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -239,9 +239,9 @@ final class Nodes {
         new HeapBudget("nsqds", runtime.memory().bytesMax() / (place.self().isPresent() ? 4 : 1));
   }
 
-  /** The HTTP threads, for slower work. */
-  Executor executor() {
-    return runtime.executor();
+  /** The HTTP threads, with slow work charged to the user. */
+  QueryTime.Account account(ConsoleUser user) {
+    return user.account(runtime);
   }
 
   /**
@@ -411,7 +411,7 @@ final class Nodes {
 
   /** Queries several nodes concurrently; the stage never fails. */
   <A> CompletionStage<Gathered<A>> gather(
-      Collection<Node> nodes, Function<Node, CompletionStage<A>> call) {
+      ConsoleUser user, Collection<Node> nodes, Function<Node, CompletionStage<A>> call) {
     Map<Node, CompletableFuture<A>> asked = new LinkedHashMap<>();
     nodes.forEach(
         node -> asked.put(node, CompletableFuture.completedFuture(node).thenCompose(call)));
@@ -430,7 +430,7 @@ final class Nodes {
                   });
               return new Gathered<>(answers, problems);
             },
-            runtime.executor());
+            account(user));
   }
 
   static CompletableFuture<Void> all(Collection<? extends CompletionStage<?>> stages) {
@@ -462,7 +462,7 @@ final class Nodes {
 
   /** GETs an endpoint from several nodes; the stage never fails. */
   CompletionStage<Gathered<JsonNode>> get(Collection<Node> nodes, ConsoleUser user, String target) {
-    return gather(nodes, node -> get(node, user, target));
+    return gather(user, nodes, node -> get(node, user, target));
   }
 
   /**
@@ -656,7 +656,7 @@ final class Nodes {
               silent.put(node.name(), new Silence(System.nanoTime(), reason));
               throw reason;
             },
-            runtime.executor());
+            account(user));
   }
 
   private ResponseMemory accountFor(Node node, ResponseMemory memory) {

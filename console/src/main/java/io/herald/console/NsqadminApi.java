@@ -193,6 +193,7 @@ record NsqadminApi(
     List<Node> asked = nodes.all().stream().filter(node -> names.contains(node.name())).toList();
     return nodes
         .gather(
+            user,
             asked,
             node ->
                 nodes
@@ -415,6 +416,7 @@ record NsqadminApi(
         .thenCompose(
             done ->
                 nodes.gather(
+                    user,
                     owners,
                     owner ->
                         nodes

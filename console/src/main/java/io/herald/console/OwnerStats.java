@@ -43,6 +43,7 @@ final class OwnerStats {
     String target = PATH + "?" + user.rawQuery();
     return nodes
         .gather(
+            user,
             asked,
             node ->
                 nodes

@@ -106,7 +106,7 @@ record ChannelRoutes(Broker broker) {
                             exchange,
                             SeekParameter.ofYouzan(new String(body, StandardCharsets.UTF_8)),
                             policy)))
-        .thenApplyAsync(Responses::json, exchange.runtime().executor());
+        .thenApplyAsync(Responses::json, exchange.account());
   }
 
   private CompletionStage<Moved> seek(Exchange exchange, SeekTarget target, DiscardPolicy policy) {

@@ -64,7 +64,7 @@ record DeadLetterRoutes(Broker broker) {
 
   private DeadLetterScan scan(Exchange exchange, DeadLetterFilter filter) {
     return new DeadLetterScan(
-        broker, exchange.runtime().executor(), exchange.topic(), exchange.channel(), filter);
+        broker, exchange.account(), exchange.topic(), exchange.channel(), filter);
   }
 
   private CompletionStage<Redriven> redrive(Exchange exchange) {

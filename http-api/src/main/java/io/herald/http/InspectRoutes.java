@@ -56,7 +56,6 @@ import io.herald.http.response.TopicPublishers;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
-import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -71,11 +70,12 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /** Read-only queries of a topic's partitions, on whichever nodes they run. */
-record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasIndependentNodes) {
+record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndependentNodes) {
   private static final int PEEK_LIMIT_DEFAULT = 10;
   private static final int SEARCH_LIMIT_DEFAULT = 100;
   private static final int KEYS_LIMIT_DEFAULT = 20;
@@ -97,12 +97,10 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
   private static final int PREVIEW_BYTES = 1024;
 
   static void addTo(
-      RouteTable routes,
-      Function<Exchange, Broker> brokers,
-      HttpRuntime runtime,
-      BooleanSupplier hasIndependentNodes) {
+      RouteTable routes, Function<Exchange, Broker> brokers, BooleanSupplier hasIndependentNodes) {
+
     Function<Exchange, InspectRoutes> of =
-        it -> new InspectRoutes(brokers.apply(it), runtime, hasIndependentNodes);
+        it -> new InspectRoutes(brokers.apply(it), it.account(), hasIndependentNodes);
     routes
         .addOwn("GET", "/topic/describe", READ_TOPIC, it -> of.apply(it).describe(it))
         .addOwn("GET", "/topic/publishers", READ_TOPIC, it -> of.apply(it).publishers(it))
@@ -120,7 +118,7 @@ record InspectRoutes(Broker broker, HttpRuntime runtime, BooleanSupplier hasInde
    * HTTP threads.
    */
   private CompletionStage<PartitionResults> ask(TopicName topic, PartitionRequest request) {
-    return broker.ask(topic, request).thenApplyAsync(Function.identity(), runtime.executor());
+    return broker.ask(topic, request).thenApplyAsync(Function.identity(), executor);
   }
 
   /** The unmodified result of each partition. */

@@ -18,7 +18,6 @@ import io.herald.http.metrics.NodeMetrics;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
-import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.RegexSet;
 import java.util.List;
@@ -38,7 +37,7 @@ import java.util.function.Predicate;
  *   <li>{@code format=nsq_exporter}: use the metric names of nsq_exporter
  * </ul>
  */
-record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolean isPerTopic) {
+record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
 
   /**
    * The size up to which a page does not wait for memory, so that a scrape can still report a
@@ -51,7 +50,7 @@ record MetricsRoute(HttpRuntime runtime, Broker broker, NodeMetrics node, boolea
    * deleted after startup.
    */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
-    return broker.counted().thenComposeAsync(done -> reserved(exchange), runtime.executor());
+    return broker.counted().thenComposeAsync(done -> reserved(exchange), exchange.account());
   }
 
   private CompletionStage<HttpResponse> reserved(Exchange exchange) {

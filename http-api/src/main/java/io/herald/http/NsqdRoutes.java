@@ -135,7 +135,7 @@ public final class NsqdRoutes implements HttpSite {
     PublishRoutes publish = new PublishRoutes(runtime, broker, this.settings);
     boolean isPerTopic = settings.settings().http().metricsPerTopic();
     MetricsRoute metrics =
-        new MetricsRoute(runtime, broker, new NodeMetrics(broker, status::cluster), isPerTopic);
+        new MetricsRoute(broker, new NodeMetrics(broker, status::cluster), isPerTopic);
     ConfigRoutes config = new ConfigRoutes(settings, lookupds, node);
     RouteTable routes =
         new RouteTable(runtime, gate, this::fanOutBytes)
@@ -175,7 +175,7 @@ public final class NsqdRoutes implements HttpSite {
     ConsumeRoutes.addTo(routes, brokers, topic -> !isShared && isOnSeveralNodes(topic));
     BooleanSupplier hasIndependentNodes = () -> !isShared && hasPeers(status, lookupds);
     ConfigureRoutes.addTo(routes, brokers, settings.settings().store(), hasIndependentNodes);
-    InspectRoutes.addTo(routes, brokers, runtime, hasIndependentNodes);
+    InspectRoutes.addTo(routes, brokers, hasIndependentNodes);
     ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyReason);
     DebugRoutes.addTo(routes, "/debug/pprof/", runtime);
     return routes;
@@ -234,7 +234,7 @@ public final class NsqdRoutes implements HttpSite {
             throw new HttpError(409, "NO_BACKUP", other.getMessage());
           }
         },
-        runtime.executor());
+        exchange.account());
   }
 
   /** Counts a backup, before it opens any files, until the returned action runs. */
@@ -298,7 +298,7 @@ public final class NsqdRoutes implements HttpSite {
                     ? Responses.json(StatsView.StatsJson.write(view, health()))
                     : Responses.text(
                         StatsView.StatsText.write(view, health(), NodeClock.instant())),
-            runtime.executor());
+            exchange.account());
   }
 
   /**
@@ -317,7 +317,7 @@ public final class NsqdRoutes implements HttpSite {
     int points = (int) query.number("points", 1, Integer.MAX_VALUE, MetricsHistory.POINTS_MAX);
     MetricsHistory.Span span = span(query.find("span").orElse("hour"));
     return CompletableFuture.supplyAsync(
-        () -> past(span, topics, points, query), runtime.executor());
+        () -> past(span, topics, points, query), exchange.account());
   }
 
   private static MetricsHistory.Span span(String name) {

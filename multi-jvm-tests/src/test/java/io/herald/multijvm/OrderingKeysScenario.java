@@ -11,6 +11,7 @@ import io.herald.testkit.ReceivedMessage;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -62,6 +63,27 @@ abstract class OrderingKeysScenario extends ClientScenario {
     accepted(apply("{'partitions':2,'channels':{'c':{'order-by':'none'}}}"));
     rejected(configure("order-by=" + key));
     rejected(apply("{" + channels + "}"));
+  }
+
+  /** Offering these messages, learning their keys and wrapping them each take several slices. */
+  @Test
+  void aChannelThatYieldsDeliversEverythingInOrder() throws Exception {
+    accepted(apply("{'channels':{'c':{'order-by':'json:a','envelope':'cloudevents'}}}"));
+    String body = "{\"x\":\"" + "x".repeat(200_000) + "\",\"a\":1,\"b\":1,\"n\":\"<%d>\"}";
+    try (NsqConnection client = broker.connect()) {
+      client.sub(topic, "c");
+      client.mpub(
+          topic, IntStream.range(0, 8).mapToObj(n -> body.formatted(n).getBytes(UTF_8)).toList());
+      client.rdy(10);
+      for (int n = 0; n < 8; n++) {
+        var message = client.delivery();
+        assertThat(message.text().contains("<" + n + ">")).as("message %d", n).isTrue();
+        if (n == 1) {
+          accepted(configure("order-by=json:b"));
+        }
+        client.fin(message.id());
+      }
+    }
   }
 
   /** The partitions that the keys a, b and c (97, 98 and 99) are published to. */

@@ -258,7 +258,8 @@ final class BatchSource {
     countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, heldBytes);
     if (countedBytes > 0 && HeapBudget.READ_AHEAD.isExceeded()) {
       clear();
-      if (ledger.wantsUnread()) { // no ready consumer accepts them, so rereading would not help
+      // If no ready consumer accepts them, rereading would not help.
+      if (ledger.wantsUnread() && !context.work().isOver()) {
         pause();
       }
     }

@@ -43,6 +43,7 @@ import io.herald.broker.delivery.Proximity;
 import io.herald.broker.delivery.Seek;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.keeper.EventKeeper;
+import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelAccess;
@@ -190,6 +191,7 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
                         STASH_MAX,
                         early -> {
                           context.setLoggerName(Channel.class);
+                          FairScheduler.chargeActorTo(spec.partition().topic());
                           HistoryReader history =
                               new HistoryReader(
                                   shared.history(),
@@ -197,7 +199,14 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
                                   Materializer.matFromSystem(context.getSystem()));
                           return new Opening(
                               new ChannelContext(
-                                  context, timers, shared, spec, ownership, partition, history),
+                                  context,
+                                  timers,
+                                  shared,
+                                  spec,
+                                  ownership,
+                                  partition,
+                                  history,
+                                  new WorkSlice()),
                               early,
                               config,
                               progress);
@@ -492,6 +501,9 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
     deadLetters.answerWaiters();
     scheduleTick();
     cursor.scheduleFlush(ledger);
+    if (parts.work().requestRenewal()) {
+      parts.later(parts.work()::renew);
+    }
   }
 
   /** Sets the timer for the next deadline, if there is one. */

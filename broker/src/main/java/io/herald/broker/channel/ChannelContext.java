@@ -29,7 +29,8 @@ record ChannelContext(
     ChannelSpec spec,
     Ownership ownership,
     ActorRef<PartitionProtocol.Command> partition,
-    HistoryReader history) {
+    HistoryReader history,
+    WorkSlice work) {
 
   Logger log() {
     return actor.getLog();
@@ -40,6 +41,11 @@ record ChannelContext(
     if (NodeArchive.causeOf(failure).isEmpty()) {
       log().error("{}: cannot read {}; retrying", spec, what, failure);
     }
+  }
+
+  /** Continues after the messages that are in the channel's mailbox. */
+  void later(Runnable next) {
+    actor.getSelf().tell(new Channel.Resumed(next));
   }
 
   void after(Duration pause, Runnable next) {

@@ -28,12 +28,13 @@ final class ChannelOrder {
   private final MessageFetch ageFetch;
   private final ExpiryClock expiry = new ExpiryClock();
   private OrderBy by = OrderBy.NONE;
-  private OrderingKeys keys = OrderingKeys.of(by);
+  private SharedKeyHashes keys;
 
   ChannelOrder(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable) {
     this.context = context;
     this.ledger = ledger;
     this.order = ledger.order();
+    this.keys = newHashes();
     this.keyFetch = new MessageFetch(context, unreadable, learning);
     this.ageFetch = new MessageFetch(context, unreadable, expiring);
   }
@@ -51,10 +52,15 @@ final class ChannelOrder {
     Order next = of(context.spec(), settings);
     if (!next.by().equals(by)) {
       by = next.by();
-      keys = OrderingKeys.of(by);
+      keys = newHashes();
       learning.isObsolete = true;
     }
     order.configure(next);
+  }
+
+  private SharedKeyHashes newHashes() {
+    return new SharedKeyHashes(
+        context.partition().path().toSerializationFormat(), by, context.work());
   }
 
   void ttl(Duration ttl) {
@@ -62,7 +68,7 @@ final class ChannelOrder {
   }
 
   long hash(MessageBatch batch, long offset) {
-    return keys.hash(batch, offset);
+    return keys.of(batch, offset);
   }
 
   /** Starts the reads that are necessary and not in progress. */

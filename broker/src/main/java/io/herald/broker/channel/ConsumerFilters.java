@@ -46,6 +46,7 @@ final class ConsumerFilters {
   }
 
   private final Map<Key, Entry> entries = new HashMap<>();
+  private int instructions; // of all entries
   private long used; // bit mask of the filter numbers in use
   private int filtering; // number of consumers that do not accept all messages
 
@@ -55,7 +56,7 @@ final class ConsumerFilters {
     if (key.takesAll() || entries.containsKey(key)) {
       return true;
     }
-    int instructions = entries.values().stream().mapToInt(each -> each.filter.instructions()).sum();
+
     return Long.bitCount(used & ~1L) < MAX
         && instructions + key.filter().compile().instructions() <= INSTRUCTIONS_MAX;
   }
@@ -70,6 +71,7 @@ final class ConsumerFilters {
               used |= 1L << number;
               return new Entry(number, added.filter().compile());
             });
+    instructions += entry.consumers == 0 ? entry.filter.instructions() : 0;
     entry.consumers++;
     filtering += isFiltering(consumer) ? 1 : 0;
     return entry.number;
@@ -85,6 +87,7 @@ final class ConsumerFilters {
     Entry entry = entries.get(key);
     if (--entry.consumers == 0) {
       entries.remove(key);
+      instructions -= entry.filter.instructions();
       used &= ~(1L << entry.number);
     }
   }
@@ -96,6 +99,18 @@ final class ConsumerFilters {
   /** The filter numbers in use, as a bit mask. */
   long numbers() {
     return used;
+  }
+
+  /** The most that {@link #passed} costs, in the units of {@link WorkSlice}. */
+  long cost(String headers) {
+    return (1L + instructions) * headers.length() + (long) WorkSlice.MESSAGE_UNITS * entries.size();
+  }
+
+  /**
+   * Whether any consumer filters or samples, so that each message is offered to them separately.
+   */
+  boolean isAnySelective() {
+    return (used & ~1L) != 0;
   }
 
   /** The filters that a message with these headers passes, as {@link ChannelLedger.Filters}. */

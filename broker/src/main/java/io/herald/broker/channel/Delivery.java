@@ -76,7 +76,7 @@ final class Delivery {
   private final Settlements settlements;
   private final ExpiryClock expiry = new ExpiryClock();
   private final ConsumerFilters filters = new ConsumerFilters();
-  private final FilterThrottle filterThrottle = new FilterThrottle();
+  private final WorkSlice work;
   private long filtersApplied;
   private long filteredSinceMillis;
   private boolean isFinishingUnwanted;
@@ -111,6 +111,8 @@ final class Delivery {
     this.topic = context.spec().partition().topic();
     this.name = context.spec().name();
     this.ledger = ledger;
+    this.work = context.work();
+    ledger.yieldWhen(work::isOver);
     this.restores = context.spec().restores();
     this.replayedTo = replayedTo;
     this.stats = stats.partition(partition);
@@ -162,23 +164,13 @@ final class Delivery {
 
   private void applyFilters(boolean finishUnwanted) {
     isFinishingUnwanted = finishUnwanted;
-    ledger.filter(
-        filters.isAny() ? new ThrottledFilters() : ChannelLedger.Filters.NONE, finishUnwanted);
+    ledger.filter(filters.isAny() ? this::passed : ChannelLedger.Filters.NONE, finishUnwanted);
   }
 
-  private final class ThrottledFilters implements ChannelLedger.Filters {
-    @Override
-    public long passed(long offset) {
-      long start = System.nanoTime();
-      long passed = filters.passed(filtered.metadata().headers().of(offset));
-      filterThrottle.worked(start, System.nanoTime());
-      return passed;
-    }
-
-    @Override
-    public boolean isPaused() {
-      return filterThrottle.isPaused();
-    }
+  private long passed(long offset) {
+    String headers = filtered.metadata().headers().of(offset);
+    work.spend(filters.cost(headers));
+    return filters.passed(headers);
   }
 
   /**
@@ -298,7 +290,7 @@ final class Delivery {
 
   /** Tells the ledger how many messages of this size the rate limits currently allow. */
   private void limitRate(long now, long messageBytes) {
-    if (isHeld || filterThrottle.isPaused()) {
+    if (isHeld) {
       ledger.allow(0);
       return;
     }
@@ -317,9 +309,7 @@ final class Delivery {
     if (depth() == 0) {
       return Long.MAX_VALUE;
     }
-    if (filterThrottle.isPaused()) {
-      return NodeClock.millis() + filterThrottle.pauseMillis(System.nanoTime());
-    }
+
     return isHeld || memory.isHolding() || rationedBytes > 0
         ? NodeClock.millis() + HELD_MILLIS
         : Math.min(messagesPerSecond.nextMillis(), bytesPerSecond.nextMillis());
@@ -427,15 +417,13 @@ final class Delivery {
       ledger.skipUnread(batches.readableTo());
       batches.clear();
     }
-    if (filterThrottle.isPaused()) {
-      filterThrottle.resumeIfDue(System.nanoTime());
-    }
+
     limitRate(now, 1);
     redeliver(now);
     for (MessageBatch batch = batches.next(); batch != null; batch = batches.next()) {
       int count = (int) (Math.min(batch.endOffset(), batches.readableTo()) - ledger.readOffset());
-      count = envelope == null ? count : Math.min(count, eventsPerOffer(batch));
-      if (offer(batch, count, now) < count) {
+      count = Math.min(count, messagesPerOffer(batch));
+      if (work.isOver() || offer(batch, count, now) < count) {
         expiry.firstUnread(capped(batch.publishedMillis(), batch, now), now);
         break;
       }
@@ -452,10 +440,18 @@ final class Delivery {
     }
   }
 
-  /** Limits an offer of wrapped messages, because memory is checked only between offers. */
-  private static int eventsPerOffer(MessageBatch batch) {
-    long eventBytes = CloudEvents.estimateBytes(batch.sizeBytes() / batch.count());
-    return (int) Math.max(1, Subscriber.UNWRITTEN_BYTES_MAX / eventBytes);
+  /** Limits an offer, because its cost and the memory of envelopes are checked only afterward. */
+  private int messagesPerOffer(MessageBatch batch) {
+    long most = WorkSlice.UNITS / unitsPerMessage();
+    if (envelope != null) {
+      long eventBytes = CloudEvents.estimateBytes(batch.sizeBytes() / batch.count());
+      most = Math.min(most, Math.min(WorkSlice.UNITS, Subscriber.UNWRITTEN_BYTES_MAX) / eventBytes);
+    }
+    return (int) Math.max(1, most);
+  }
+
+  private int unitsPerMessage() {
+    return WorkSlice.MESSAGE_UNITS + (filters.isAnySelective() ? ledger.consumerCount() : 0);
   }
 
   /** Confirms RDY commands after the round, so that its deliveries are counted and sent first. */
@@ -513,6 +509,7 @@ final class Delivery {
     limitRate(now, (batch.to() - batch.from()) / (batch.endOffset() - batch.baseOffset()));
     deliveredCount = 0;
     filtered = batch;
+    long spentBefore = work.spent();
     int taken =
         ledger.offer(
             ledger.readOffset(),
@@ -521,6 +518,8 @@ final class Delivery {
             capped(batch.publishedMillis(), batch, now),
             now,
             this::deliver);
+    // An offer without progress costs nothing, or the next slice would repeat it forever.
+    work.spend(taken == 0 ? spentBefore - work.spent() : (long) taken * unitsPerMessage());
     if (deliveredCount > 0 && batch.baseOffset() >= replayedTo) {
       long published = MessageFrame.timestampNanos(batch.bytes(), batch.from());
       durations.delivered().add(NodeClock.nanos() - published, deliveredCount);
@@ -546,7 +545,10 @@ final class Delivery {
    * a ready consumer, the oldest messages are checked periodically, because they may have expired.
    */
   private void redeliver(long now) {
-    if (ledger.isAllInFlight() || redeliveries.isBusy() || ledger.redeliverable(now) == 0) {
+    if (work.isOver()
+        || ledger.isAllInFlight()
+        || redeliveries.isBusy()
+        || ledger.redeliverable(now) == 0) {
       return;
     }
     boolean mayExpire = ledger.capacity() == 0 || filters.isAny();
@@ -611,6 +613,7 @@ final class Delivery {
     Headers headers = batch.metadata().headers();
     FrameSlice stamped = slice.withTimestamps(firstOffset, headers);
     FrameSlice sent = envelope == null ? stamped : stamped.wrapped(firstOffset, headers, envelope);
+    work.spend(envelope == null ? 0 : sent.sizeBytes());
     outboxes.queue(consumer, sent, firstOffset, headers);
   }
 

@@ -48,6 +48,7 @@ final class MessageFetch {
   private int next;
   private boolean isBusy;
   private boolean isWaking;
+  private long resumedAt; // see WorkSlice.spent
   private long prefetchBytes; // how much more the stream may read without finding a message
   private HistoryReader.Reading reading; // null = no stream is open
   private String missedIn; // the log from which the next message was missing; null = none
@@ -82,10 +83,10 @@ final class MessageFetch {
     Arrays.sort(offsets); // adjacent messages are in the same batch
     next = 0;
     isBusy = true;
-    ask();
+    resume();
     if (!isBusy && !isWaking) { // the channel relies on an event after each round
       isWaking = true;
-      context.actor().getSelf().tell(new Channel.Resumed(() -> isWaking = false));
+      context.later(() -> isWaking = false);
     }
   }
 
@@ -97,10 +98,26 @@ final class MessageFetch {
     }
   }
 
+  private void resume() {
+    resumedAt = context.work().spent();
+    ask();
+  }
+
+  /** Each step has its own slice, so that it makes progress whatever else the channel does. */
+  private boolean mustYield() {
+    return context.work().isOverSince(resumedAt);
+  }
+
+  private boolean takesFrom(MessageBatch batch) {
+    return next < offsets.length && batch.contains(offsets[next]) && !mustYield();
+  }
+
   private void ask() {
     closeStream();
     takeCached();
-    if (next < offsets.length) {
+    if (next < offsets.length && mustYield()) {
+      context.later(this::resume); // reads the batch again, because no budget covers it meanwhile
+    } else if (next < offsets.length) {
       int aheadBytes = next + 1 < offsets.length || isPrefetching() ? AHEAD_BYTES : 0;
       context.read(offsets[next], aheadBytes, this::onAnswer);
     } else {
@@ -112,13 +129,13 @@ final class MessageFetch {
   }
 
   private void takeCached() {
-    while (cache != null && next < offsets.length) {
+    while (cache != null && next < offsets.length && !mustYield()) {
       WaitingBatches.Entry cached = cache.find(offsets[next]);
       if (cached == null) {
         return;
       }
       missedIn = null;
-      while (next < offsets.length && cached.batch.contains(offsets[next])) {
+      while (takesFrom(cached.batch)) {
         long offset = offsets[next++];
         receiver.take(offset, cached.batch, cached.position(offset));
       }
@@ -130,6 +147,7 @@ final class MessageFetch {
   }
 
   private void onAnswer(ReadReply reply) {
+    resumedAt = context.work().spent();
     if (reply instanceof ReadReply.Found found) {
       found.batches().forEach(this::take);
       ask();
@@ -165,15 +183,18 @@ final class MessageFetch {
         wanted,
         reading.pull(),
         batches -> onPulled(stored, first, batches.orElse(List.of())),
-        this::ask);
+        this::resume);
   }
 
   private void onPulled(ReadReply.Stored stored, int first, List<MessageBatch> batches) {
+    resumedAt = context.work().spent();
     batches.forEach(this::take);
     if (next == first) {
       missedIn = stored.persistenceId(); // another segment may have replaced this one meanwhile
     }
-    if (!batches.isEmpty() && isWorthContinuing(batches.get(batches.size() - 1), stored)) {
+    if (!batches.isEmpty()
+        && !mustYield()
+        && isWorthContinuing(batches.get(batches.size() - 1), stored)) {
       pull(stored, first);
     } else {
       ask();
@@ -213,7 +234,7 @@ final class MessageFetch {
     }
     long walked = batch.baseOffset();
     int position = batch.from();
-    while (next < offsets.length && batch.contains(offsets[next])) {
+    while (takesFrom(batch)) {
       position = batch.skip(position, (int) (offsets[next] - walked));
       walked = offsets[next++];
       receiver.take(walked, batch, position);

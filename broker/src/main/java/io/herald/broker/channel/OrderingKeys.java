@@ -50,6 +50,7 @@ public final class OrderingKeys {
 
   private long lastOffset;
   private int lastPosition;
+  private long examinedBytes;
 
   private OrderingKeys(OrderBy orderBy) {
     this.orderBy = orderBy;
@@ -69,7 +70,7 @@ public final class OrderingKeys {
   }
 
   /** FNV-1a, followed by a mixing step so that the low bits can index a hash table. */
-  private static long hash(String key) {
+  static long hash(String key) {
     if (key.isEmpty()) {
       return NO_KEY;
     }
@@ -115,7 +116,13 @@ public final class OrderingKeys {
     return named.getBytes(UTF_8).length <= Headers.BYTES_MAX ? named : json;
   }
 
+  /** The size of all headers and bodies that were searched for keys. */
+  long examinedBytes() {
+    return examinedBytes;
+  }
+
   private String inHeaders(String json) {
+    examinedBytes += json.length();
     boolean isPublisher = orderBy.kind() == OrderBy.Kind.PUBLISHER;
     return truncated(Headers.valueIn(json, isPublisher ? PUBLISHER_HEADER : orderBy.name()));
   }
@@ -133,6 +140,7 @@ public final class OrderingKeys {
     lastOffset = offset;
     int from = lastPosition + MessageFrame.HEADER_BYTES;
     int to = MessageFrame.next(batch.bytes(), lastPosition);
+    examinedBytes += to - from;
     try (JsonParser parser = JSON.createParser(batch.bytes(), from, to - from)) {
       return find(parser);
     } catch (IOException notJson) {

@@ -25,6 +25,7 @@ import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.auth.AuthGrant;
 import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.NegotiatedSettings.Features;
+import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Settlement;
@@ -607,6 +608,7 @@ final class ConnectionSession {
             filter,
             false,
             authentication != null && !authentication.allowsDeadLetters(sub));
+    FairScheduler.chargeActorTo(new ClientsOf(sub.topic()));
     subscription = new Subscription(context, sub, consumer, outbound, watch);
     if (sub.kind() == Sub.Kind.SUB_ORDERED || !sub.start().isEmpty()) {
       administer(sub);

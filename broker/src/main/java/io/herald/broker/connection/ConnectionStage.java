@@ -17,6 +17,7 @@ import io.herald.broker.api.DeliveryMemory;
 import io.herald.broker.connection.ClientWatch.Input;
 import io.herald.broker.connection.SocketFlow.Bytes;
 import io.herald.broker.connection.SocketFlow.Output;
+import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
@@ -156,6 +157,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     @Override
     public void preStart() {
       setKeepGoing(true);
+      FairScheduler.chargeActorTo(id); // until it uses a topic
+
       StageActor actor = getStageActor(this::onEnvelope);
       ActorRef<ConnectionMessage> self = Adapter.toTyped(actor.ref());
       String remoteIp = NetUtil.toAddressString(remote.getAddress()); // as nsqd writes it: ::1

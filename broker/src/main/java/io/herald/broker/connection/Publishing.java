@@ -12,6 +12,7 @@ import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.connection.OutboundQueue.Ticket;
 import io.herald.broker.limit.Verdict;
+import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.publish.AppendSender;
 import io.herald.broker.publish.AppendSender.Destination;
 import io.herald.broker.publish.PublishAdmission;
@@ -305,6 +306,7 @@ final class Publishing {
               self.narrow());
       sender.send(
           collector.destination, collector.topic, collector.partition, append, collector.ticket);
+      FairScheduler.chargeActorTo(new ClientsOf(collector.destination.topic()));
       stats.published(collector.destination.topic(), collector.count);
       admission.sent(collector.destination.topic(), headers, collector.count, collector.bodyBytes);
     }

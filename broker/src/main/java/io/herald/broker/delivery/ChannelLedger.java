@@ -17,6 +17,7 @@ import io.herald.persistence.timeline.MessageEvent;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Collections;
 import java.util.SortedSet;
+import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
 
@@ -60,11 +61,6 @@ public final class ChannelLedger {
      * offered or redelivered.
      */
     long passed(long offset);
-
-    /** Whether the filters have exhausted their time budget for now; if so, messages wait. */
-    default boolean isPaused() {
-      return false;
-    }
   }
 
   /** Receives deliveries of new messages. */
@@ -409,10 +405,7 @@ public final class ChannelLedger {
       deadLetters.add(offset, slots, index, DeadLetterReason.NOT_FINISHED);
       return Redelivery.SPENT;
     }
-    if (dispatcher.areFiltersPaused()) {
-      redeliveries.putBack(offset, slot);
-      return Redelivery.PUT_BACK;
-    }
+
     boolean isFirstDelivery = slots.attempts[index] == 0;
     long wanted = dispatcher.wanted(offset, isFirstDelivery);
     if (dispatcher.isUnwanted(offset, isFirstDelivery, wanted)) {
@@ -817,6 +810,11 @@ public final class ChannelLedger {
 
   public boolean isPaused() {
     return window.isPaused();
+  }
+
+  /** Ends each offer early while this condition holds, but not before its first message. */
+  public void yieldWhen(BooleanSupplier condition) {
+    dispatcher.yieldWhen(condition);
   }
 
   /** Messages that are ready, unreadable, blocked, or waiting for their key. */

@@ -3,6 +3,7 @@ package io.herald.broker.delivery;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 
 /**
  * Distributes messages among the consumers that have capacity.
@@ -29,6 +30,7 @@ final class Dispatcher {
   private int sampleRateMax;
   private ChannelLedger.Filters filters = ChannelLedger.Filters.NONE;
   private boolean finishesUnwanted;
+  private BooleanSupplier mustYield = () -> false;
 
   Dispatcher(long sampleSeed) {
     this.sampleSeed = sampleSeed;
@@ -124,8 +126,12 @@ final class Dispatcher {
     return filters != ChannelLedger.Filters.NONE;
   }
 
-  boolean areFiltersPaused() {
-    return filters.isPaused();
+  void yieldWhen(BooleanSupplier condition) {
+    mustYield = condition;
+  }
+
+  boolean mustYield() {
+    return mustYield.getAsBoolean();
   }
 
   /** A bit mask of the filters that match a message and whose sampling does not skip it. */
@@ -291,7 +297,7 @@ final class Dispatcher {
   private int shareSingly(long firstOffset, int count, int room, Allotment allotment) {
     int given = 0;
     for (int i = 0; i < count; i++) {
-      if (areFiltersPaused()) {
+      if (i > 0 && mustYield()) {
         return i;
       }
       long offset = firstOffset + i;

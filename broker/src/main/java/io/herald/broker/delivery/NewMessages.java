@@ -82,7 +82,7 @@ final class NewMessages implements Dispatcher.Allotment {
     boolean isOld = isExpired(publishedMillis, now);
     long notBefore = parked.passUpTo(isOld ? now - ttlMillis : now);
     int deferral = deferrals.nextWaiting(0, base, notBefore);
-    while (messages.end() < end && !mustWait()) {
+    while (messages.end() < end && !mustWait() && !yields(messages.end() - base)) {
       long at = messages.end();
       boolean isDeferralLeft = deferral < deferrals.size();
       long runEnd = isDeferralLeft ? Math.min(deferrals.offset(deferral), end) : end;
@@ -106,7 +106,7 @@ final class NewMessages implements Dispatcher.Allotment {
     }
     parked.offered();
     long at = messages.end();
-    boolean isStuck = at < end && window.capacity() > 0;
+    boolean isStuck = at < end && window.capacity() > 0 && !yields(at - base);
     redeliveries.newOffered(given, isStuck, publishedMillis);
     return (int) (Math.min(at, end) - base);
   }
@@ -119,6 +119,10 @@ final class NewMessages implements Dispatcher.Allotment {
     return order.holdsUnread() || redeliveries.isFull();
   }
 
+  private boolean yields(long taken) {
+    return taken > 0 && dispatcher.mustYield();
+  }
+
   private int capacity() {
     return Math.max(0, Math.min(window.capacity() - order.reserved(), redeliveries.roomForNew()));
   }
@@ -129,7 +133,7 @@ final class NewMessages implements Dispatcher.Allotment {
       return dispatcher.share(first, count, capacity(), this);
     }
     int taken = 0;
-    while (taken < count && capacity() > 0 && shareInOrder(first + taken)) {
+    while (taken < count && !yields(taken) && capacity() > 0 && shareInOrder(first + taken)) {
       taken++;
     }
     return taken;

@@ -11,6 +11,7 @@ import akka.stream.javadsl.SinkQueueWithCancel;
 import akka.stream.javadsl.Source;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.ReadMemory.Permit;
+import io.herald.broker.loop.FairScheduler;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
@@ -97,8 +98,11 @@ public final class HistoryReader {
           open == null
               ? unlessRefused(location, () -> memory.reserve(location)).thenCompose(this::open)
               : open.pull();
+      // The stream keeps its memory until the topic's turn, or results would pile up in mailboxes.
       return pulled
-          .whenComplete((group, failure) -> pulled(failure == null ? group : Optional.empty()))
+          .whenCompleteAsync(
+              (group, failure) -> pulled(failure == null ? group : Optional.empty()),
+              FairScheduler.ownersExecutor())
           .thenApply(group -> group.map(all -> all.stream().map(HistoryReader::batch).toList()));
     }
 

@@ -20,6 +20,7 @@ import akka.persistence.typed.javadsl.CommandHandler;
 import akka.persistence.typed.javadsl.EventHandler;
 import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.SignalHandler;
+import io.herald.broker.loop.FairScheduler;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.PersistencePlugins;
@@ -100,6 +101,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       SupervisorStrategy.restartWithBackoff(BACKOFF.max(), BACKOFF.max(), 0)
           .withLogLevel(Level.DEBUG);
 
+  private final Object topic = FairScheduler.actorOwner();
   private final PersistenceId persistenceId;
   private final PersistencePlugins plugins;
   private final S emptyState;
@@ -169,16 +171,19 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       BiFunction<S, E, S> apply,
       SnapshotSchedule<E, S> snapshots,
       Consumer<Reply<S>> owner) {
+    Object topic = FairScheduler.actorOwner(); // this runs in the parent
     return Behaviors.setup(
-        context ->
-            new EventKeeper<>(
-                context,
-                PersistenceId.ofUniqueId(persistenceId),
-                plugins,
-                emptyState,
-                apply,
-                snapshots,
-                owner));
+        context -> {
+          FairScheduler.chargeActorTo(topic);
+          return new EventKeeper<>(
+              context,
+              PersistenceId.ofUniqueId(persistenceId),
+              plugins,
+              emptyState,
+              apply,
+              snapshots,
+              owner);
+        });
   }
 
   /** A keeper for ephemeral data, which replies in the same way but stores nothing. */
@@ -354,6 +359,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     @Override
     public CommandHandler<WriteEvents<E>, Object, S> commandHandler() {
       return (state, write) -> {
+        // Not earlier, because a recovery holds one of Akka's node-wide permits.
+        FairScheduler.chargeActorTo(topic);
         if (write.ownership() != null) {
           events.ownedBy(write.ownership());
         }

@@ -42,7 +42,7 @@ public final class EventLoopExecutor extends ExecutorServiceConfigurator {
 
     @Override
     public void execute(Runnable task) {
-      loop.execute(new Guarded(task));
+      loop.execute(() -> FairScheduler.of(loop).runActor(task));
     }
 
     @Override
@@ -66,20 +66,6 @@ public final class EventLoopExecutor extends ExecutorServiceConfigurator {
     @Override
     public boolean awaitTermination(long timeout, TimeUnit unit) {
       return true;
-    }
-  }
-
-  /** Forwards fatal errors to Akka, because Netty only logs exceptions from tasks. */
-  private record Guarded(Runnable task) implements Runnable {
-    @Override
-    public void run() {
-      try {
-        task.run();
-      } catch (VirtualMachineError | LinkageError fatal) {
-        Thread thread = Thread.currentThread();
-        thread.getUncaughtExceptionHandler().uncaughtException(thread, fatal);
-        throw fatal;
-      }
     }
   }
 }

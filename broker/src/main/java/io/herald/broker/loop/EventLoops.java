@@ -106,10 +106,15 @@ public final class EventLoops {
   public CompletionStage<Void> caughtUp() {
     CompletableFuture<?>[] turns =
         loops.stream()
-            .map(loop -> CompletableFuture.runAsync(() -> {}, loop).thenRunAsync(() -> {}, loop))
+            .map(loop -> caughtUp(loop).thenCompose(ran -> caughtUp(loop)))
             .toArray(CompletableFuture[]::new);
     return CompletableFuture.allOf(turns)
         .completeOnTimeout(null, CATCH_UP_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  private static CompletableFuture<Void> caughtUp(EventLoop loop) {
+    return CompletableFuture.completedFuture(loop)
+        .thenComposeAsync(on -> FairScheduler.of(on).caughtUp(), loop);
   }
 
   /** The API that these loops use for sockets; never {@code AUTO}. */
@@ -152,7 +157,7 @@ public final class EventLoops {
           .append(EventLoopExecutor.class.getName())
           .append("\", herald-loop = \"")
           .append(name(index))
-          .append("\" }\n");
+          .append("\", throughput-deadline-time = " + FairScheduler.TURN + "ns }\n");
     }
     return ConfigFactory.parseString(config.toString());
   }

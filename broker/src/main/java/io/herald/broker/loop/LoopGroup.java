@@ -158,7 +158,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
 
     @Override
     protected int runIo() {
-      if (!busyPolls || hasTasks()) {
+      if (!busyPolls || hasTasks() || hasScheduledTasks()) {
         return super.runIo();
       }
       int events = 0;

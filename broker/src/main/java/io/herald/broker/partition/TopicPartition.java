@@ -44,6 +44,7 @@ import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.history.Retention;
 import io.herald.broker.keeper.EventKeeper;
+import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Cancellation;
@@ -202,6 +203,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       Ownership ownership,
       ActorRef<TopicProtocol.Command> topic) {
     super(context);
+    FairScheduler.chargeActorTo(id.topic());
     context.setLoggerName(TopicPartition.class);
     this.timers = timers;
     this.id = id;

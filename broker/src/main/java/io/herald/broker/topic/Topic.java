@@ -32,6 +32,7 @@ import io.herald.broker.api.TopicProtocol.Wake;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
+import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.broker.request.BrokerException;
@@ -204,6 +205,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       Ownership ownership,
       Host host) {
     super(context);
+    FairScheduler.chargeActorTo(name);
     context.setLoggerName(Topic.class);
     this.early = early;
     this.shared = shared;

@@ -2,6 +2,10 @@ package io.herald.broker.loop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.Behaviors;
 import io.herald.config.SocketApi;
 import io.herald.testkit.Await;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -10,6 +14,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.SocketAddress;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -60,6 +65,30 @@ class EventLoopsTest {
     answerAndCount(loops.loop(1));
     loops.caughtUp().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     assertThat(counter.get()).isZero();
+  }
+
+  /** Fails if Akka no longer submits the same task for each run of an actor. */
+  @Test
+  void anActorKeepsItsOwner() {
+    ActorTestKit kit = ActorTestKit.create(loops.dispatchersConfig());
+    try {
+      TestProbe<String> owners = kit.createTestProbe();
+      ActorRef<String> actor =
+          kit.spawn(
+              Behaviors.receiveMessage(
+                  owner -> {
+                    owners.ref().tell(String.valueOf(FairScheduler.actorOwner()));
+                    FairScheduler.chargeActorTo(owner);
+                    return Behaviors.same();
+                  }));
+      Duration limit = Duration.ofMillis(Await.limitMillis());
+      actor.tell("orders");
+      owners.expectMessage(limit, "null");
+      actor.tell("orders");
+      owners.expectMessage(limit, "orders");
+    } finally {
+      ActorTestKit.shutdown(kit.system(), Duration.ofMillis(Await.limitMillis()));
+    }
   }
 
   @Test

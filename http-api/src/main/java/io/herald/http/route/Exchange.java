@@ -22,6 +22,7 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpConnection;
 import io.herald.http.server.HttpRuntime;
+import io.herald.http.server.QueryTime;
 import io.herald.lookup.tcp.SocketName;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -87,6 +88,11 @@ public final class Exchange {
 
   public HttpRuntime runtime() {
     return runtime;
+  }
+
+  /** The HTTP threads, with slow work charged to the caller. */
+  public QueryTime.Account account() {
+    return runtime.queryTime().of(caller == null ? "" : caller.name(), request);
   }
 
   public HttpRequest request() {
@@ -305,7 +311,8 @@ public final class Exchange {
         };
     return bodyAsSent(sentMax, overLimit)
         .thenApplyAsync(
-            sent -> ContentCoding.of(request).decode(sent, onGrowth), runtime.decoders())
+            sent -> ContentCoding.of(request).decode(sent, onGrowth),
+            Decoders.forTopic(queryOrEmpty("topic")))
         .whenCompleteAsync((chunks, failure) -> {}, runtime.executor()); // frees the decoder
   }
 

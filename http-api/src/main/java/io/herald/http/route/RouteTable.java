@@ -117,7 +117,7 @@ public class RouteTable implements HttpSite {
       if (!isLimited) {
         return handler.handle(exchange);
       }
-      QueryTime time = exchange.runtime().queryTime();
+      QueryTime.Account time = exchange.account();
       time.admit();
       return time.count(() -> handler.handle(exchange));
     }
@@ -254,7 +254,7 @@ public class RouteTable implements HttpSite {
             .apply(exchange)
             .handleAsync(
                 (answer, failure) -> failure == null ? response(answer) : refuse(exchange, failure),
-                runtime.executor());
+                exchange.account());
   }
 
   private static HttpResponse response(Object answer) {

@@ -16,7 +16,7 @@ import java.util.concurrent.Executor;
  *
  * @param refusals the rate limit for rejected requests in the audit log
  * @param memory the budget for client input and unread responses
- * @param queryTime the limit for slow work; counts the tasks of {@code executor}
+ * @param queryTime the limit for each caller's slow work
  */
 public record HttpRuntime(
     ActorSystem<?> system,
@@ -38,19 +38,14 @@ public record HttpRuntime(
     ActorMaterializerSettings settings =
         ActorMaterializerSettings.create(system.classicSystem()).withDispatcher(DISPATCHER);
     Executor executor = system.classicSystem().dispatchers().lookup(DISPATCHER);
-    QueryTime queryTime = new QueryTime(System::nanoTime);
+    QueryTime queryTime = new QueryTime(executor, System::nanoTime);
     return new HttpRuntime(
         system,
         ActorMaterializer.create(settings, system.classicSystem(), "http"),
-        task -> executor.execute(() -> queryTime.run(task)),
+        executor,
         new LogLimit(REFUSALS_MAX, REFUSALS_INTERVAL),
         memory,
         queryTime);
-  }
-
-  /** The threads that decompress request bodies, one body at a time each. */
-  public Executor decoders() {
-    return system.classicSystem().dispatchers().lookup("herald.http-decoder");
   }
 
   /** Whether new connections fail because the node is stopping. */
