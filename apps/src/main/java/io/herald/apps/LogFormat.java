@@ -14,6 +14,7 @@ import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import ch.qos.logback.core.joran.spi.ConsoleTarget;
 import ch.qos.logback.core.spi.ContextAwareBase;
 import io.herald.config.NodeSettings;
+import io.herald.config.Secrets;
 import io.herald.http.LogLevels;
 import io.herald.protocol.text.Printable;
 import java.io.IOException;
@@ -63,6 +64,10 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
               Level.ERROR),
           // The Kafka client warns on every attempt; the pipe reports failed writes itself.
           Map.entry("org.apache.kafka", Level.ERROR),
+          // At debug level, the S3 client logs its requests with their credentials.
+          Map.entry("software.amazon", Level.WARN),
+          Map.entry("org.apache.http", Level.WARN),
+          Map.entry("org.apache.hc", Level.WARN),
           // The audit log does not depend on log-level.
           Map.entry("audit", Level.INFO));
 
@@ -112,7 +117,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
 
     @Override
     public String doLayout(ILoggingEvent event) {
-      String text = text(event);
+      String text = Secrets.maskCredentials(text(event));
       return Journal.IS_READING ? Journal.prioritized(text, event.getLevel()) : text;
     }
 

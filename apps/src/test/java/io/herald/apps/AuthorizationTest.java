@@ -83,6 +83,7 @@ class AuthorizationTest {
             caller("worker", "publish,consume"),
             caller("consumer", "consume"),
             caller("byid", "publish,consume", "byid"),
+            caller("blocker", "admin", "blocking"),
             caller("shop", "admin", "shop"),
             caller("team", "admin", "shop.*"));
     node =
@@ -288,6 +289,25 @@ class AuthorizationTest {
     expect(403, "team", "nsqd POST /channel/redrive?topic=shop1&channel=c");
     expect(403, "team", "nsqd GET /channel/peek?topic=shop1&channel=c&state=dead");
     expect(403, "team", "nsqd GET /channel/dead/reasons?topic=shop1&channel=c");
+  }
+
+  @Test
+  void releasingBlockedMessagesNeedsAccessToTheDeadLetterTopic() throws Exception {
+    String blocking = "\"order-by\":\"key\",\"order-on-failure\":\"block\"";
+    declare("blocker", "blocking", blocking);
+    declare("blocker", "blocking", blocking);
+    String channel = "?topic=blocking&channel=c";
+    for (String request :
+        List.of(
+            "/channel/unblock" + channel + "&action=skip",
+            "/channel/config" + channel + "&order-on-failure=skip",
+            "/channel/config" + channel + "&order_by=json:none",
+            "/topic/apply?topic=blocking {\"channels\":{\"c\":{\"order-on-failure\":\"skip\"}}}")) {
+      assertThat(expect(403, "blocker", "nsqd POST " + request)).contains("topic blocking.c.dead");
+      expect(403, "blocker", "console POST /do" + request);
+    }
+    expect(200, "blocker", "nsqd POST /channel/unblock" + channel + "&action=retry");
+    expect(200, "root", "nsqd POST /channel/unblock" + channel + "&action=skip");
   }
 
   @Test

@@ -9,6 +9,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
+import io.herald.config.Secrets;
 import io.herald.console.CounterPoller.Observation;
 import io.herald.console.NodeCounters.ChannelCounters;
 import io.herald.console.NodeCounters.Disk;
@@ -286,7 +287,9 @@ record ClusterCounters(
           node.isSelf(),
           node.isHerald(),
           nodeCounters.version(),
-          nodeCounters.health(),
+          isLimited && !nodeCounters.health().equals("OK")
+              ? "NOK - " + Secrets.HIDDEN_REASON
+              : nodeCounters.health(),
           nodeCounters.startTime(),
           topics.size(),
           sum(topics, TopicRow::waiting),
@@ -303,7 +306,7 @@ record ClusterCounters(
   /**
    * Sums the nodes' counters, omitting topics that the caller may not see.
    *
-   * @param isLimited whether there may be such topics, which the archive's errors could name
+   * @param isLimited whether there may be such topics, which a node's errors could name
    */
   static ClusterCounters of(
       Gathered<Observation> gathered, Predicate<String> maySee, boolean isLimited) {

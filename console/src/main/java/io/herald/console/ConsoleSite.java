@@ -313,7 +313,7 @@ public final class ConsoleSite implements HttpSite {
     Throwable cause = HttpError.rootOf(failure);
     if (error.status() == 500
         && cause != error) { // otherwise it is an intentional nsqadmin response
-      LOG.error("{} {} failed", request.method(), request.getUri(), cause);
+      LOG.error("{} failed", new Exchange(request, runtime, ""), cause);
     }
     if (error.code().startsWith("FOREIGN_")) { // the user needs the explanation
       return Responses.problem(audited(request, error));

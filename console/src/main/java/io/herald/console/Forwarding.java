@@ -7,6 +7,7 @@ import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.config.Secrets;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Reply;
 import io.herald.http.access.Caller;
@@ -86,8 +87,12 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
           "a caller that is limited to some topics must use format=json for an nsqd");
     }
     retain(stats.path("topics"), "topic_name", caller);
+    stats.findValues("pub_counts").forEach(counts -> retain(counts, "topic", caller));
+    if (stats.path("health").asText().startsWith("NOK")) {
+      stats.put("health", "NOK - " + Secrets.HIDDEN_REASON);
+    }
     if (stats.path("producers") instanceof ArrayNode producers) {
-      producers.forEach(producer -> retain(producer.path("pub_counts"), "topic", caller));
+
       producers.removeIf(producer -> producer.path("pub_counts").isEmpty());
     }
     return new Reply(reply.status(), HeraldJson.write(stats), reply.memory());

@@ -13,6 +13,7 @@ import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
+import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpRuntime;
 import io.herald.lookup.tcp.SocketName;
 import java.net.http.HttpClient;
@@ -147,7 +148,15 @@ final class Notifications {
                         .map(ip -> new Endpoint(SocketName.of(ip), from.getPort()).toString()))
             .orElse(""),
         request.getHeader("user-agent").map(HttpHeader::value).orElse(""),
-        request.getUri().toString(),
+        url(request),
         node);
+  }
+
+  private static String url(HttpRequest request) {
+    String url = request.getUri().toString();
+    int query = url.indexOf('?') + 1;
+    return query == 0
+        ? url
+        : url.substring(0, query) + QueryParameters.masked(url.substring(query));
   }
 }

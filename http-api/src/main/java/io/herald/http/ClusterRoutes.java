@@ -36,9 +36,13 @@ final class ClusterRoutes {
   static void addProbesTo(
       RouteTable routes, NodeStatus node, HttpRuntime runtime, Supplier<Optional<String>> trouble) {
     routes
-        .add("GET", "/ping", OPEN, exchange -> ping(runtime, trouble))
-        .addOwn("GET", "/ready", OPEN, any -> health(node.ready(), Ready::new, "NOT_READY"))
-        .addOwn("GET", "/alive", OPEN, any -> health(node.alive(), Alive::new, "NOT_ALIVE"));
+        .add(
+            "GET",
+            "/ping",
+            OPEN,
+            exchange -> ping(runtime, () -> trouble.get().map(exchange::disclosed)))
+        .addOwn("GET", "/ready", OPEN, it -> health(it, node.ready(), Ready::new, "NOT_READY"))
+        .addOwn("GET", "/alive", OPEN, it -> health(it, node.alive(), Alive::new, "NOT_ALIVE"));
   }
 
   private static CompletionStage<HttpResponse> ping(
@@ -126,12 +130,14 @@ final class ClusterRoutes {
   }
 
   private static CompletionStage<Record> health(
+      Exchange exchange,
       CompletionStage<HealthResult> health,
       BiFunction<Boolean, SortedMap<String, String>, Record> answer,
       String codeIfNot) {
     return health.thenApply(
         found -> {
           SortedMap<String, String> problems = new TreeMap<>(found.problems());
+          problems.replaceAll((check, problem) -> exchange.disclosed(problem));
           Record body = answer.apply(found.ok(), problems);
           if (!found.ok()) {
             throw new HttpError(503, codeIfNot, String.join("; ", problems.values())).with(body);

@@ -55,7 +55,8 @@ record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
 
   private CompletionStage<HttpResponse> reserved(Exchange exchange) {
     QueryParameters query = exchange.query();
-    StatsView view = StatsView.of(broker.stats(), query, Caller.ANONYMOUS);
+    StatsView view =
+        StatsView.of(broker.stats(), query, exchange.caller().orElse(Caller.ANONYMOUS));
     Detail detail = detail(query);
     Predicate<TopicName> isWanted = filter(query);
     List<TopicStats> topics =
@@ -69,6 +70,9 @@ record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
         () -> {
           MetricsPage page = new MetricsPage(accept, detail, topics, view.channel(), node);
           page.addLimits(limited);
+          if (exchange.isRestricted()) {
+            page.omitNode();
+          }
           exchange.chargeStream(bytes);
           // Releases the memory immediately; the stream ends later.
           exchange.cancellation().on(Signal.CLOSED, page::discard);

@@ -259,8 +259,11 @@ public final class NsqdRoutes implements HttpSite {
     return routes.get();
   }
 
-  private String health() {
-    return broker.unhealthyReason().map(reason -> "NOK - " + reason).orElse("OK");
+  private String health(Exchange exchange) {
+    return broker
+        .unhealthyReason()
+        .map(reason -> "NOK - " + exchange.disclosed(reason))
+        .orElse("OK");
   }
 
   private HttpResponse info() {
@@ -295,9 +298,9 @@ public final class NsqdRoutes implements HttpSite {
         .thenApplyAsync(
             done ->
                 isJson
-                    ? Responses.json(StatsView.StatsJson.write(view, health()))
+                    ? Responses.json(StatsView.StatsJson.write(view, health(exchange)))
                     : Responses.text(
-                        StatsView.StatsText.write(view, health(), NodeClock.instant())),
+                        StatsView.StatsText.write(view, health(exchange), NodeClock.instant())),
             exchange.account());
   }
 

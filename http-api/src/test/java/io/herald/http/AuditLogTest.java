@@ -135,7 +135,30 @@ class AuditLogTest {
     assertThat(lines())
         .satisfiesExactly(
             line -> assertThat(line).contains(" topic=a channel=- query=\"topic=b\" "),
-            line -> assertThat(line).contains(" topic=- channel=- query=\"topic=a&x=;\" "));
+            line -> assertThat(line).contains(" topic=- channel=- query=\"topic=a&...;\" "));
+  }
+
+  @Test
+  void credentialsAreMaskedWhereverTheyAre() {
+    String secret = "herald_hunter2" + "x".repeat(36);
+    List<String> queries =
+        List.of(
+            "access_token=hunter2",
+            "%61uth=hunter2",
+            "hunter2",
+            "hunter2==",
+            "topic=a;pw=hunter2",
+            "topic=a?access_token=hunter2",
+            "node=http://me:hunter2@host",
+            "receipt=hunter2",
+            "topic=" + secret);
+    queries.forEach(query -> nsqd.probe().post("/topic/delete?" + query, ""));
+    put("/config/" + secret, secret);
+
+    assertThat(lines()).hasSize(queries.size() + 1).noneMatch(line -> line.contains("hunter2"));
+    assertThat(nsqd.probe().get("/audit").text())
+        .contains("access_token=...")
+        .doesNotContain("hunter2");
   }
 
   @Test

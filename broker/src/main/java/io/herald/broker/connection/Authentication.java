@@ -72,6 +72,7 @@ final class Authentication {
     this.servers = servers;
     this.self = self;
     this.outbound = outbound;
+    outbound.restrict();
     this.stats = stats;
     this.remoteIp = remoteIp;
     this.commonName = commonName;

@@ -663,7 +663,7 @@ final class ConnectionSession {
           case INVALID -> ErrorCode.E_INVALID;
           default -> isSub ? ErrorCode.E_SUB_FAILED : ErrorCode.E_CREATE_TOPIC_FAILED;
         };
-    refuse(new ProtocolException(code, refusal.getMessage()));
+    refuse(new ProtocolException(code, outbound.disclosed(refusal.getMessage())));
   }
 
   private void reservePartitions(long partitions) throws ProtocolException {
@@ -830,7 +830,9 @@ final class ConnectionSession {
     awaitsSubscribed = false;
     if (isSubscribing()) {
       if (failed.partition() == SubscribeFailed.WHOLE || !subscription.startAgain()) {
-        refuse(new ProtocolException(ErrorCode.E_SUB_FAILED, "SUB failed " + failed.reason()));
+        refuse(
+            new ProtocolException(
+                ErrorCode.E_SUB_FAILED, "SUB failed " + outbound.disclosed(failed.reason())));
       }
     } else if (failed.isFinal()) {
       close(Closing.NOW); // like every consumer of a deleted channel

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import io.herald.broker.publish.AppendSender;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.wire.FrameSlice;
+import io.herald.config.Secrets;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.MessageId;
@@ -49,6 +50,7 @@ public final class OutboundQueue {
   private long messageBytesWritten;
   private long messageBytes;
   private long replyBytes;
+  private boolean isRestricted;
 
   /** The outcome of one append. */
   public static final class Ticket implements AppendSender.Outcome {
@@ -162,6 +164,16 @@ public final class OutboundQueue {
     owed.addLast(new Reply(null, null, frame, null));
   }
 
+  /** Marks the client as one that may not see all topics. */
+  void restrict() {
+    isRestricted = true;
+  }
+
+  /** What the client may learn from an error of the broker. */
+  String disclosed(String error) {
+    return isRestricted ? Secrets.maskPaths(error) : error;
+  }
+
   /** Adds an OK that is already known. */
   void ok() {
     reply(OK);
@@ -186,7 +198,7 @@ public final class OutboundQueue {
         return true;
       } else if (head.ticket.failure != null) {
         owed.clear();
-        send(FrameEncoder.error(head.failureCode + " " + head.ticket.failure));
+        send(FrameEncoder.error(head.failureCode + " " + disclosed(head.ticket.failure)));
         return false;
       } else if (head.answer != null) {
         replyBytes -= REPLY_BYTES;

@@ -250,6 +250,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   private final Detail detail;
   private final boolean isOpenMetrics;
   private final NodeMetrics node;
+  private boolean hasNode = true;
   private boolean isOver;
   private final Queue<Section> sections = new ArrayDeque<>(); // not yet written
   private int written; // lines already written from the first section
@@ -358,6 +359,11 @@ public final class MetricsPage implements Iterator<byte[]> {
     }
   }
 
+  /** Omits the metrics of the node, which count the messages of all topics. */
+  public synchronized void omitNode() {
+    hasNode = false;
+  }
+
   /** Adds the counters of publish limits, which are kept by the node that receives a publish. */
   public void addLimits(List<TopicTraffic> topics) {
     if (topics.isEmpty() || detail == Detail.NSQ_EXPORTER) {
@@ -439,7 +445,7 @@ public final class MetricsPage implements Iterator<byte[]> {
     if (sections
         .isEmpty()) { // node metrics come last, because they end with the OpenMetrics EOF marker
       isOver = true;
-      return node.write(format(), detail != Detail.NSQ_EXPORTER);
+      return node.write(format(), hasNode && detail != Detail.NSQ_EXPORTER);
     }
     size = 0;
     while (size < PIECE_BYTES && !sections.isEmpty()) {

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.Yaml;
 
@@ -40,6 +41,12 @@ public enum ApiDescription {
   private static final int SHOWN_LENGTH_MAX = 64;
   private static final Lazy<Map<String, Parameters>> PARAMETERS =
       new Lazy<>(ApiDescription::readParameters);
+  private static final Lazy<Set<String>> NAMES =
+      new Lazy<>(
+          () ->
+              PARAMETERS.get().values().stream()
+                  .flatMap(each -> each.accepted().stream())
+                  .collect(Collectors.toSet()));
 
   private final String section;
   private final String title;
@@ -69,6 +76,11 @@ public enum ApiDescription {
     Parameters declared = PARAMETERS.get().get(section + " " + route);
     Objects.requireNonNull(declared, () -> route + " is missing from http-api.yaml");
     query.keySet().forEach(name -> declared.check(name, query));
+  }
+
+  /** Whether any endpoint has a query parameter or a setting with this name. */
+  static boolean declares(String name) {
+    return NAMES.get().contains(name) || NAMES.get().contains(name.replace('_', '-'));
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.herald.http.route;
 
+import io.herald.config.Secrets;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Comparator;
@@ -48,8 +49,8 @@ public final class AuditLog {
   private static final Deque<Entry> REFUSALS = new ArrayDeque<>();
 
   /**
-   * A log entry, for {@code GET /audit}. Strings are stored as the client sent them, up to {@value
-   * #TEXT_LENGTH_MAX} characters.
+   * A log entry, for {@code GET /audit}. Strings are stored as the client sent them, without
+   * credentials and up to {@value #TEXT_LENGTH_MAX} characters.
    *
    * @param who the caller's name; empty if unknown
    * @param value the value involved in the change, such as a log level
@@ -71,13 +72,14 @@ public final class AuditLog {
           cut(exchange.method() + " " + exchange.path()),
           cut(exchange.queryOrEmpty("topic")),
           cut(exchange.queryOrEmpty("channel")),
-          cut(exchange.otherQuery()),
+          cut(QueryParameters.masked(exchange.otherQuery())),
           cut(exchange.remark()),
           exchange.peer(),
           status);
     }
 
-    private static String cut(String text) {
+    private static String cut(String sent) {
+      String text = Secrets.maskCredentials(sent);
       return text.substring(0, Math.min(text.length(), TEXT_LENGTH_MAX));
     }
   }
@@ -126,7 +128,7 @@ public final class AuditLog {
             safe(exchange.path()),
             safe(exchange.queryOrEmpty("topic")),
             safe(exchange.queryOrEmpty("channel")),
-            field(" query", exchange.otherQuery()),
+            field(" query", QueryParameters.masked(exchange.otherQuery())),
             field(" value", exchange.remark()),
             exchange.peer(),
             status);
@@ -139,7 +141,8 @@ public final class AuditLog {
   }
 
   /** Leaves visible ASCII unchanged and escapes the rest, as in {@code \}{@code u0020}. */
-  private static String safe(String text) {
+  private static String safe(String sent) {
+    String text = Secrets.maskCredentials(sent);
     if (text.isEmpty()) {
       return NONE;
     }

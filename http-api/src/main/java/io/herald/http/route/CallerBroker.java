@@ -5,18 +5,27 @@ import io.herald.broker.Broker;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
+import io.herald.broker.inspect.UnblockKeys;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.Reconfiguration.DeclareTopic;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.cluster.membership.ReplicaReport;
+import io.herald.config.ChannelSettings;
 import io.herald.http.access.Caller;
+import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -24,6 +33,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * A view of the broker restricted to one caller: an operation on a topic that the caller may not
@@ -57,6 +67,27 @@ public final class CallerBroker implements Broker {
     return caller.mayUse(topic.value())
         ? operation.get()
         : CompletableFuture.failedFuture(HttpGate.forbidden(topic));
+  }
+
+  /** Also authorizes the dead-letter topics to which the request would send blocked messages. */
+  private <T> CompletionStage<T> on(
+      TopicName topic, TopicRequest request, Supplier<CompletionStage<T>> operation) {
+    if (!caller.isLimited() || !ReleasedMessages.isPossible(request)) {
+      return on(topic, operation);
+    }
+    return on(topic, () -> broker.ask(topic, new ShowConfig()))
+        .thenCompose(
+            answers -> {
+              ConfigShown shown = answers.as(ConfigShown.class).get(0);
+              ReleasedMessages.topics(topic, shown, request)
+                  .filter(each -> !caller.mayUse(each.value()))
+                  .findFirst()
+                  .ifPresent(
+                      denied -> {
+                        throw HttpGate.forbidden(denied);
+                      });
+              return operation.get();
+            });
   }
 
   @Override
@@ -109,12 +140,12 @@ public final class CallerBroker implements Broker {
 
   @Override
   public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
-    return on(topic, () -> broker.ask(topic, request, ofQueries));
+    return on(topic, request, () -> broker.ask(topic, request, ofQueries));
   }
 
   @Override
   public CompletionStage<Done> change(TopicName topic, Change change) {
-    return on(topic, () -> broker.change(topic, change));
+    return on(topic, change, () -> broker.change(topic, change));
   }
 
   @Override
@@ -151,5 +182,55 @@ public final class CallerBroker implements Broker {
   @Override
   public Optional<String> unhealthyReason() {
     return broker.unhealthyReason();
+  }
+
+  /** Blocked messages are dead-lettered when they are skipped, or their channel stops blocking. */
+  private static final class ReleasedMessages {
+    private static final Set<String> SETTINGS = Set.of("order-by", "order-on-failure");
+    private static final String DEAD_LETTER_TOPIC = "dead-letter-topic";
+
+    static boolean isPossible(TopicRequest request) {
+      return request instanceof UnblockKeys unblock
+          ? !unblock.isRetry()
+          : orderChanges(request).findAny().isPresent();
+    }
+
+    static Stream<TopicName> topics(TopicName topic, ConfigShown shown, TopicRequest request) {
+      Stream<ConfigChange> releasing =
+          request instanceof UnblockKeys skip
+              ? Stream.of(new ConfigChange(Optional.of(skip.channel()), Map.of()))
+              : orderChanges(request)
+                  .filter(change -> releases(change, shown.values(change.channel())));
+      return releasing.map(
+          change -> {
+            String current = shown.values(change.channel()).getOrDefault(DEAD_LETTER_TOPIC, "");
+            return DeadLetterTopic.of(
+                topic,
+                change.channel().orElseThrow(),
+                change.values().getOrDefault(DEAD_LETTER_TOPIC, current));
+          });
+    }
+
+    private static Stream<ConfigChange> orderChanges(TopicRequest request) {
+      Stream<ConfigChange> changes =
+          request instanceof DeclareTopic declared
+              ? declared.channels().entrySet().stream()
+                  .map(
+                      each ->
+                          new ConfigChange(Optional.of(each.getKey()), each.getValue().byName()))
+              : request instanceof ConfigChange one ? Stream.of(one) : Stream.empty();
+      return changes.filter(
+          change ->
+              change.channel().isPresent()
+                  && !Collections.disjoint(SETTINGS, change.values().keySet()));
+    }
+
+    /** A new {@code order-by} releases the messages that have no key under it. */
+    private static boolean releases(ConfigChange change, Map<String, String> current) {
+      return ChannelSettings.of(current).orderOnFailure() == ChannelSettings.OnFailure.BLOCK
+          && SETTINGS.stream()
+              .filter(change.values()::containsKey)
+              .anyMatch(name -> !change.values().get(name).equals(current.getOrDefault(name, "")));
+    }
   }
 }

@@ -17,6 +17,7 @@ import io.herald.broker.request.Cancellation.Signal;
 import io.herald.config.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
+import io.herald.config.Secrets;
 import io.herald.http.access.Caller;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -79,6 +80,7 @@ public final class Exchange {
   private Caller caller;
   private String remark = "";
   private boolean isOwn;
+  private boolean isRestricted;
 
   public Exchange(HttpRequest request, HttpRuntime runtime, String parameter) {
     this.request = request;
@@ -132,11 +134,27 @@ public final class Exchange {
 
   public void caller(Caller known) {
     caller = known;
+    isRestricted = known.isLimited();
   }
 
   /** The authenticated caller; empty if callers are not authenticated. */
   public Optional<Caller> caller() {
     return Optional.ofNullable(caller);
+  }
+
+  /** Marks the sender of a health probe as one that may not see all topics. */
+  void restrict() {
+    isRestricted = true;
+  }
+
+  /** Whether the sender must not learn anything about the topics of others. */
+  public boolean isRestricted() {
+    return isRestricted;
+  }
+
+  /** What the sender may learn about a problem of the whole node. */
+  public String disclosed(String problem) {
+    return isRestricted ? Secrets.HIDDEN_REASON : problem;
   }
 
   /** Adds a remark to the request's line in the audit log. */
@@ -516,7 +534,8 @@ public final class Exchange {
   /** Describes the request for the log: method, path, query, peer. */
   @Override
   public String toString() {
-    String query = request.getUri().rawQueryString().map(raw -> "?" + raw).orElse("");
-    return "%s %s%s (%s)".formatted(method(), path(), query, peer());
+    String query =
+        request.getUri().rawQueryString().map(raw -> "?" + QueryParameters.masked(raw)).orElse("");
+    return "%s %s%s (%s)".formatted(method(), Secrets.maskCredentials(path()), query, peer());
   }
 }

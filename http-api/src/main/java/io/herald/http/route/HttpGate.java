@@ -13,6 +13,7 @@ import io.herald.config.HttpSettings;
 import io.herald.config.Settings;
 import io.herald.http.access.Caller;
 import io.herald.http.access.CallerFile;
+import io.herald.http.access.Role;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpRuntime;
@@ -162,10 +163,16 @@ public final class HttpGate implements AutoCloseable {
         return refuse("", exchange, Responses.problem(foreign.get()));
       }
     }
-    if (isOpen() || access == Access.OPEN) {
+    if (isOpen()) {
       return Optional.empty();
     }
     Optional<Caller> caller = callerOf(exchange.request());
+    if (access == Access.OPEN) {
+      if (caller.filter(known -> known.may(Role.READ) && !known.isLimited()).isEmpty()) {
+        exchange.restrict();
+      }
+      return Optional.empty();
+    }
     return caller.isPresent()
         ? refusalOf(caller.get(), exchange, access)
         : wantsTokens()

@@ -1,6 +1,7 @@
 package io.herald.http.route;
 
 import io.herald.broker.request.DiscardPolicy;
+import io.herald.config.Secrets;
 import io.herald.http.response.HttpError;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.text.GoDuration;
@@ -11,7 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -23,6 +26,12 @@ import java.util.regex.Pattern;
  */
 public final class QueryParameters {
   private static final Pattern BAD_ESCAPE = Pattern.compile("%(?![0-9A-Fa-f]{2})");
+
+  private static final Pattern PAIR = Pattern.compile("[^&;?]+");
+  private static final Pattern NAMED = Pattern.compile("[\\w.%-]{1,40}=[^=].*");
+
+  /** Known parameters whose values are credentials, or message headers. */
+  private static final Set<String> CONFIDENTIAL = Set.of("receipt", "ext");
 
   private final String raw;
 
@@ -40,6 +49,23 @@ public final class QueryParameters {
       throw new HttpError(400, "INVALID_REQUEST");
     }
     return new QueryParameters(query);
+  }
+
+  /** A raw query for the log. Unknown parameters lose their values, which may be credentials. */
+  public static String masked(String query) {
+    return Secrets.maskCredentials(
+        PAIR.matcher(query).replaceAll(pair -> Matcher.quoteReplacement(maskedPair(pair.group()))));
+  }
+
+  private static String maskedPair(String pair) {
+    String name = pair.split("=", 2)[0];
+    // Escaping a name must not hide its value from the audit log.
+    String decoded =
+        BAD_ESCAPE.matcher(name).find() ? name : URLDecoder.decode(name, StandardCharsets.UTF_8);
+    if (ApiDescription.declares(decoded) && !CONFIDENTIAL.contains(decoded)) {
+      return pair;
+    }
+    return NAMED.matcher(pair).matches() ? name + "=..." : "...";
   }
 
   /** The first value of a parameter. */

@@ -1,11 +1,14 @@
 package io.herald.http.route;
 
 import akka.Done;
+import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import akka.http.javadsl.model.headers.TimeoutAccess;
+import akka.util.ByteString;
 import io.herald.broker.request.BrokerException;
+import io.herald.config.Secrets;
 import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
@@ -53,6 +56,12 @@ public class RouteTable implements HttpSite {
   private static final int NAMING_BODY_BYTES_MAX = 64 << 10;
 
   private static final int FORBIDDEN = 403;
+
+  /** Errors with a lower status are about the request, and do not quote the store. */
+  private static final int CONFLICT = 409;
+
+  /** The endpoints that report errors of the archive in a successful response. */
+  private static final Set<String> REPORTS = Set.of("/verify", "/topic/skip-lost");
 
   /**
    * Handles a request; an {@link HttpError}, whether thrown or failing the stage, becomes the
@@ -293,8 +302,20 @@ public class RouteTable implements HttpSite {
         .thenApply(
             answer -> {
               audit(exchange, access, answer.status().intValue());
-              return exchange.isOwn() ? Responses.own(answer) : answer;
+              return disclosed(exchange, exchange.isOwn() ? Responses.own(answer) : answer);
             });
+  }
+
+  /** Masks the paths in the errors for a caller that is limited to some topics. */
+  private static HttpResponse disclosed(Exchange exchange, HttpResponse answer) {
+    if (exchange.isRestricted()
+        && (answer.status().intValue() >= CONFLICT || REPORTS.contains(exchange.path()))
+        && answer.entity() instanceof HttpEntity.Strict body) {
+      return answer.withEntity(
+          body.getContentType(),
+          ByteString.fromString(Secrets.maskPaths(body.getData().utf8String())));
+    }
+    return answer;
   }
 
   /**
