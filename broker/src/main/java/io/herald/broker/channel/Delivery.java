@@ -442,7 +442,7 @@ final class Delivery {
 
   /** Limits an offer, because its cost and the memory of envelopes are checked only afterward. */
   private int messagesPerOffer(MessageBatch batch) {
-    long most = WorkSlice.UNITS / unitsPerMessage();
+    long most = (long) WorkSlice.UNITS / unitsPerMessage();
     if (envelope != null) {
       long eventBytes = CloudEvents.estimateBytes(batch.sizeBytes() / batch.count());
       most = Math.min(most, Math.min(WorkSlice.UNITS, Subscriber.UNWRITTEN_BYTES_MAX) / eventBytes);

@@ -6,8 +6,8 @@ import java.util.TreeSet;
 
 /**
  * Decides which publishers are below their fair share of a limit that they have in common. Each
- * publish is a debt of its own publisher, and the limit repays all debts at equal speed (processor
- * sharing). What one publisher leaves unused thus goes to the others, and nobody inherits a debt.
+ * publish is a debt of its publisher, and the limit repays all debts at equal speed (processor
+ * sharing). What one publisher leaves unused thus goes to the others, but its debt does not.
  *
  * <p>Costs and debts are in milliseconds of the whole limit. The total debt is bounded however many
  * names publishers use, because more debtors leave each of them a smaller allowance.
