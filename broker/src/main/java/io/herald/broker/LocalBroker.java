@@ -89,12 +89,16 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * This node's broker: its topics on the event loops, and the TCP port for NSQ clients. This class
  * only wires the components together.
  */
 public final class LocalBroker implements Broker {
+  private static final Logger LOG = LoggerFactory.getLogger(LocalBroker.class);
+
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
 
   /**
@@ -273,10 +277,25 @@ public final class LocalBroker implements Broker {
             system.dispatchers().lookup(DispatcherSelector.fromConfig(MetricsHistory.DISPATCHER)));
   }
 
+  /** Topics, keys and channels log their own shortages, and the caches are full by design. */
+  private void logShortages() {
+    logShortage(HeapBudget.CONNECTIONS, "Close some of those connections, disable compression");
+    logShortage(HeapBudget.CLIENTS, "Have those clients send fewer or smaller requests at once");
+    logShortage(HeapBudget.DELIVERIES, "Check that its consumers read, lower their RDY");
+    logShortage(HeapBudget.PUBLISHERS, "Choose a publish-limit-by with fewer distinct values");
+  }
+
+  private void logShortage(HeapBudget budget, String remedy) {
+    budget
+        .takeShortage()
+        .ifPresent(shortage -> LOG.warn("{}. {}, or raise HERALD_HEAP", shortage, remedy));
+  }
+
   /** Waits for the stored topics to load, so that graphs do not start with an empty node. */
   private void sample() {
     shared.heap().count(System.nanoTime());
     stats.traffic().sweep();
+    logShortages();
     NodeClock.save(settings.node().clockFile());
     if (recovered.toCompletableFuture().isDone()) {
       stats

@@ -2,6 +2,7 @@ package io.herald.config;
 
 import io.herald.config.HeapBudget.Reservation;
 import io.herald.config.HeapBudget.WaitQueue;
+import io.herald.protocol.name.TopicName;
 
 /**
  * Admission control for {@link HeapBudget#CLIENTS}, which all ports share. The budget counts input
@@ -74,6 +75,25 @@ public final class ClientMemory {
     this.responses = budget.line(shortBytes);
   }
 
+  private ClientMemory(ClientMemory all, HeapBudget budget) {
+    this.budget = budget;
+    this.heads = all.heads;
+    this.throttled = all.throttled;
+    this.shortBytes = all.shortBytes;
+    this.publishes = all.publishes.of(budget.owner());
+    this.responses = all.responses.of(budget.owner());
+  }
+
+  /** A view that charges a topic. Ask the view that is charged whether memory is available. */
+  public ClientMemory of(TopicName topic) {
+    return new ClientMemory(this, budget.of(topic));
+  }
+
+  /** A view that charges another kind of owner; see {@link HeapBudget#of(String)}. */
+  public ClientMemory of(String owner) {
+    return new ClientMemory(this, budget.of(owner));
+  }
+
   /** The process-wide instance, which all ports share. */
   public static ClientMemory ofThisProcess() {
     return OF_THIS_PROCESS;
@@ -136,14 +156,14 @@ public final class ClientMemory {
     return budget.bytesMax();
   }
 
-  /** Whether publishers must wait for their pending responses. */
+  /** Whether publishers must wait for their pending responses. This applies to all topics. */
   public boolean isHalfFull() {
     return bytes() > bytesMax() / 2;
   }
 
   /** Whether memory is so low that output to clients that are not reading is minimized. */
   public boolean isLow() {
-    return bytes() > shortBytes;
+    return budget.effectiveBytes() > shortBytes;
   }
 
   /**
@@ -151,7 +171,7 @@ public final class ClientMemory {
    * it must be disconnected.
    */
   public boolean isOverdrawn() {
-    return bytes() > bytesMax() + bytesMax() / 8;
+    return budget.effectiveBytes() > bytesMax() + bytesMax() / 8;
   }
 
   /**
@@ -163,7 +183,8 @@ public final class ClientMemory {
    * @param newBytes the input that has just arrived
    */
   public boolean rejectsUnrequested(long waitingBytes, long newBytes) {
-    return (waitingBytes + newBytes > UNREQUESTED_BYTES_MAX && isHalfFull())
+    return (waitingBytes + newBytes > UNREQUESTED_BYTES_MAX
+            && budget.effectiveBytes(newBytes) > bytesMax() / 2)
         || (waitingBytes >= SMALL_BYTES && isOverdrawn());
   }
 

@@ -1,14 +1,23 @@
 package io.herald.config;
 
+import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.LogLimit;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -20,6 +29,12 @@ import java.util.function.LongSupplier;
  *
  * <p>A budget only counts. Callers decide what to do when it is full: wait in a {@link WaitQueue},
  * reject or evict. All sizes are in bytes. Thread-safe.
+ *
+ * <p>Memory is charged to an owner, usually a topic, through the view that {@link #of} returns. The
+ * budgets below charge one common owner. <b>An owner within its minimum, an eighth of the budget,
+ * does not count what others use beyond theirs.</b> That memory often cannot be reclaimed, so the
+ * budget may be overdrawn by one minimum. The first three minimums are available regardless,
+ * because a restart or failover can load a topic that exceeds the whole budget.
  */
 public final class HeapBudget {
   /**
@@ -30,8 +45,16 @@ public final class HeapBudget {
 
   private static final int CHANNEL_BLOCK_BYTES = 2 << 10;
 
+  private static final int MINIMUMS_PER_BUDGET = 8;
+
+  /** One for a topic that has taken the rest, one for the common owner, and one for the others. */
+  private static final int GUARANTEED_MINIMUMS = 3;
+
+  private static final String COMMON_OWNER = "clients without a topic";
+
   /** The budget for topics, partitions and channels, excluding their messages. */
-  public static final HeapBudget TOPICS = new HeapBudget("topics", sixtyFourths(19));
+  public static final HeapBudget TOPICS =
+      new HeapBudget("topics", sixtyFourths(19), () -> -HeapBudget.CONNECTIONS.borrowedBytes());
 
   /**
    * The budget for NSQ connections and their subscriptions. It can borrow the unused part of the
@@ -77,12 +100,49 @@ public final class HeapBudget {
   /** The most that a waiting client can hold: the last input read from its socket. */
   private static final int WAITING_BYTES = 256 << 10;
 
-  private final String name;
-  private final long bytesMax;
-  private final LongSupplier borrowable;
-  private final AtomicLong bytes = new AtomicLong();
-  private final List<WaitQueue> lines = new CopyOnWriteArrayList<>();
-  private volatile boolean hasWaiters;
+  private final Pool pool;
+  private final String owner;
+
+  /** The state that all views of a budget share. Its lock guards reservations and queues. */
+  private static final class Pool {
+    final String name;
+    final long bytesMax;
+    final long minimum;
+    final LongSupplier borrowable;
+    final AtomicLong bytes = new AtomicLong();
+    final AtomicLong withinMinimums = new AtomicLong(); // counts each owner up to its minimum
+    final Map<String, Long> byOwner = new ConcurrentHashMap<>(); // only owners that use memory
+    final List<Line> lines = new CopyOnWriteArrayList<>();
+    final LogLimit shortages = new LogLimit(Duration.ofMinutes(1));
+    final AtomicReference<String> shortage = new AtomicReference<>();
+    volatile boolean hasWaiters;
+
+    Pool(String name, long bytesMax, LongSupplier borrowable) {
+      this.name = name;
+      this.bytesMax = bytesMax;
+      this.minimum = bytesMax / MINIMUMS_PER_BUDGET;
+      this.borrowable = borrowable;
+    }
+
+    void charge(String owner, long more) {
+      if (more == 0) {
+        return;
+      }
+      bytes.addAndGet(more);
+      Long sum = byOwner.merge(owner, more, (had, added) -> had + added == 0 ? null : had + added);
+      long after = sum == null ? 0 : sum;
+      withinMinimums.addAndGet(Math.min(after, minimum) - Math.min(after - more, minimum));
+    }
+
+    void serve() {
+      List<Reservation> next = new ArrayList<>();
+      synchronized (this) {
+        lines.forEach(line -> line.admit(next));
+        hasWaiters = lines.stream().anyMatch(line -> line.waiting > 0);
+      }
+      next.forEach(reservation -> reservation.admitted.run());
+    }
+  }
 
   /**
    * Creates a standalone budget that is not one of the node's shares; {@code bytesMax} must be at
@@ -94,9 +154,27 @@ public final class HeapBudget {
 
   /** Creates a budget that may exceed its size by the amount that {@code borrowable} returns. */
   public HeapBudget(String name, long bytesMax, LongSupplier borrowable) {
-    this.name = name;
-    this.bytesMax = bytesMax;
-    this.borrowable = borrowable;
+    this(new Pool(name, bytesMax, borrowable), COMMON_OWNER);
+  }
+
+  private HeapBudget(Pool pool, String owner) {
+    this.pool = pool;
+    this.owner = owner;
+  }
+
+  /** A view that charges a topic. Memory must be released through a view of the same owner. */
+  public HeapBudget of(TopicName topic) {
+    return of("topic " + topic);
+  }
+
+  /** A view that charges another kind of owner, which is named as in a log line. */
+  public HeapBudget of(String otherOwner) {
+    return new HeapBudget(pool, otherOwner);
+  }
+
+  /** The owner that this view charges. */
+  public String owner() {
+    return owner;
   }
 
   private static long sixtyFourths(int count) {
@@ -121,56 +199,169 @@ public final class HeapBudget {
 
   /** The budget's label in the metrics. */
   public String name() {
-    return name;
+    return pool.name;
   }
 
-  /** The bytes in use. This can exceed the limit, because {@link #add} never fails. */
+  /** The bytes that all owners use. This can exceed the limit, because {@link #add} never fails. */
   public long bytes() {
-    return bytes.get();
+    return pool.bytes.get();
+  }
+
+  /** The bytes that this owner uses. */
+  public long ownBytes() {
+    return pool.byOwner.getOrDefault(owner, 0L);
+  }
+
+  /** The bytes that each owner may use although another has filled the budget. */
+  public long minimumBytes() {
+    return pool.minimum;
+  }
+
+  /** The usage that counts for this owner; compare thresholds with it, not with {@link #bytes}. */
+  public long effectiveBytes() {
+    return effectiveBytes(0);
+  }
+
+  /** The usage that would count for this owner if it took {@code more} bytes. */
+  public long effectiveBytes(long more) {
+    long all = bytes() + more;
+    return all > pool.minimum && isProtected(more) ? pool.withinMinimums.get() + more : all;
+  }
+
+  private boolean isProtected(long more) {
+    return ownBytes() + more <= pool.minimum && areMinimumsAvailable(more);
+  }
+
+  private boolean areMinimumsAvailable(long more) {
+    return areMinimumsGuaranteed(more) || bytes() + more - pool.minimum <= limitBytes();
+  }
+
+  private boolean areMinimumsGuaranteed(long more) {
+    return pool.withinMinimums.get() + more <= GUARANTEED_MINIMUMS * pool.minimum;
+  }
+
+  /** Whether this owner may take {@code more} bytes no matter how full the budget is. */
+  public boolean isGuaranteed(long more) {
+    return areMinimumsGuaranteed(more) && ownBytes() + more <= pool.minimum;
+  }
+
+  /** Whether this owner may take {@code more} bytes. */
+  public boolean fits(long more) {
+    return bytes() + more <= limitBytes()
+        || (ownBytes() + more <= pool.minimum && fitsInMinimums(more));
+  }
+
+  private boolean fitsInMinimums(long more) {
+    return areMinimumsAvailable(more)
+        && pool.withinMinimums.get() + more <= Math.max(pool.bytesMax, limitBytes());
+  }
+
+  /** The bytes that this owner must release to end {@link #isExceeded}; 0 if there are none. */
+  public long excessBytes() {
+    long excess = bytes() - limitBytes();
+    boolean keepsMinimum = excess > 0 && fitsInMinimums(0);
+    return Math.max(0, keepsMinimum ? Math.min(excess, ownBytes() - pool.minimum) : excess);
   }
 
   /** The budget's own share. */
   public long bytesMax() {
-    return bytesMax;
+    return pool.bytesMax;
   }
 
-  /** The budget's own share plus what it can currently borrow. */
+  /** The budget's own share, plus what it can currently borrow or minus what it has lent. */
   public long limitBytes() {
-    return bytesMax + borrowable.getAsLong();
+    return pool.bytesMax + pool.borrowable.getAsLong();
   }
 
   /** The bytes in use beyond the budget's own share. */
   public long borrowedBytes() {
-    return Math.max(0, bytes.get() - bytesMax);
+    return Math.max(0, bytes() - pool.bytesMax);
   }
 
   private long freeBytes() {
-    return Math.max(0, bytesMax - bytes.get());
+    return Math.max(0, pool.bytesMax - bytes());
   }
 
-  /** Whether usage exceeds the limit. */
+  /** Whether the usage that counts for this owner exceeds the limit. */
   public boolean isExceeded() {
-    return bytes.get() > limitBytes();
+    return !fits(0);
+  }
+
+  /** The view of the owner that uses the most memory. */
+  public HeapBudget largest() {
+    return pool.byOwner.entrySet().stream()
+        .max(Map.Entry.comparingByValue())
+        .map(most -> of(most.getKey()))
+        .orElse(this);
+  }
+
+  /** Describes the usage for the log. It names the largest owner, so no client may see it. */
+  public String describe() {
+    HeapBudget largest = largest();
+    return String.format(
+        Locale.ROOT,
+        "the %s budget has %.1f of %.1f MiB in use, and its largest user is %s with %.1f MiB",
+        name(),
+        mebibytes(bytes()),
+        mebibytes(limitBytes()),
+        largest.owner,
+        mebibytes(largest.ownBytes()));
+  }
+
+  private static double mebibytes(long bytes) {
+    return (double) bytes / (1 << 20);
+  }
+
+  /**
+   * Records for {@link #takeShortage} that this owner did not get memory; at most once a minute.
+   */
+  public void reportShortage() {
+    if (pool.shortages.allows(System.nanoTime())) {
+      pool.shortage.set("not enough memory for " + owner + ": " + describe());
+    }
+  }
+
+  /** Removes and returns the description of the latest shortage, for the log. */
+  public Optional<String> takeShortage() {
+    return Optional.ofNullable(pool.shortage.getAndSet(null));
   }
 
   /** Whether any client is waiting for this budget. */
   public boolean hasWaiters() {
-    return hasWaiters;
+    return pool.hasWaiters;
   }
 
   /** Counts memory that is already in use, or releases it if {@code more} is negative. */
   public void add(long more) {
-    bytes.addAndGet(more);
-    if (more < 0 && hasWaiters) {
-      serve();
+    pool.charge(owner, more);
+    if (more < 0 && pool.hasWaiters) {
+      pool.serve();
+    }
+  }
+
+  /** Charges memory that this owner holds to another owner of the same budget instead. */
+  public void transfer(long held, HeapBudget to) {
+    if (held != 0) {
+      synchronized (pool) {
+        pool.charge(owner, -held);
+        pool.charge(to.owner, held);
+      }
+      if (pool.hasWaiters) {
+        pool.serve();
+      }
     }
   }
 
   /** Reserves memory if it fits, bypassing the queues; release it with {@link #add}. */
   public boolean tryTake(long wanted) {
-    long limit = limitBytes();
-    long before = bytes.getAndUpdate(used -> used + wanted <= limit ? used + wanted : used);
-    return before + wanted <= limit;
+    synchronized (pool) {
+      if (fits(wanted)) {
+        pool.charge(owner, wanted);
+        return true;
+      }
+    }
+    reportShortage();
+    return false;
   }
 
   /**
@@ -206,40 +397,117 @@ public final class HeapBudget {
    * in the order in which they were added.
    */
   public WaitQueue line(long limit) {
-    WaitQueue line = new WaitQueue(limit);
-    lines.add(line);
-    return line;
+    Line line = new Line(pool, limit);
+    pool.lines.add(line);
+    return new WaitQueue(line, this);
   }
 
-  private void serve() {
-    List<Reservation> next = new ArrayList<>();
-    synchronized (this) {
-      lines.forEach(line -> line.admit(next));
-      hasWaiters = lines.stream().anyMatch(line -> line.waiting > 0);
-    }
-    next.forEach(reservation -> reservation.admitted.run());
-  }
+  /** The state that all views of a queue share. */
+  private static final class Line {
+    final Pool pool;
+    final long limit;
+    final Map<String, Queue<Reservation>> byOwner = new LinkedHashMap<>(); // in the order of turns
+    volatile int waiting;
 
-  /** A FIFO queue of clients waiting for a large reservation. */
-  public final class WaitQueue {
-    private final long limit;
-    private final Queue<Reservation> queue = new ArrayDeque<>();
-    private volatile int waiting;
-
-    private WaitQueue(long limit) {
+    Line(Pool pool, long limit) {
+      this.pool = pool;
       this.limit = limit;
     }
 
-    /** The number of waiting clients. */
+    void add(Reservation reservation) {
+      byOwner.computeIfAbsent(reservation.budget.owner, any -> new ArrayDeque<>()).add(reservation);
+      count(1);
+    }
+
+    void remove(Reservation reservation) {
+      Queue<Reservation> queue = byOwner.get(reservation.budget.owner);
+      if (queue != null && queue.remove(reservation)) {
+        count(-1);
+        if (queue.isEmpty()) {
+          byOwner.remove(reservation.budget.owner);
+        }
+      }
+    }
+
+    private void count(int more) {
+      int before = waiting; // only the holder of the lock writes it
+      waiting = before + more;
+    }
+
+    void admit(List<Reservation> admitted) {
+      for (Reservation next = next(); next != null; next = next()) {
+        String owner = next.budget.owner;
+        remove(next);
+        Queue<Reservation> rest = byOwner.remove(owner);
+        if (rest != null) {
+          byOwner.put(owner, rest);
+        }
+        pool.charge(owner, next.bytes);
+        next.isAdmitted = true;
+        admitted.add(next);
+      }
+    }
+
+    /** The reservation whose turn it is, if it fits; otherwise a guaranteed one, or null. */
+    private Reservation next() {
+      boolean hasTurn = true;
+      for (Queue<Reservation> queue : byOwner.values()) {
+        Reservation first = queue.element();
+        if ((hasTurn && fits(first.bytes)) || first.budget.isGuaranteed(first.bytes)) {
+          return first;
+        }
+        hasTurn = false;
+      }
+      return null;
+    }
+
+    boolean fits(long wanted) {
+      return pool.bytes.get() + wanted <= limit;
+    }
+  }
+
+  /**
+   * A queue of clients waiting for a large reservation. Owners take turns, and the clients of one
+   * owner are admitted in order. A reservation that is guaranteed does not wait for other owners.
+   */
+  public static final class WaitQueue {
+    private final Line line;
+    private final HeapBudget budget;
+
+    private WaitQueue(Line line, HeapBudget budget) {
+      this.line = line;
+      this.budget = budget;
+    }
+
+    /** A view that charges an owner; see {@link HeapBudget#owner}. */
+    public WaitQueue of(String owner) {
+      return new WaitQueue(line, budget.of(owner));
+    }
+
+    /** The number of waiting clients of all owners. */
     public int waiting() {
-      return waiting;
+      return line.waiting;
     }
 
     /**
      * Whether a client must be rejected because the waiting clients already hold too much memory.
      */
     public boolean rejects(long wanted) {
-      return share(wanted) > 0 && waiting >= Math.max(1, bytesMax / WAITING_BYTES);
+      return share(wanted) > 0 && isFull(Math.max(1, budget.bytesMax() / WAITING_BYTES));
+    }
+
+    /**
+     * Whether {@code places} clients wait. Owners have a minimum of the places, as of the memory.
+     */
+    public boolean isFull(long places) {
+      if (line.waiting < places) {
+        return false;
+      }
+      long minimum = Math.max(1, places / MINIMUMS_PER_BUDGET);
+      synchronized (line.pool) {
+        Queue<Reservation> own = line.byOwner.get(budget.owner);
+        return line.waiting >= places + minimum || (own != null && own.size() >= minimum);
+      }
     }
 
     /**
@@ -250,35 +518,38 @@ public final class HeapBudget {
      */
     public Reservation enter(long wanted, Runnable admitted) {
       Reservation reservation = new Reservation(this, share(wanted), admitted);
-      synchronized (HeapBudget.this) {
+      synchronized (budget.pool) {
         reservation.isAdmitted = tryTake(reservation.bytes);
         if (reservation.isAdmitted) {
           return reservation;
         }
-        queue.add(reservation);
-        hasWaiters = true;
-        waiting = queue.size();
+        line.add(reservation);
+        line.pool.hasWaiters = true;
       }
-      serve(); // memory may have been released just before this client joined the queue
+      budget.reportShortage();
+      line.pool.serve(); // memory may have been released just before this client joined the queue
       return reservation;
     }
 
     private long share(long wanted) {
-      return wanted <= BLOCK_BYTES ? 0 : Math.min(wanted, limit / 4 * 3);
+      return wanted <= BLOCK_BYTES ? 0 : Math.min(wanted, line.limit / 4 * 3);
     }
 
-    /** Reserves memory until {@link #release}, if enough is free and no other client is waiting. */
+    /** Reserves memory until {@link #release}, if that is possible without waiting. */
     public boolean tryTake(long wanted) {
-      synchronized (HeapBudget.this) {
-        boolean fits = wanted == 0 || (queue.isEmpty() && bytes.get() + wanted <= limit);
-        bytes.addAndGet(fits ? wanted : 0);
+      synchronized (budget.pool) {
+        boolean fits =
+            wanted == 0
+                || (line.waiting == 0 && line.fits(wanted))
+                || (!line.byOwner.containsKey(budget.owner) && budget.isGuaranteed(wanted));
+        line.pool.charge(budget.owner, fits ? wanted : 0);
         return fits;
       }
     }
 
     /** Releases memory that {@link #tryTake} reserved. */
     public void release(long taken) {
-      add(-taken);
+      budget.add(-taken);
     }
 
     /**
@@ -304,27 +575,19 @@ public final class HeapBudget {
       return turn.thenCompose(go -> work.apply(reservation))
           .whenComplete((done, failure) -> reservation.close());
     }
-
-    private void admit(List<Reservation> next) {
-      while (!queue.isEmpty() && bytes.get() + queue.element().bytes <= limit) {
-        Reservation reservation = queue.remove();
-        bytes.addAndGet(reservation.bytes);
-        reservation.isAdmitted = true;
-        next.add(reservation);
-      }
-      waiting = queue.size();
-    }
   }
 
   /** A client's place in a {@link WaitQueue}, and then the memory reserved for it. */
-  public final class Reservation implements AutoCloseable {
-    private final WaitQueue line;
+  public static final class Reservation implements AutoCloseable {
+    private final WaitQueue queue;
+    private final HeapBudget budget;
     private final Runnable admitted;
     private long bytes;
     private volatile boolean isAdmitted;
 
-    private Reservation(WaitQueue line, long bytes, Runnable admitted) {
-      this.line = line;
+    private Reservation(WaitQueue queue, long bytes, Runnable admitted) {
+      this.queue = queue;
+      this.budget = queue.budget;
       this.bytes = bytes;
       this.admitted = admitted;
     }
@@ -338,8 +601,8 @@ public final class HeapBudget {
      * Whether the reservation covers {@code wanted} bytes; extends it if necessary and possible.
      */
     public boolean covers(long wanted) {
-      long more = Math.max(0, line.share(wanted) - bytes);
-      boolean isReserved = line.tryTake(more);
+      long more = Math.max(0, queue.share(wanted) - bytes);
+      boolean isReserved = queue.tryTake(more);
       bytes += isReserved ? more : 0;
       return isReserved;
     }
@@ -354,15 +617,15 @@ public final class HeapBudget {
     /** Releases the memory or stops waiting. Idempotent. */
     @Override
     public void close() {
-      synchronized (HeapBudget.this) {
+      synchronized (budget.pool) {
         if (isAdmitted) {
-          HeapBudget.this.bytes.addAndGet(-bytes);
+          budget.pool.charge(budget.owner, -bytes);
         } else {
-          line.queue.remove(this);
+          queue.line.remove(this);
         }
         bytes = 0;
       }
-      serve();
+      budget.pool.serve();
     }
   }
 }

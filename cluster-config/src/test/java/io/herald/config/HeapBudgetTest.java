@@ -3,7 +3,11 @@ package io.herald.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.lang.reflect.Field;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -27,6 +31,67 @@ class HeapBudgetTest {
       var unused = budget.recountChannel(0, 15_000);
     }
     assertThat(budget.bytes()).isBetween(13_000_000L, 15_000_000L);
+  }
+
+  @Test
+  void anOwnerKeepsItsMinimumHoweverMuchAnotherUses() {
+    HeapBudget budget = new HeapBudget("channels", 8 << 20);
+    HeapBudget quiet = budget.of("quiet");
+    budget.of("noisy").add(20 << 20);
+    assertThat(budget.of("noisy").tryTake(1)).isFalse();
+    assertThat(quiet.tryTake(1 << 20)).isTrue();
+    assertThat(quiet.effectiveBytes()).isEqualTo(2 << 20);
+    assertThat(quiet.tryTake(1)).isFalse();
+    quiet.add(100);
+    assertThat(quiet.excessBytes()).isEqualTo(100);
+    assertThat(budget.takeShortage().orElseThrow()).endsWith("user is noisy with 20.0 MiB");
+  }
+
+  @Test
+  void manyOwnersOverdrawByAQuarterAtMostAndLeaveNothingBehind() {
+    long seed = Long.getLong("herald.model.seed", System.nanoTime());
+    System.out.println("-Dherald.model.seed=" + seed);
+    Random random = new Random(seed);
+    for (int round = 0; round < 200; round++) {
+      HeapBudget budget = new HeapBudget("any", 8000);
+      List<HeapBudget> owners =
+          IntStream.range(0, 2 + random.nextInt(30)).mapToObj(n -> budget.of("t" + n)).toList();
+      assertThat(owners.get(0).tryTake(random.nextInt(8001))).isTrue();
+      for (int step = 0; step < 200; step++) {
+        HeapBudget owner = owners.get(random.nextInt(owners.size()));
+        if (!owner.tryTake(random.nextInt(600)) && random.nextInt(10) == 0) {
+          owner.add(-owner.ownBytes() / 2);
+        }
+        assertThat(budget.bytes()).isLessThanOrEqualTo(10_000);
+      }
+      owners.forEach(owner -> owner.add(-owner.ownBytes()));
+      owners.get(0).add(8000);
+      assertThat(budget.effectiveBytes()).isEqualTo(1000);
+    }
+  }
+
+  @Test
+  void ownersTakeTurnsInAQueueAndDoNotWaitForTheirMinimum() {
+    HeapBudget.WaitQueue all = new HeapBudget("clients", 8 << 20).line(8 << 20);
+    HeapBudget.WaitQueue noisy = all.of("noisy");
+    HeapBudget.WaitQueue quiet = all.of("quiet");
+    List<HeapBudget.Reservation> flood = new ArrayList<>();
+    while (!noisy.rejects(4 << 20)) {
+      flood.add(noisy.enter(4 << 20, () -> {}));
+    }
+    assertThat(quiet.rejects(4 << 20)).isFalse();
+    HeapBudget.Reservation first = quiet.enter(1 << 20, () -> {});
+    HeapBudget.Reservation second = quiet.enter(1 << 20, () -> {});
+    assertThat(first.isAdmitted()).isTrue();
+    assertThat(second.isAdmitted()).isFalse();
+    first.close();
+    assertThat(second.isAdmitted()).isTrue();
+    second.close();
+
+    HeapBudget.Reservation large = quiet.enter(4 << 20, () -> {});
+    flood.get(0).close();
+    flood.get(1).close();
+    assertThat(large.isAdmitted()).isTrue();
   }
 
   @Test

@@ -50,6 +50,9 @@ record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
    * deleted after startup.
    */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
+    if (exchange.caller().filter(Caller::isLimited).isEmpty()) { // no tenant can use this minimum
+      exchange.chargeTo(runtime.memory().of("/metrics"));
+    }
     return broker.counted().thenComposeAsync(done -> reserved(exchange), exchange.account());
   }
 

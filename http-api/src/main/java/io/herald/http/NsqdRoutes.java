@@ -209,7 +209,7 @@ public final class NsqdRoutes implements HttpSite {
       return lines > ASKED_UNCHARGED_MAX ? lines * STATS_LINE_BYTES : 0;
     }
     TopicStats topic = TopicName.isValid(name) ? topics.get(new TopicName(name)) : null;
-    if (topic == null) {
+    if (topic == null || exchange.path().equals("/metrics")) { // it reserves its own memory
       return 0;
     }
     int partitions = exchange.path().equals("/stats") ? 1 : topic.partitionCount();

@@ -6,6 +6,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.config.ClientMemory;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -68,13 +69,15 @@ class ExpandingRequestsTest {
 
   private static void expectToWait(Supplier<String> request) throws Exception {
     ClientMemory memory = node.runtime.memory();
-    long others = memory.bytesMax() / 4 * 3;
-    memory.budget().add(others);
+    long others = memory.bytesMax() / 4;
+    List<ClientMemory> owners =
+        List.of(memory, memory.of(new TopicName("t")), memory.of(new TopicName("wide")));
+    owners.forEach(owner -> owner.budget().add(others));
     var reply = CompletableFuture.supplyAsync(request);
     try {
       Await.until("it waits", () -> memory.responses().waiting() == 1);
     } finally {
-      memory.budget().add(-others);
+      owners.forEach(owner -> owner.budget().add(-others));
     }
     assertThat(reply.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
         .doesNotContain("low on memory");

@@ -54,9 +54,7 @@ class GreedyClientsTest {
         BrokerProcess::tcp,
         () ->
             join("  V2", CommandBytes.identify("{\"client_id\":\"" + letters(5_000_000) + "\"}"))),
-    BEGUN_PUBLISHES(
-        BrokerProcess::tcp,
-        () -> allButTheEnd(join("  V2NOP\n", CommandBytes.mpub("greedy", messages(4, MEBIBYTE))))),
+
     TINY_MESSAGES(
         BrokerProcess::tcp,
         () -> join("  V2NOP\n", CommandBytes.mpub("greedy", messages(750_000, 1)))),

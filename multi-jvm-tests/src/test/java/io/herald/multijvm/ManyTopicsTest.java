@@ -34,11 +34,11 @@ class ManyTopicsTest {
       }
       int created = 0;
       HttpProbe.Response answer = http.post("/topic/create?topic=topic0");
-      while (answer.status() == 200 && created < 100) {
+      while (answer.status() == 200 && created < 300) {
         created++;
         answer = http.post("/topic/create?topic=topic" + created);
       }
-      assertThat(created).isBetween(25, 95);
+      assertThat(created).as("the rest of the budget, and one minimum").isBetween(170, 250);
       assertThat(answer.text()).contains(REFUSAL);
       assertThat(http.post("/channel/create?topic=orders&channel=new").text()).contains(REFUSAL);
       assertThat(node.logged(REFUSAL)).isNotEmpty();

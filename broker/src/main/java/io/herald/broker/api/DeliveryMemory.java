@@ -1,6 +1,7 @@
 package io.herald.broker.api;
 
 import io.herald.config.HeapBudget;
+import io.herald.protocol.name.TopicName;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -16,8 +17,8 @@ import java.util.concurrent.TimeUnit;
  * <p>While messages are waiting, consumers that do not read are disconnected.
  */
 public final class DeliveryMemory {
-  private static final HeapBudget BUDGET = HeapBudget.DELIVERIES;
-  private static final long SMALL_BYTES = BUDGET.bytesMax() / 4 * 3;
+
+  private static final long SMALL_BYTES = HeapBudget.DELIVERIES.bytesMax() / 4 * 3;
 
   /**
    * How long a wait for memory counts as recent. Must exceed the retry interval of waiting
@@ -27,32 +28,38 @@ public final class DeliveryMemory {
 
   private static volatile long refusedNanos = System.nanoTime() - RECENT_NANOS;
 
-  private DeliveryMemory() {}
+  private final HeapBudget budget;
+
+  /** Creates the policy for the messages of one topic. */
+  public DeliveryMemory(TopicName topic) {
+    this.budget = HeapBudget.DELIVERIES.of(topic);
+  }
 
   /** Whether memory is low, so that consumers receive only small batches. */
-  public static boolean isLow() {
-    return BUDGET.bytes() > SMALL_BYTES;
+  public boolean isLow() {
+    return budget.effectiveBytes() > SMALL_BYTES;
   }
 
   /** Whether messages have recently had to wait for memory. */
-  public static boolean isWanted() {
+  public boolean isWanted() {
     return isLow() && System.nanoTime() - refusedNanos < RECENT_NANOS;
   }
 
   /** How many messages of this size a channel may deliver in one batch; may be 0. */
-  public static int allowance(long messageBytes) {
+  public int allowance(long messageBytes) {
     if (!isLow()) {
       return Integer.MAX_VALUE;
     }
-    if (messageBytes > HeapBudget.BLOCK_BYTES || BUDGET.isExceeded()) {
+    if (messageBytes > HeapBudget.BLOCK_BYTES || budget.isExceeded()) {
       refusedNanos = System.nanoTime();
+      budget.reportShortage();
       return 0;
     }
     return (int) (Subscriber.UNWRITTEN_BYTES_SHORT / messageBytes);
   }
 
   /** See {@link HeapBudget#recount}. */
-  public static long recount(long counted, long held) {
-    return BUDGET.recount(counted, held);
+  public long recount(long counted, long held) {
+    return budget.recount(counted, held);
   }
 }

@@ -45,6 +45,7 @@ final class BatchSource {
   private static final long CHECK_MILLIS = 1000;
 
   private final ChannelContext context;
+  private final HeapBudget budget;
   private final ChannelName name;
   private final ChannelLedger ledger;
   private final Restores restores;
@@ -76,6 +77,7 @@ final class BatchSource {
       ForeignMessages foreign,
       DeferredAhead deferred) {
     this.context = context;
+    this.budget = HeapBudget.READ_AHEAD.of(context.spec().partition().topic());
     this.name = context.spec().name();
     this.ledger = ledger;
     this.restores = context.spec().restores();
@@ -226,7 +228,7 @@ final class BatchSource {
   void clear() {
     batches.clear();
     heldBytes = 0;
-    countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, 0);
+    countedBytes = budget.recountChannel(countedBytes, 0);
     stopReading();
     isLate = false;
     awaitsAge = false;
@@ -255,8 +257,8 @@ final class BatchSource {
    * exceeded.
    */
   private void countHeld() {
-    countedBytes = HeapBudget.READ_AHEAD.recountChannel(countedBytes, heldBytes);
-    if (countedBytes > 0 && HeapBudget.READ_AHEAD.isExceeded()) {
+    countedBytes = budget.recountChannel(countedBytes, heldBytes);
+    if (countedBytes > 0 && budget.isExceeded()) {
       clear();
       // If no ready consumer accepts them, rereading would not help.
       if (ledger.wantsUnread() && !context.work().isOver()) {

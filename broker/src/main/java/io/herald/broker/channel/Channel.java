@@ -196,7 +196,8 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
                               new HistoryReader(
                                   shared.history(),
                                   shared.archive(),
-                                  Materializer.matFromSystem(context.getSystem()));
+                                  Materializer.matFromSystem(context.getSystem()),
+                                  spec.partition().topic());
                           return new Opening(
                               new ChannelContext(
                                   context,

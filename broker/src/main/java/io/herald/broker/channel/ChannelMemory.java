@@ -6,14 +6,20 @@ import io.herald.broker.delivery.MemoryPressure;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Charges a channel's per-message state to {@link HeapBudget#CHANNELS}, limits that state as the
  * budget fills up, and logs when a limit takes effect. Runs in its {@link Channel}.
  */
 final class ChannelMemory {
-  private static final HeapBudget BUDGET = HeapBudget.CHANNELS;
+
   private static final LogLimit HELD_LOG = new LogLimit(Duration.ofMinutes(1));
+  private static final LogLimit ORDER_LOG = new LogLimit(Duration.ofMinutes(1));
   private static final LogLimit REFUSED_LOG = new LogLimit(Duration.ofMinutes(1));
 
   /**
@@ -26,19 +32,46 @@ final class ChannelMemory {
    * Ordered channels stop reading ahead at this usage, just before all channels come under
    * pressure.
    */
-  private static final long READ_AHEAD_BYTES = BUDGET.bytesMax() / 32 * 15;
+  private static final long READ_AHEAD_BYTES = HeapBudget.CHANNELS.bytesMax() / 32 * 15;
+
+  /** The channels of this process that are charged, so that a warning can name the largest. */
+  private static final Set<ChannelMemory> CHARGED = ConcurrentHashMap.newKeySet();
+
+  /** What a channel mostly holds, and how an operator releases it. */
+  private enum Content {
+    BLOCKED("blocked keys. Retry or skip their messages with \"herald channel unblock\""),
+    WAITING_FOR_KEY(
+        "messages that wait for their keys. Find the slow keys with \"herald channel keys\""),
+    DEFERRED("deferred messages. Use shorter delays"),
+    IN_FLIGHT("messages in flight. Finish them sooner, lower the consumers' RDY"),
+    READY("messages that wait for redelivery. Add consumers, empty the channel"),
+    DEAD_LETTERS("messages that wait for the dead-letter topic. Check that topic");
+
+    final String advice;
+
+    Content(String advice) {
+      this.advice = advice;
+    }
+  }
+
+  /** A message that waits for its key is only an offset, and about this many times smaller. */
+  private static final int OFFSETS_PER_MESSAGE = 16;
 
   private final ChannelContext context;
+  private final HeapBudget budget;
   private final ChannelLedger ledger;
   private final DeferredAhead deferred;
   private final PublishTimes times;
   private MemoryPressure pressure = MemoryPressure.NONE;
-  private long countedBytes;
+  private volatile long countedBytes;
+  private volatile Content content = Content.IN_FLIGHT;
   private boolean isHolding;
+  private boolean isAtOrderLimit;
 
   ChannelMemory(
       ChannelContext context, ChannelLedger ledger, DeferredAhead deferred, PublishTimes times) {
     this.context = context;
+    this.budget = HeapBudget.CHANNELS.of(context.spec().partition().topic());
     this.ledger = ledger;
     this.deferred = deferred;
     this.times = times;
@@ -48,9 +81,9 @@ final class ChannelMemory {
    * Applies the limits for the current budget usage; called before the channel reads more messages.
    */
   void limit() {
-    long used = BUDGET.bytes();
+    long used = budget.effectiveBytes();
     ledger.order().limitMemory(used < READ_AHEAD_BYTES);
-    MemoryPressure now = MemoryPressure.of(used, BUDGET.bytesMax());
+    MemoryPressure now = MemoryPressure.of(used, budget.bytesMax());
     if (now != pressure) {
       pressure = now;
       boolean isShort = now != MemoryPressure.NONE;
@@ -63,15 +96,52 @@ final class ChannelMemory {
   /** Recalculates the channel's memory usage after an event. */
   void recount(boolean hasUnread) {
     long bytes = ledger.heapBytes() + deferred.heapBytes() + times.heapBytes();
-    countedBytes = BUDGET.recountChannel(countedBytes, bytes < IDLE_BYTES ? 0 : bytes);
+    count(bytes < IDLE_BYTES ? 0 : bytes);
     boolean wasHolding = isHolding;
     isHolding = hasUnread && ledger.isLowOnMemory();
     if (isHolding && !wasHolding) {
-      warn(
-          HELD_LOG,
-          "delivering new messages only as earlier ones are finished. Finish messages sooner,"
-              + " lower the consumers' RDY, or give the node a larger heap");
+      warn(HELD_LOG, "delivering new messages only as earlier ones are finished");
     }
+    boolean wasAtOrderLimit = isAtOrderLimit;
+    isAtOrderLimit = ledger.order().isLimitReached() && budget.effectiveBytes() >= READ_AHEAD_BYTES;
+    if (isAtOrderLimit && !wasAtOrderLimit) {
+      warn(ORDER_LOG, "no more messages can wait for their keys");
+    }
+  }
+
+  private void count(long bytes) {
+    long before = countedBytes;
+    long counted = budget.recountChannel(before, bytes);
+    if (counted > 0) {
+      content = content();
+    }
+    if (counted != before) {
+      countedBytes = counted;
+      if (counted == 0) {
+        CHARGED.remove(this);
+      } else if (before == 0) {
+        CHARGED.add(this);
+      }
+    }
+  }
+
+  private Content content() {
+    long blocked = ledger.order().blockedCount();
+    long waiting = (ledger.order().stalledCount() - blocked) / OFFSETS_PER_MESSAGE;
+    long delayed = ledger.deferredCount();
+    long ready = ledger.readyCount();
+    long dead = ledger.deadLetters().stuckCount();
+    long most = Math.max(Math.max(blocked, waiting), Math.max(delayed, Math.max(ready, dead)));
+    if (ledger.inFlightCount() > most) {
+      return Content.IN_FLIGHT;
+    } else if (delayed == most) {
+      return Content.DEFERRED;
+    } else if (blocked == most) {
+      return Content.BLOCKED;
+    } else if (waiting == most) {
+      return Content.WAITING_FOR_KEY;
+    }
+    return ready == most ? Content.READY : Content.DEAD_LETTERS;
   }
 
   /**
@@ -84,11 +154,20 @@ final class ChannelMemory {
 
   /** Records that a REQ with a delay was rejected. */
   void refusedDelay() {
-    warn(
-        REFUSED_LOG,
-        "rejecting REQ with a delay; these messages are redelivered after their"
-            + " timeout. Use shorter delays, or raise --max-deferred-per-channel and the"
-            + " heap size");
+    String consequence =
+        "rejecting REQ with a delay, so these messages are redelivered after their timeout";
+    if (pressure != MemoryPressure.NONE) {
+      warn(REFUSED_LOG, consequence);
+    } else if (REFUSED_LOG.allows(System.nanoTime())) {
+      context
+          .log()
+          .warn(
+              "{}: {}; {} messages are deferred. Use shorter delays, or raise"
+                  + " --max-deferred-per-channel",
+              context.spec(),
+              consequence,
+              ledger.deferredCount());
+    }
   }
 
   private void warn(LogLimit limit, String consequence) {
@@ -97,20 +176,30 @@ final class ChannelMemory {
       context
           .log()
           .warn(
-              "{}: {} messages are in flight, {} wait for redelivery and {} are deferred in memory,"
-                  + " and the node's channels use {} of their {} MiB; {}{}",
+              "{}: {}; {}. {}, or raise HERALD_HEAP{}",
               context.spec(),
-              ledger.inFlightCount(),
-              ledger.waitingCount(),
-              ledger.deferredCount(),
-              BUDGET.bytes() >> 20,
-              BUDGET.bytesMax() >> 20,
               consequence,
+              budget.describe(),
+              advice(budget.largest()),
               ending);
     }
   }
 
+  /** Names what a topic uses its memory for. The rest is charged by {@link TimelineRecorder}. */
+  private static String advice(HeapBudget topic) {
+    List<ChannelMemory> channels =
+        CHARGED.stream().filter(each -> each.budget.owner().equals(topic.owner())).toList();
+    if (channels.isEmpty()
+        || channels.stream().mapToLong(each -> each.countedBytes).sum() < topic.ownBytes() / 2) {
+      return "That topic mostly holds trace events. Trace fewer of its channels";
+    }
+    ChannelMemory largest =
+        Collections.max(channels, Comparator.comparingLong(each -> each.countedBytes));
+    return "Its largest channel, %s, mostly holds %s"
+        .formatted(largest.context.spec().name(), largest.content.advice);
+  }
+
   void release() {
-    countedBytes = BUDGET.recount(countedBytes, 0);
+    count(0);
   }
 }

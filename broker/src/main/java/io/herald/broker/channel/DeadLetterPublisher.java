@@ -175,7 +175,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
    */
   private boolean reserve(long roundBytes) {
     if (!isLowOnMemory && roundBytes > ClientMemory.SMALL_BYTES) {
-      ClientMemory memory = ClientMemory.ofThisProcess();
+      ClientMemory memory = memory();
       long wanted = Math.min(ClientMemory.ofPublish(roundBytes * 4 / 3, 1), memory.bytesMax() / 2);
       long more = Math.max(0, wanted - reservedBytes);
       isLowOnMemory = !memory.publishes().tryTake(more);
@@ -184,10 +184,14 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     return !isLowOnMemory;
   }
 
+  private ClientMemory memory() {
+    return ClientMemory.ofThisProcess().of(context.spec().partition().topic());
+  }
+
   /** Releases the memory of the current round; also called when the channel has stopped. */
   void release() {
     fetch.closeStream();
-    ClientMemory.ofThisProcess().publishes().release(reservedBytes);
+    memory().publishes().release(reservedBytes);
     reservedBytes = 0;
   }
 

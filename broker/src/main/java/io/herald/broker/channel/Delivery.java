@@ -72,6 +72,7 @@ final class Delivery {
   private final SpanReader spans;
   private final DelayLimit delayLimit;
   private final ChannelMemory memory;
+  private final DeliveryMemory deliveryMemory;
   private final Outboxes outboxes;
   private final Settlements settlements;
   private final ExpiryClock expiry = new ExpiryClock();
@@ -124,14 +125,15 @@ final class Delivery {
     this.giveUps = new GiveUps(context, this.stats);
     this.unreadable = new UnreadableRanges(context, ledger);
     this.order = new ChannelOrder(context, ledger, unreadable);
-    this.waiting = new WaitingBatches(ledger.order());
+    this.waiting = new WaitingBatches(topic, ledger.order());
     this.redeliveries = new MessageFetch(context, unreadable, new Redelivered(), waiting);
     ledger.order().hashes(offset -> order.hash(filtered, offset));
     this.monitor = new OrderingMonitor(context, ledger, stats);
     this.delayLimit = new DelayLimit(context, ledger);
     this.spans = new SpanReader(context, unreadable, ledger.parked());
     this.memory = new ChannelMemory(context, ledger, deferred, times);
-    this.outboxes = new Outboxes(partition, ledger);
+    this.deliveryMemory = new DeliveryMemory(topic);
+    this.outboxes = new Outboxes(partition, ledger, deliveryMemory);
     this.settlements = new Settlements(partition, ledger, outboxes, new Settled());
   }
 
@@ -297,7 +299,7 @@ final class Delivery {
     // Remember the size, or the channel would reread a large message repeatedly.
     long sentBytes = envelope == null ? messageBytes : CloudEvents.estimateBytes(messageBytes);
     long wanted = Math.max(sentBytes, rationedBytes);
-    int fitting = DeliveryMemory.allowance(wanted);
+    int fitting = deliveryMemory.allowance(wanted);
     rationedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
     long bytes = bytesPerSecond.left(now);
     long messages = (bytes + messageBytes - 1) / messageBytes; // the last one may be too large

@@ -30,6 +30,7 @@ import java.util.function.LongPredicate;
 final class Outboxes {
   private final int partition;
   private final ChannelLedger ledger;
+  private final DeliveryMemory memory;
   private final Map<Long, Outbox> outboxes = new HashMap<>();
   private final Set<Outbox> toSend = new LinkedHashSet<>();
 
@@ -39,14 +40,16 @@ final class Outboxes {
   /** Consumers to notify when messages start to wait for a ready consumer. */
   private final Set<Outbox> listening = new LinkedHashSet<>();
 
-  Outboxes(int partition, ChannelLedger ledger) {
+  Outboxes(int partition, ChannelLedger ledger, DeliveryMemory memory) {
+    this.memory = memory;
     this.partition = partition;
     this.ledger = ledger;
   }
 
   /** See {@link Delivery#add}. */
   void add(Subscriber consumer, LongConsumer delivered) {
-    Outbox replaced = outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered));
+    Outbox replaced =
+        outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered, memory));
     if (replaced != null) {
       replaced.release();
     }
@@ -182,6 +185,7 @@ final class Outboxes {
     private final Headers.Layout headers;
     final Counts stats;
     private final LongConsumer delivered;
+    private final DeliveryMemory memory;
     private List<FrameSlice> slices = new ArrayList<>();
     private long unwrittenBytes;
     private long countedBytes; // see DeliveryMemory
@@ -190,7 +194,9 @@ final class Outboxes {
     private long sentCount;
     private long settlements;
 
-    private Outbox(Subscriber consumer, int partition, LongConsumer delivered) {
+    private Outbox(
+        Subscriber consumer, int partition, LongConsumer delivered, DeliveryMemory memory) {
+      this.memory = memory;
       this.partition = partition;
       this.consumer = consumer;
       this.id = consumer.id();
@@ -244,7 +250,7 @@ final class Outboxes {
 
     private void count() {
       int copies = consumer.isPolled() ? POLLED_COPIES : 1;
-      countedBytes = DeliveryMemory.recount(countedBytes, copies * unwrittenBytes);
+      countedBytes = memory.recount(countedBytes, copies * unwrittenBytes);
     }
 
     private void release() {
@@ -256,7 +262,7 @@ final class Outboxes {
      * limit.
      */
     private boolean isOverfull() {
-      boolean isShort = DeliveryMemory.isLow();
+      boolean isShort = memory.isLow();
       int most = isShort ? Subscriber.UNWRITTEN_BYTES_SHORT : Subscriber.UNWRITTEN_BYTES_MAX;
       held = unwrittenBytes > (held ? most / 2 : most);
       return held;

@@ -51,6 +51,7 @@ final class TimelineRecorder implements MessageObserver {
   private static final long MIX = 0x9E37_79B9_7F4A_7C15L;
 
   private final ChannelContext context;
+  private final HeapBudget budget;
   private final ChannelLedger ledger;
   private final Delivery delivery;
   private final Deque<TimelineEntry> pending = new ArrayDeque<>();
@@ -65,6 +66,7 @@ final class TimelineRecorder implements MessageObserver {
 
   TimelineRecorder(ChannelContext context, ChannelLedger ledger, Delivery delivery) {
     this.context = context;
+    this.budget = HeapBudget.CHANNELS.of(context.spec().partition().topic());
     this.ledger = ledger;
     this.delivery = delivery;
   }
@@ -133,9 +135,8 @@ final class TimelineRecorder implements MessageObserver {
    * The current entry limit. Tracing leaves half of the budget for delivery, which is more
    * important.
    */
-  private static int entriesMax() {
-    HeapBudget budget = HeapBudget.CHANNELS;
-    return switch (MemoryPressure.of(budget.bytes(), budget.bytesMax())) {
+  private int entriesMax() {
+    return switch (MemoryPressure.of(budget.effectiveBytes(), budget.bytesMax())) {
       case NONE -> ENTRIES_MAX;
       case MODERATE, HIGH -> ENTRIES_SHORT;
       case EXCEEDED, CRITICAL -> 0;
@@ -144,12 +145,12 @@ final class TimelineRecorder implements MessageObserver {
 
   private void count() {
     long bytes = KEEPER_BYTES + (storedEntries + pending.size()) * ENTRY_BYTES;
-    countedBytes = HeapBudget.CHANNELS.recountChannel(countedBytes, bytes);
+    countedBytes = budget.recountChannel(countedBytes, bytes);
   }
 
   /** Releases the memory when the channel has stopped. */
   void release() {
-    countedBytes = HeapBudget.CHANNELS.recount(countedBytes, 0);
+    countedBytes = budget.recount(countedBytes, 0);
   }
 
   private boolean isTraced(long offset) {

@@ -5,17 +5,18 @@ import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.name.TopicName;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.TreeMap;
 
 /**
  * Caches the batches of messages that wait for their key, so that a released message rarely needs a
- * read. It is charged to {@link HeapBudget#READ_AHEAD} and never fills that budget, which would
- * make other channels drop their unread batches. Runs in its {@link Channel}.
+ * read. It is charged to {@link HeapBudget#READ_AHEAD} and, beyond the minimum of its topic, never
+ * fills that budget, which would make other channels drop their unread batches. Runs in its {@link
+ * Channel}.
  */
 final class WaitingBatches {
-  private static final HeapBudget BUDGET = HeapBudget.READ_AHEAD;
 
   /** A cache this small may use memory that larger ones must leave free. */
   private static final long SMALL_BYTES = 1 << 20;
@@ -50,6 +51,7 @@ final class WaitingBatches {
     }
   }
 
+  private final HeapBudget budget;
   private final KeyOrder order;
   private final TreeMap<Long, Entry> byOffset = new TreeMap<>(); // by base offset
   private Map<Long, Entry> byUse = leastRecentFirst();
@@ -57,7 +59,8 @@ final class WaitingBatches {
   private long countedBytes;
   private long nowMillis;
 
-  WaitingBatches(KeyOrder order) {
+  WaitingBatches(TopicName topic, KeyOrder order) {
+    this.budget = HeapBudget.READ_AHEAD.of(topic);
     this.order = order;
   }
 
@@ -109,7 +112,7 @@ final class WaitingBatches {
 
   private boolean fits(long more) {
     long eighths = bytes < SMALL_BYTES ? 7 : 6;
-    return BUDGET.bytes() + more <= BUDGET.bytesMax() / 8 * eighths;
+    return budget.bytes() + more <= budget.bytesMax() / 8 * eighths || budget.isGuaranteed(more);
   }
 
   /** Evicts the batches that are finished or idle, and all if other channels need the memory. */
@@ -118,7 +121,7 @@ final class WaitingBatches {
     while (bytes > 0 && byOffset.firstEntry().getValue().batch.endOffset() <= ackFloor) {
       remove(byOffset.firstEntry().getValue());
     }
-    while (bytes > 0 && (leastRecent().usedMillis < now - IDLE_MILLIS_MAX || BUDGET.isExceeded())) {
+    while (bytes > 0 && (leastRecent().usedMillis < now - IDLE_MILLIS_MAX || budget.isExceeded())) {
       remove(leastRecent());
     }
   }
@@ -149,7 +152,7 @@ final class WaitingBatches {
 
   private void count(long more) {
     bytes += more;
-    countedBytes = BUDGET.recountChannel(countedBytes, bytes);
+    countedBytes = budget.recountChannel(countedBytes, bytes);
     if (bytes == 0) {
       byUse = leastRecentFirst(); // its table never shrinks
     }

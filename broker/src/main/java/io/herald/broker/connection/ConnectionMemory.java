@@ -3,6 +3,7 @@ package io.herald.broker.connection;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
+import io.herald.protocol.name.TopicName;
 import java.util.EnumMap;
 import java.util.Map;
 
@@ -32,6 +33,9 @@ final class ConnectionMemory {
 
   static final String SHORTAGE = "this node is low on memory for connections; try again later";
 
+  /** The owner of connections until they publish or subscribe. */
+  static final HeapBudget UNASSIGNED = HeapBudget.CONNECTIONS.of("connections without a topic");
+
   /** The allocations whose size depends on client input. */
   enum Part {
     IDENTITY,
@@ -42,12 +46,32 @@ final class ConnectionMemory {
     PUBLISH_COUNTS
   }
 
-  private final HeapBudget budget;
+  private final HeapBudget accepted; // where the listener has charged CONNECTION_BYTES
+  private HeapBudget budget;
   private final Map<Part, Long> taken = new EnumMap<>(Part.class);
   private boolean isReleased;
 
   ConnectionMemory(HeapBudget budget) {
+    this.accepted = budget;
     this.budget = budget;
+  }
+
+  /** Charges the whole connection to a topic, and rejects the command if the topic has no room. */
+  synchronized void assign(TopicName topic, ErrorCode code, String command)
+      throws ProtocolException {
+    chargeTo(budget.of(topic));
+    if (budget.isExceeded()) {
+      budget.reportShortage();
+      throw new ProtocolException(code, command + " failed: " + SHORTAGE);
+    }
+  }
+
+  private void chargeTo(HeapBudget next) {
+    if (!next.owner().equals(budget.owner())) {
+      budget.transfer(
+          CONNECTION_BYTES + taken.values().stream().mapToLong(Long::longValue).sum(), next);
+      budget = next;
+    }
   }
 
   /**
@@ -74,5 +98,6 @@ final class ConnectionMemory {
     isReleased = true;
     taken.values().forEach(bytes -> budget.add(-bytes));
     taken.clear();
+    chargeTo(accepted); // the listener releases the rest when the socket has closed
   }
 }

@@ -39,7 +39,6 @@ import io.herald.broker.transport.SnappyLayer;
 import io.herald.broker.transport.TlsLayer;
 import io.herald.broker.transport.TransportLayer;
 import io.herald.config.ClientMemory;
-import io.herald.config.HeapBudget;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Cls;
@@ -59,6 +58,7 @@ import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.name.TopicName;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -103,12 +103,14 @@ final class ConnectionSession {
   private final Consumer<ActorRef<?>> watch;
   private final CommandDecoder decoder;
   private final OutboundQueue outbound = new OutboundQueue();
-  private final ConnectionMemory memory = new ConnectionMemory(HeapBudget.CONNECTIONS);
-  private final ClientMemory clientMemory;
+  private final ConnectionMemory memory = new ConnectionMemory(ConnectionMemory.UNASSIGNED);
+
   private final LongConsumer heartbeats;
   private final Publishing publishing;
   private final Authentication authentication; // null without auth servers
 
+  private ClientMemory clientMemory;
+  private TopicName chargedTopic; // null until the client publishes or subscribes
   private NegotiatedSettings client;
   private SessionPhase phase = SessionPhase.CONNECTED;
 
@@ -189,6 +191,19 @@ final class ConnectionSession {
 
   OutboundQueue outbound() {
     return outbound;
+  }
+
+  /** The topic that the client consumes, or else the first that it has published to, or null. */
+  TopicName chargedTopic() {
+    return chargedTopic;
+  }
+
+  /** Call this only after authorization, or a client could use up another tenant's minimum. */
+  private void chargeTo(TopicName topic, ErrorCode failure, String command)
+      throws ProtocolException {
+    chargedTopic = topic;
+    clientMemory = clientMemory.of(topic);
+    memory.assign(topic, failure, command);
   }
 
   /** Whether more bytes may be read from the socket. */
@@ -403,7 +418,8 @@ final class ConnectionSession {
         isReservationStale = true;
         requireTls(command);
         if (!isReserved && command instanceof ClientCommand.Publish whole) {
-          PublishReservation.checkUnreserved(whole, clientMemory);
+          PublishReservation.checkUnreserved(
+              whole, chargedTopic == null ? clientMemory.of(whole.topic()) : clientMemory);
         }
         execute(command);
         isPaused = mayPause && decoder.bufferedBytes() > 0 && isBacklogTooLarge();
@@ -442,6 +458,9 @@ final class ConnectionSession {
       endReservation();
       return;
     }
+    if (chargedTopic == null) {
+      chargeTo(publish.topic(), publish.kind().failure(), publish.command());
+    }
     if (reservation == null || isReservationStale) {
       endReservation();
       reservation = new PublishReservation(clientMemory);
@@ -466,6 +485,9 @@ final class ConnectionSession {
       subscription.settle(Settlement.FINISH, fin.id(), 0, "");
     } else if (command instanceof ClientCommand.Publish publish) {
       if (authentication == null || authentication.admits(publish)) {
+        if (chargedTopic == null) {
+          chargeTo(publish.topic(), publish.failure(), publish.word());
+        }
         publishing.accept(publish);
       }
     } else if (command instanceof Rdy rdy) {
@@ -593,6 +615,7 @@ final class ConnectionSession {
     if (authentication != null && !authentication.admits(sub)) {
       return;
     }
+    chargeTo(sub.topic(), ErrorCode.E_SUB_FAILED, "SUB");
     HeaderFilter filter = client.validFilter();
     partitionBytes = PARTITION_BYTES + filter.textBytes() + filter.compiledBytes();
     OpenTopic open = context.directory().find(sub.topic());

@@ -23,6 +23,7 @@ import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.config.ClientMemory;
 import io.herald.config.NodeClock;
+import io.herald.protocol.name.TopicName;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOutboundBuffer;
@@ -31,6 +32,7 @@ import io.netty.util.NetUtil;
 import io.netty.util.concurrent.FastThreadLocal;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import scala.Tuple2;
@@ -132,9 +134,12 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   }
 
   private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler {
-    private final ClientMemory memory = context.connections().memory();
     private final ClientWatch watch = new ClientWatch();
     private boolean isProbing; // the next write is a probe, which does not end the wait
+    private ClientMemory memory = context.connections().memory();
+    private TopicName chargedTopic; // null until the session has one
+    private DeliveryMemory deliveries; // null until the client subscribes
+
     private ConnectionSession session;
     private ClientStats stats;
     private long beatMillis;
@@ -325,7 +330,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       countMessages(); // the socket may have sent them by now
       if (countedMessageBytes > 0
           && System.nanoTime() - lastWriteNanos > READ_PAUSE_MAX.toNanos()
-          && DeliveryMemory.isWanted()) {
+          && deliveries.isWanted()) {
         evict("read nothing for %d s".formatted(READ_PAUSE_MAX.toSeconds()));
       }
     }
@@ -398,6 +403,12 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     private void count() {
+      if (!Objects.equals(chargedTopic, session.chargedTopic())) {
+        chargedTopic = session.chargedTopic();
+        ClientMemory next = memory.of(chargedTopic);
+        memory.budget().transfer(countedBytes, next.budget());
+        memory = next;
+      }
       long before = countedBytes;
       if (session.isConsumer()) {
         countMessages();
@@ -411,13 +422,16 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     private void countMessages() {
+      if (deliveries == null) {
+        deliveries = new DeliveryMemory(chargedTopic);
+      }
       long held = session.outbound().messageBytes() + unsentBytes();
-      countedMessageBytes = DeliveryMemory.recount(countedMessageBytes, held);
+      countedMessageBytes = deliveries.recount(countedMessageBytes, held);
       if (countedMessageBytes > 0 && !isCheckingUnread) {
         isCheckingUnread = true;
         scheduleOnce(UNREAD, UNREAD_CHECK);
       }
-      if (hasShortWaterMarks != DeliveryMemory.isLow()) {
+      if (hasShortWaterMarks != deliveries.isLow()) {
         hasShortWaterMarks = !hasShortWaterMarks;
         socket
             .config()
@@ -443,7 +457,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         }
         session.release();
         count(0);
-        countedMessageBytes = DeliveryMemory.recount(countedMessageBytes, 0);
+        if (deliveries != null) {
+          countedMessageBytes = deliveries.recount(countedMessageBytes, 0);
+        }
       }
     }
 

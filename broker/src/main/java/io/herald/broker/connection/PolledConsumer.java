@@ -30,6 +30,7 @@ import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.BrokerSettings;
+import io.herald.config.ClientMemory;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.ChannelName;
@@ -183,6 +184,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private final TimerScheduler<Object> timers;
   private final Connections connections;
+  private final ClientMemory memory;
   private final TopicDirectory directory;
   private final ReceiveRequest request;
   private CompletableFuture<List<Received>> answer;
@@ -214,7 +216,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     this.timers = timers;
     this.connections = connections;
     this.directory = directory;
-    this.unforeseen = new ConnectionMemory(connections.memory().budget());
+    this.memory = connections.memory().of(request.topic());
+    this.unforeseen = new ConnectionMemory(memory.budget());
     this.request = request;
     this.answer = answer;
     this.id = Connections.nextSecretId();
@@ -265,12 +268,14 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       int partitions,
       CompletableFuture<List<Received>> answer) {
     ReceiveRequest allowed = request.within(settings);
-    if (connections.memory().isLow()) {
+    ClientMemory memory = connections.memory().of(request.topic());
+    if (memory.isLow()) {
+      memory.budget().reportShortage();
       throw new BrokerException(
           Reason.TOO_MANY_CONSUMERS,
           "this node is low on memory for clients; finish some messages first");
     }
-    long counted = connections.memory().recount(0, heldBytes(partitions));
+    long counted = memory.recount(0, heldBytes(partitions));
     // Akka retains this function for the actor's lifetime, so it must not reference the messages.
     var handOver = new AtomicReference<>(answer);
     return Behaviors.setup(
@@ -389,7 +394,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   private void count(long heldBytes) {
-    countedBytes = connections.memory().recount(countedBytes, heldBytes);
+    countedBytes = memory.recount(countedBytes, heldBytes);
   }
 
   private void onReadySet(ReadySet set) {

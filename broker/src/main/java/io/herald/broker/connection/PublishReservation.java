@@ -66,8 +66,11 @@ final class PublishReservation {
                   ByteSize.format(arriving.bodyBytes()),
                   ByteSize.format(memory.bytesMax())));
     } else {
-      require(!memory.publishes().rejects(bytes) && !(isFirstCommand && memory.isHalfFull()));
-      reservation = memory.publishes().enter(bytes, () -> {}); // picked up on the next tick
+      ClientMemory ofTopic = memory.of(arriving.topic());
+      boolean isTooNew =
+          isFirstCommand && memory.isHalfFull() && !ofTopic.budget().isGuaranteed(bytes);
+      require(!ofTopic.publishes().rejects(bytes) && !isTooNew);
+      reservation = ofTopic.publishes().enter(bytes, () -> {}); // picked up on the next tick
     }
   }
 

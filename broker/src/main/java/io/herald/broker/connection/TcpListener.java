@@ -125,7 +125,7 @@ public final class TcpListener {
    */
   private static boolean fits(
       Channel socket, PendingConnections pending, ConnectionContext context) {
-    HeapBudget budget = HeapBudget.CONNECTIONS;
+    HeapBudget budget = ConnectionMemory.UNASSIGNED;
     if (!budget.tryTake(CONNECTION_BYTES)) {
       if (!pending.closeOldest()) {
         context.stats().connectionCounters().refuse(Reason.MEMORY);
@@ -146,7 +146,7 @@ public final class TcpListener {
    * order.
    */
   private static void releaseWhenClosed(Channel socket) {
-    socket.closeFuture().addListener(closed -> HeapBudget.CONNECTIONS.add(-CONNECTION_BYTES));
+    socket.closeFuture().addListener(closed -> ConnectionMemory.UNASSIGNED.add(-CONNECTION_BYTES));
   }
 
   /** Evicts a connection that has not sent a command, to free a slot for a new one. */

@@ -23,7 +23,8 @@ final class Throttle {
   private static final long JITTER_MILLIS = 50;
 
   private final PublishAdmission admission;
-  private final HeapBudget heldBudget;
+  private HeapBudget heldBudget; // the view of the topic that was held last
+
   private boolean isStopping;
 
   /** The verdict on the latest publish; null if no limit has been applied to it. */
@@ -61,6 +62,7 @@ final class Throttle {
     if (verdict.kind() != Verdict.Kind.WAIT) {
       release();
     } else if (!wasWaiting) {
+      heldBudget = heldBudget.of(command.topic());
       heldBytes = heapBytes(command);
       heldBudget.add(heldBytes);
     }
@@ -83,7 +85,9 @@ final class Throttle {
   /** Held publishes may use only a part of the client memory, or they would block other topics. */
   private Waiting canHold(Publish command) {
     long used = heldBudget.bytes();
-    return used == 0 || used + heapBytes(command) <= heldBudget.bytesMax()
+    return used == 0
+            || used + heapBytes(command) <= heldBudget.bytesMax()
+            || heldBudget.of(command.topic()).fits(heapBytes(command))
         ? Waiting.POSSIBLE
         : Waiting.IMPOSSIBLE;
   }

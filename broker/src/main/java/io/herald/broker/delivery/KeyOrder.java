@@ -651,6 +651,11 @@ public final class KeyOrder {
     return waiting.size() + messages.count(WAITING_FOR_KEY);
   }
 
+  /** The number of messages that block their key. */
+  public int blockedCount() {
+    return messages.count(BLOCKED);
+  }
+
   /** The number of messages that are blocked or wait for their key. */
   public int stalledCount() {
     return waitingCount() + messages.count(BLOCKED);

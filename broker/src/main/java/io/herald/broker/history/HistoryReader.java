@@ -15,6 +15,7 @@ import io.herald.broker.loop.FairScheduler;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -50,8 +51,11 @@ public final class HistoryReader {
   private final ReadMemory memory;
 
   public HistoryReader(
-      CurrentEventsByPersistenceIdQuery journal, NodeArchive archive, Materializer materializer) {
-    this(journal, archive, materializer, ReadMemory.OF_THIS_PROCESS);
+      CurrentEventsByPersistenceIdQuery journal,
+      NodeArchive archive,
+      Materializer materializer,
+      TopicName topic) {
+    this(journal, archive, materializer, ReadMemory.OF_THIS_PROCESS.of(topic));
   }
 
   HistoryReader(

@@ -5,6 +5,7 @@ import io.herald.config.HeapBudget;
 import io.herald.config.HeapBudget.Reservation;
 import io.herald.config.HeapBudget.WaitQueue;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -40,8 +41,8 @@ final class ReadMemory {
   private final WaitQueue clientScans;
   private final WaitQueue archiveReads;
 
-  private final Executor starter = new DaemonThread("herald-reads").pool(1);
-  private final Set<Runnable> idle = ConcurrentHashMap.newKeySet();
+  private final Executor starter;
+  private final Set<Runnable> idle;
 
   /** The permission to run one stream. */
   interface Permit {
@@ -55,6 +56,22 @@ final class ReadMemory {
     long half = budget.bytesMax() / 2; // the queue always admits at least one read
     this.archiveReads = new HeapBudget("archive reads", half).line(half);
     this.clientScans = new HeapBudget("client scans", half).line(half);
+    this.starter = new DaemonThread("herald-reads").pool(1);
+    this.idle = ConcurrentHashMap.newKeySet();
+  }
+
+  private ReadMemory(ReadMemory all, TopicName topic) {
+    this.budget = all.budget.of(topic);
+    this.line = all.line.of(budget.owner());
+    this.archiveReads = all.archiveReads.of(budget.owner());
+    this.clientScans = all.clientScans.of(budget.owner());
+    this.starter = all.starter;
+    this.idle = all.idle;
+  }
+
+  /** A view for the reads of one topic. Topics take turns in all queues. */
+  ReadMemory of(TopicName topic) {
+    return new ReadMemory(this, topic);
   }
 
   /** Completes with a permit for one stream, which the caller must close. */
@@ -85,7 +102,7 @@ final class ReadMemory {
   }
 
   private CompletionStage<Permit> enter(WaitQueue queue, long bytes) {
-    if (queue.waiting() > budget.bytesMax() / WAITING_BYTES) {
+    if (queue.isFull(budget.bytesMax() / WAITING_BYTES)) {
       return CompletableFuture.failedStage(
           new IllegalStateException("too many reads from the store are waiting for memory"));
     }

@@ -58,7 +58,8 @@ public final class PublishTraffic implements PublishUsage.Exchange {
 
   /** Registers a topic, or applies its changed settings. Call it from one thread at a time. */
   public void opened(TopicName name, TopicSettings settings) {
-    TopicTraffic topic = topics.computeIfAbsent(name, key -> new TopicTraffic(key, budget, millis));
+    TopicTraffic topic =
+        topics.computeIfAbsent(name, key -> new TopicTraffic(key, budget.of(key), millis));
     topic.configure(settings);
     var unused = topic.hasLimit() ? limited.add(topic) : limited.remove(topic);
   }

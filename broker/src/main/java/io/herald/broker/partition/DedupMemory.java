@@ -12,8 +12,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Charges the deduplication keys of a partition to {@link HeapBudget#KEYS}. While that budget is
  * exceeded, a partition with more than an equal share evicts its oldest keys, as it does at {@code
- * --dedup-keys-max}. A flood of keys in one topic thus does not evict the keys of other topics.
- * Runs in the partition's actor.
+ * --dedup-keys-max}. A topic keeps its minimum, however many partitions the other topics have. Runs
+ * in the partition's actor.
  */
 final class DedupMemory {
   /**
@@ -42,7 +42,7 @@ final class DedupMemory {
   DedupMemory(PartitionId id, DedupWindow window, HeapBudget budget) {
     this.id = id;
     this.window = window;
-    this.budget = budget;
+    this.budget = budget.of(id.topic());
   }
 
   /**
@@ -53,7 +53,7 @@ final class DedupMemory {
    */
   boolean update(long storedKeys) {
     recount(storedKeys);
-    long excess = budget.bytes() - budget.limitBytes();
+    long excess = budget.excessBytes();
     if (excess <= 0) {
       return false;
     }
@@ -71,8 +71,10 @@ final class DedupMemory {
     if (ending != null) {
       LOG.warn(
           "{}: deduplication keys exceed their memory budget; evicting the oldest"
-              + " before --dedup-window ends. Raise HERALD_HEAP to retain more{}",
+              + " before --dedup-window ends; {}. Shorten --dedup-window, or raise HERALD_HEAP"
+              + " to retain more{}",
           id,
+          budget.describe(),
           ending);
     }
     return true;

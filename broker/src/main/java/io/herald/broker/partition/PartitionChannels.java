@@ -152,7 +152,12 @@ final class PartitionChannels {
 
   /** Marks the durable channels that the topic has deleted, and queues those that it has added. */
   private void compareChannels() {
-    queued.keySet().removeIf(name -> state.hasDeleted(name, revision));
+    for (ChannelName name : List.copyOf(queued.keySet())) {
+      if (state.hasDeleted(name, revision)) {
+        queued.remove(name);
+        shared.heap().release(id.topic(), name);
+      }
+    }
     for (PartitionChannel channel : channels.values()) {
       channel.isDeleted |= !channel.name.isEphemeral() && state.hasDeleted(channel.name, revision);
     }
@@ -363,6 +368,7 @@ final class PartitionChannels {
     channels.remove(name);
     reportPauses();
     if (stats.close(name, id.index())) {
+      shared.heap().release(id.topic(), name);
       shared.listener().channelDeleted(id.topic(), name);
     }
     proceed();
@@ -516,7 +522,7 @@ final class PartitionChannels {
       return;
     }
     if (name.isEphemeral() && !has(name)) { // an ephemeral channel does not move with the partition
-      String refusal = shared.heap().refusal(id.topic(), 0, 1);
+      String refusal = shared.heap().refusal(id.topic(), 0, Map.of(name, 1L));
       if (refusal != null) {
         refuse(consumer, refusal);
         return;

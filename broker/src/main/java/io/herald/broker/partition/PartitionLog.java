@@ -172,7 +172,7 @@ final class PartitionLog {
     this.reserve = shared.reserve();
     this.writer = isEphemeral ? null : shared.eventWriter().orElse(null);
     this.isOpenSegmentOurs = writer != null;
-    this.cache = new TailCache(shared.cacheBudget(), messagesMax, isEphemeral);
+    this.cache = new TailCache(shared.cacheBudget().of(id.topic()), messagesMax, isEphemeral);
     ActorRef<EventKeeper.Command<ManifestEvent>> keeper =
         context.spawn(
             isEphemeral

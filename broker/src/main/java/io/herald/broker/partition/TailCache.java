@@ -34,15 +34,22 @@ final class TailCache {
     while (messages > messagesMax) {
       dropMessages(messages - messagesMax);
     }
-    long quarter = budget.bytesMax() / 4;
-    while (size() > 1 && (bytes > quarter || budget.bytes() > 3 * quarter)) {
+
+    while (size() > 1 && (bytes > budget.bytesMax() / 4 || isBudgetLow())) {
       dropOldest();
     }
     // Excludes this cache's own batch, which may be larger than the whole budget.
-    boolean isTooMuch = budget.bytes() - bytes > budget.bytesMax();
+    boolean isTooMuch = budget.effectiveBytes() - bytes > budget.bytesMax();
     if (isTooMuch && (!isOnlyCopy || batch.sizeBytes() > ONLY_COPY_BYTES)) {
       clear();
     }
+  }
+
+  /** Caches never shrink while idle, so they overdraw the budget only for what is guaranteed. */
+  private boolean isBudgetLow() {
+    long all = budget.bytes();
+    long used = isOnlyCopy && all <= budget.bytesMax() ? budget.effectiveBytes() : all;
+    return used > budget.bytesMax() / 4 * 3 && !budget.isGuaranteed(0);
   }
 
   private int size() {

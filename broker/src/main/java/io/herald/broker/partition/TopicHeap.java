@@ -1,7 +1,5 @@
 package io.herald.broker.partition;
 
-import static java.util.stream.Collectors.groupingBy;
-
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.TopicStats;
@@ -9,13 +7,17 @@ import io.herald.config.ByteSize;
 import io.herald.config.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.Collection;
-import java.util.Deque;
-import java.util.List;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,6 +47,9 @@ public final class TopicHeap {
    */
   private static final long RECOUNT_NANOS = 100_000_000;
 
+  /** The maximum age of the count on which a grant is based. */
+  private static final long COUNT_AGE_NANOS_MAX = Duration.ofSeconds(1).toNanos();
+
   /**
    * Lifetime of a grant. By then, the topic or channel either appears in the counters or runs on
    * other nodes.
@@ -54,23 +59,23 @@ public final class TopicHeap {
   private final BrokerStats stats;
   private final HeapBudget budget;
   private final int weight;
-  private final Deque<Grant> grants = new ArrayDeque<>();
+  private final Map<TopicName, Long> counted = new HashMap<>(); // charged to the budget
+
+  /** By topic, and then by channel; the empty key stands for the partitions themselves. */
+  private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
+
   private final LogLimit fullLines = new LogLimit(Duration.ofMinutes(1));
   private volatile int unopenedTopics;
 
-  /** Heap that may be granted before the next full recount. */
-  private long allowance;
-
-  private long counted; // charged to the budget
-  private long countedAt;
-  private long refusedBytes = Long.MAX_VALUE; // as of the latest count
+  private long unopenedBytes; // charged to the budget
+  private OptionalLong countedAt = OptionalLong.empty();
 
   /**
    * Heap reserved for a topic or channel that may not have started yet.
    *
-   * @param before the counters' value for the topic at the time of the grant
+   * @param partitions the number of partitions in which it will run
    */
-  private record Grant(TopicName topic, long before, long bytes, long at) {}
+  private record Grant(long partitions, long at) {}
 
   /**
    * Creates the limit for a node.
@@ -90,16 +95,15 @@ public final class TopicHeap {
   }
 
   /**
-   * Reserves heap for a new or growing topic.
+   * Reserves heap for a new or growing topic. Repeating a pending request reserves nothing more.
    *
    * @param partitions number of new partitions
-   * @param channels number of new channels, counted once per partition
+   * @param channels the number of partitions in which each of these channels is new
    * @return the error for the client, with advice for the operator; null if there was enough heap
    */
-  public String refusal(TopicName topic, long partitions, long channels) {
-    long bytes = partitions * PARTITION_BYTES + channels * CHANNEL_BYTES;
+  public String refusal(TopicName topic, long partitions, Map<ChannelName, Long> channels) {
     long now = System.nanoTime();
-    if (bytes == 0 || take(topic, bytes, now)) {
+    if ((partitions == 0 && channels.isEmpty()) || take(topic, partitions, channels, now)) {
       return null;
     }
     String refusal =
@@ -109,56 +113,123 @@ public final class TopicHeap {
             .formatted(ByteSize.format(budget.bytesMax() >> 20 << 20));
     String ending = fullLines.suffix(now);
     if (ending != null) {
-      LOG.warn("rejected a client of topic {}: {}{}", topic, refusal, ending);
+      String lent =
+          budget.limitBytes() < budget.bytesMax()
+              ? ". Connections have borrowed the rest, so closing some also helps: "
+                  + HeapBudget.CONNECTIONS.describe()
+              : "";
+      LOG.warn(
+          "rejected a client of topic {}: {}; {}{}{}",
+          topic,
+          refusal,
+          budget.describe(),
+          lent,
+          ending);
     }
     return refusal;
   }
 
   /** Reserves heap at this {@code System.nanoTime()}; false if there is not enough. */
-  synchronized boolean take(TopicName topic, long bytes, long now) {
-    long wanted = weight * bytes;
-    if (allowance < wanted) {
-      if (wanted >= refusedBytes && now - countedAt < RECOUNT_NANOS) {
-        return false;
-      }
-      count(now);
-      long left = budget.bytesMax() - counted - HeapBudget.CONNECTIONS.borrowedBytes() - wanted;
-      if (left < 0) {
-        refusedBytes = wanted;
-        return false;
-      }
-      allowance = wanted + left / 8; // connections may use the rest in the meantime
+  synchronized boolean take(
+      TopicName topic, long partitions, Map<ChannelName, Long> channels, long now) {
+    Map<Optional<ChannelName>, Long> added = new HashMap<>();
+    channels.forEach((channel, count) -> added.put(Optional.of(channel), count));
+    if (partitions > 0) {
+      added.put(Optional.empty(), partitions);
     }
-    allowance -= wanted;
-    counted += wanted;
-    budget.add(wanted);
-    grants.add(new Grant(topic, taken(stats.topics().get(topic)), bytes, now));
+    countIfOlder(COUNT_AGE_NANOS_MAX, now);
+    if (tryGrant(topic, added, now)) {
+      return true;
+    }
+    countIfOlder(RECOUNT_NANOS, now);
+    return tryGrant(topic, added, now);
+  }
+
+  private boolean tryGrant(TopicName topic, Map<Optional<ChannelName>, Long> added, long now) {
+    count(topic);
+    TopicStats running = stats.topics().get(topic);
+    Map<Optional<ChannelName>, Grant> next = new HashMap<>(grants.getOrDefault(topic, Map.of()));
+    added.forEach(
+        (channel, count) ->
+            next.merge(
+                channel,
+                new Grant(partitions(running, channel) + count, now),
+                (old, fresh) -> old.partitions() > fresh.partitions() ? old : fresh));
+    long bytes = bytes(running, next);
+    long more = bytes - counted.getOrDefault(topic, 0L);
+    // Unopened topics share one owner, whose excess would be ignored although it is no topic's.
+    HeapBudget view = unopenedBytes > budget.minimumBytes() ? budget : budget.of(topic);
+    if (more > 0 && !view.fits(more)) {
+      return false;
+    }
+    grants.put(topic, next);
+    charge(topic, bytes);
     return true;
+  }
+
+  private void countIfOlder(long nanos, long now) {
+    if (countedAt.isEmpty() || now - countedAt.getAsLong() >= nanos) {
+      count(now);
+    }
   }
 
   /** Brings the budget up to date, because topics and channels also stop and move between nodes. */
   public synchronized void count(long now) {
-    grants.removeIf(grant -> now - grant.at > GRANT_NANOS);
-    long bytes = unopenedTopics * (PARTITION_BYTES + CHANNEL_BYTES);
-    for (TopicStats topic : stats.topics().values()) {
-      bytes += taken(topic);
-    }
-    for (List<Grant> ofTopic : grants.stream().collect(groupingBy(Grant::topic)).values()) {
-      Grant first = ofTopic.get(0);
-      long granted = ofTopic.stream().mapToLong(Grant::bytes).sum();
-      long started = Math.max(0, taken(stats.topics().get(first.topic)) - first.before);
-      bytes += Math.max(0, granted - started);
-    }
-    budget.add(weight * bytes - counted);
-    counted = weight * bytes;
-    countedAt = now;
-    allowance = 0;
-    refusedBytes = Long.MAX_VALUE;
+    grants
+        .values()
+        .forEach(ofTopic -> ofTopic.values().removeIf(grant -> now - grant.at() > GRANT_NANOS));
+    grants.values().removeIf(Map::isEmpty);
+    long bytes = (PARTITION_BYTES + CHANNEL_BYTES) * weight * unopenedTopics;
+    budget.add(bytes - unopenedBytes);
+    unopenedBytes = bytes;
+    Set<TopicName> topics = new HashSet<>(counted.keySet());
+    topics.addAll(stats.topics().keySet());
+    topics.forEach(this::count);
+    countedAt = OptionalLong.of(now);
   }
 
-  /** Discards the grants for a deleted topic. */
-  public synchronized void deleted(TopicName topic) {
-    grants.removeIf(grant -> grant.topic.equals(topic));
+  private void count(TopicName topic) {
+    charge(topic, bytes(stats.topics().get(topic), grants.getOrDefault(topic, Map.of())));
+  }
+
+  private void charge(TopicName topic, long bytes) {
+    Long before = bytes == 0 ? counted.remove(topic) : counted.put(topic, bytes);
+    long more = bytes - (before == null ? 0 : before);
+    if (more != 0) {
+      budget.of(topic).add(more);
+    }
+  }
+
+  /** Releases a topic that was deleted or could not be created, once its counters are removed. */
+  public synchronized void release(TopicName topic) {
+    grants.remove(topic);
+    count(topic);
+  }
+
+  /** Releases a channel that was deleted or could not be created, once its counters are removed. */
+  public synchronized void release(TopicName topic, ChannelName channel) {
+    if (grants.containsKey(topic)) {
+      grants.get(topic).remove(Optional.of(channel));
+    }
+    count(topic);
+  }
+
+  /** The heap for what runs of a topic, which may be null, and for what is about to start. */
+  private long bytes(TopicStats topic, Map<Optional<ChannelName>, Grant> granted) {
+    long bytes = taken(topic);
+    for (var grant : granted.entrySet()) {
+      long pending = grant.getValue().partitions() - partitions(topic, grant.getKey());
+      bytes += Math.max(0, pending) * (grant.getKey().isEmpty() ? PARTITION_BYTES : CHANNEL_BYTES);
+    }
+    return weight * bytes;
+  }
+
+  private static int partitions(TopicStats topic, Optional<ChannelName> channel) {
+    if (topic == null || channel.isEmpty()) {
+      return topic == null ? 0 : topic.parts().size();
+    }
+    ChannelStats running = topic.channels().get(channel.get());
+    return running == null ? 0 : running.parts().size();
   }
 
   private static long taken(TopicStats topic) {

@@ -226,7 +226,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     this.channels = new PartitionChannels(log, topic, state);
     HistoryReader history =
         new HistoryReader(
-            shared.history(), shared.archive(), Materializer.matFromSystem(context.getSystem()));
+            shared.history(),
+            shared.archive(),
+            Materializer.matFromSystem(context.getSystem()),
+            log.id.topic());
     this.requests = new Requests(history);
     this.space = new PartitionSpace(log);
     this.lifecycle = new SegmentLifecycle(log, channels, space, history);

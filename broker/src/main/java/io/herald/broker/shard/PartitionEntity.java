@@ -25,6 +25,7 @@ import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -145,7 +146,11 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     } else if (signal instanceof Terminated) {
       return Behaviors.stopped();
     } else if (signal == PostStop.instance()) {
-      shared.stats().removePartition(topic, index);
+      for (ChannelName channel : shared.stats().removePartition(topic, index)) {
+        if (channel.isEphemeral()) { // it does not move with the partition
+          shared.listener().channelDeleted(topic, channel);
+        }
+      }
       if (described != null && described.isLive()) {
         shards.closed(topic, phase == Phase.LIVE);
       }
@@ -169,6 +174,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return Behaviors.stopped();
     } else if (command == IsDeleted.INSTANCE) {
       passivate();
+      shared.stats().removePartition(topic, index);
+      shared.heap().release(topic);
       shared.listener().topicDeleted(topic);
       deleters.forEach(deleter -> deleter.tell(Done.getInstance()));
       return Behaviors.stopped();

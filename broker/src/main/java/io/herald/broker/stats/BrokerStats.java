@@ -2,6 +2,7 @@ package io.herald.broker.stats;
 
 import io.herald.broker.limit.PublishTraffic;
 import io.herald.cluster.lease.LeaseMetrics;
+import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.Collection;
@@ -101,15 +102,22 @@ public final class BrokerStats {
     return topic(topic).partition(index);
   }
 
-  /** Removes a partition that has left the node, and its topic if it was the last one. */
-  public synchronized void removePartition(TopicName topic, int index) {
+  /**
+   * Removes a partition that has left the node, and its topic if it was the last one.
+   *
+   * @return the channels that no other partition of this node has
+   */
+  public synchronized List<ChannelName> removePartition(TopicName topic, int index) {
     TopicStats known = topics.get(topic);
-    if (known != null) {
-      known.removePartition(index);
-      if (known.hasNoPartition()) {
-        topics.remove(topic);
-      }
+    if (known == null) {
+      return List.of();
     }
+    List<ChannelName> before = List.copyOf(known.channels().keySet());
+    known.removePartition(index);
+    if (known.hasNoPartition()) {
+      topics.remove(topic);
+    }
+    return before.stream().filter(channel -> !known.channels().containsKey(channel)).toList();
   }
 
   public void remove(TopicName topic) {

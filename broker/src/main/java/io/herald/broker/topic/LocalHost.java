@@ -129,6 +129,7 @@ public final class LocalHost implements Host {
   public void closed(TopicState state) {
     passivate.run();
     shared.stats().remove(name);
+    shared.heap().release(name);
     shared.listener().topicDeleted(name);
     topics.tell(new TopicsProtocol.Closed(name));
   }

@@ -62,7 +62,9 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -70,6 +72,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Manages a topic's partitions, channels, settings and paused state. Messages do not pass through
@@ -315,7 +318,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       deletePartitions();
     } else if (command instanceof Purged) {
       phase = Phase.GONE;
-      shared.heap().deleted(name);
+
       host.closed(kept.state());
     } else if (command == Leave.INSTANCE) {
       isLeaving = true;
@@ -449,8 +452,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     Set<ChannelName> channels = new TreeSet<>(listing.channels());
     channels.addAll(listing.pausedChannels());
     long partitions = name.isEphemeral() ? 1 : spec.partitions();
-    long unreserved = host.isLocal() ? 0 : partitions; // see Topics.refusal
-    String refusal = shared.heap().refusal(name, unreserved, partitions * channels.size());
+    Map<ChannelName, Long> added = new HashMap<>();
+    channels.forEach(channel -> added.put(channel, partitions));
+    String refusal = shared.heap().refusal(name, partitions, added);
     if (refusal != null) {
       host.notCreated(refusal);
       phase = Phase.GONE;
@@ -614,6 +618,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
         events,
         () -> stored = Optional.of(ask),
         () -> {
+          newChannels(ask.request(), events)
+              .forEach(channel -> shared.heap().release(name, channel));
           ask.refuse(BrokerException.unknown(NOT_CONFIRMED));
           readStored();
         });
@@ -646,9 +652,13 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
           Reason.INVALID,
           "an ephemeral topic has one partition, so it can neither expand nor use when-limited=overflow");
     }
-    long existing = Math.max(current.channels().size(), running().size());
-    String refusal =
-        shared.heap().refusal(name, added, added * existing + total * newChannels(request, events));
+    Map<ChannelName, Long> channels = new HashMap<>();
+    if (added > 0) {
+      current.channels().forEach(channel -> channels.put(channel, added));
+      running().forEach(channel -> channels.put(channel, added));
+    }
+    newChannels(request, events).forEach(channel -> channels.put(channel, total));
+    String refusal = shared.heap().refusal(name, added, channels);
     if (refusal != null) {
       throw BrokerException.notStored(refusal);
     }
@@ -659,11 +669,14 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   }
 
   /** The channels that a request would add. Ephemeral channels are tracked only by partitions. */
-  private long newChannels(TopicRequest request, List<TopicEvent> events) {
+  private Stream<ChannelName> newChannels(TopicRequest request, List<TopicEvent> events) {
     Set<ChannelName> named =
         request.inPartitions() instanceof OpenChannels open ? open.channels() : Set.of();
-    return events.stream().filter(TopicEvent.ChannelCreated.class::isInstance).count()
-        + named.stream().filter(each -> each.isEphemeral() && !running().contains(each)).count();
+    return Stream.concat(
+        events.stream()
+            .filter(TopicEvent.ChannelCreated.class::isInstance)
+            .map(event -> ((TopicEvent.ChannelCreated) event).channel()),
+        named.stream().filter(each -> each.isEphemeral() && !running().contains(each)));
   }
 
   /** The channels that run on this node. */

@@ -188,6 +188,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     } else if (command instanceof OpenRefused refused) {
       ifKnown(refused.topic(), entry -> entry.refuse(refused.reason()));
     } else if (command instanceof NotCreated refused) {
+      shared.heap().release(refused.topic());
       Optional.ofNullable(entries.remove(refused.topic()))
           .ifPresent(entry -> entry.failed(refused.reason()));
     } else if (command instanceof Unreadable unreadable) {
@@ -248,8 +249,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         name,
         onRefused,
         () -> {
-          String refusal = refusal(name, spec);
           String full = mayUseReserve || name.isEphemeral() ? null : shared.reserve().refusal();
+          String refusal = full == null || isDraining ? refusal(name, spec) : null;
           if (refusal != null) {
             onRefused.accept(refusal);
           } else if (full != null) { // consumers must reach a topic that is not open here yet
@@ -338,7 +339,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
     int partitions = topic.isEphemeral() ? 1 : spec.orDefault(defaultPartitions).partitions();
     // With a shared store, only the topic's own node can determine whether it is new.
-    return isShared ? null : shared.heap().refusal(topic, partitions, 0);
+    return isShared ? null : shared.heap().refusal(topic, partitions, Map.of());
   }
 
   private void onOpen(Open open) {

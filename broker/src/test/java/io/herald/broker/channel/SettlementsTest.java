@@ -7,6 +7,7 @@ import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.Failure;
 import io.herald.broker.api.ConnectionMessage.MoreWaits;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.DeliveryMemory;
 import io.herald.broker.api.HeaderFilter;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.delivery.ChannelLedger;
@@ -20,6 +21,7 @@ import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +35,8 @@ class SettlementsTest {
   private final ChannelLedger ledger =
       new ChannelLedger(
           new Limits(3, 900_000, 3_600_000), CursorState.startingAt(0), new Random(1));
-  private final Outboxes outboxes = new Outboxes(0, ledger);
+  private final Outboxes outboxes =
+      new Outboxes(0, ledger, new DeliveryMemory(new TopicName("orders")));
   private final List<String> events = new ArrayList<>();
   private final Settlements settlements = new Settlements(0, ledger, outboxes, new Recorder());
   private final TestInbox<ConnectionMessage> connection = TestInbox.create();

@@ -12,6 +12,7 @@ import io.herald.broker.api.ConnectionMessage.ReadySet;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
 import io.herald.broker.request.Settlement;
 import io.herald.config.ClientMemory;
+import io.herald.protocol.name.TopicName;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
@@ -44,7 +45,7 @@ class BacklogMemoryTest {
   }
 
   private void othersUse(long bytes) {
-    client.memory.budget().add(bytes);
+    client.memory.of(new TopicName("orders")).budget().add(bytes);
   }
 
   private long backlogBytes() {

@@ -121,7 +121,7 @@ class ThrottleTest {
   @Test
   void aPublishIsRejectedIfHeldOnesAlreadyFillTheirPartOfTheMemory() {
     exhaust("wait");
-    client.memory.throttled().add(client.memory.throttled().bytesMax());
+    client.memory.throttled().of(new TopicName("t")).add(client.memory.throttled().bytesMax());
     client.send(pub("t", "c"));
     assertThat(client.frames()).singleElement().asString().startsWith("E_PUB_FAILED topic t is");
   }

@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.Settlement;
 import io.herald.config.ClientMemory;
+import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,7 +22,7 @@ class DeadLetterMemoryTest {
 
   @Test
   void largeDeadLettersWaitForMemoryAndReleaseIt(@TempDir Path directory) {
-    ClientMemory memory = ClientMemory.ofThisProcess();
+    ClientMemory memory = ClientMemory.ofThisProcess().of(new TopicName("orders"));
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
       TestProbe<TopicsProtocol.Command> topics = world.kit.createTestProbe();

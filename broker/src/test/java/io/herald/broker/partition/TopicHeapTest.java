@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.Test;
 class TopicHeapTest {
   private static final long LATER = Duration.ofSeconds(11).toNanos();
   private static final TopicName ANY = new TopicName("any");
+  private static final ChannelName CHANNEL = new ChannelName("c");
 
   private final BrokerStats stats = new BrokerStats(Instant.EPOCH, 10_000);
   private final HeapBudget budget = new HeapBudget("topics", 100 * PARTITION_BYTES);
@@ -28,7 +30,7 @@ class TopicHeapTest {
 
   private boolean create(TopicHeap heap, String topic) {
     now += LATER;
-    boolean isThere = heap.take(new TopicName(topic), PARTITION_BYTES, now);
+    boolean isThere = heap.take(new TopicName(topic), 1, Map.of(), now);
     if (isThere) {
       stats.partition(new TopicName(topic), 0);
     }
@@ -43,12 +45,12 @@ class TopicHeapTest {
       created++;
     }
     assertThat(created).isEqualTo(100);
-    assertThat(heap.take(ANY, CHANNEL_BYTES, now + LATER)).isFalse();
+    assertThat(heap.take(ANY, 0, Map.of(CHANNEL, 1L), now + LATER)).isFalse();
 
     stats.remove(new TopicName("topic0"));
-    assertThat(heap.take(ANY, CHANNEL_BYTES, now + 2 * LATER)).isTrue();
+    assertThat(heap.take(ANY, 0, Map.of(CHANNEL, 1L), now + 2 * LATER)).isTrue();
     stats.topic(new TopicName("topic1")).open(new ChannelName("channel"), 0);
-    assertThat(heap.take(ANY, CHANNEL_BYTES, now + 3 * LATER)).isFalse();
+    assertThat(heap.take(ANY, 0, Map.of(CHANNEL, 1L), now + 3 * LATER)).isFalse();
   }
 
   @Test
@@ -74,16 +76,16 @@ class TopicHeapTest {
   void storedTopicsCountBeforeTheyAreOpen() {
     TopicHeap heap = new TopicHeap(stats, budget, false);
     heap.unopened(100);
-    assertThat(heap.take(ANY, PARTITION_BYTES, now)).isFalse();
+    assertThat(heap.take(ANY, 1, Map.of(), now)).isFalse();
     heap.unopened(10);
-    assertThat(heap.take(ANY, PARTITION_BYTES, now + LATER)).isTrue();
+    assertThat(heap.take(ANY, 1, Map.of(), now + LATER)).isTrue();
   }
 
   @Test
   void concurrentlyCreatedTopicsCountOnceEvenBeforeTheyRun() {
     TopicHeap heap = new TopicHeap(stats, budget, false);
-    assertThat(heap.take(ANY, 60 * PARTITION_BYTES, now)).isTrue();
-    assertThat(heap.take(new TopicName("other"), 60 * PARTITION_BYTES, now)).isFalse();
+    assertThat(heap.take(ANY, 60, Map.of(), now)).isTrue();
+    assertThat(heap.take(new TopicName("other"), 60, Map.of(), now)).isFalse();
 
     for (int partition = 0; partition < 50; partition++) {
       stats.partition(ANY, partition);
@@ -92,6 +94,40 @@ class TopicHeapTest {
     assertThat(budget.bytes()).isEqualTo(60 * PARTITION_BYTES);
     heap.count(now + LATER);
     assertThat(budget.bytes()).as("the others run elsewhere").isEqualTo(50 * PARTITION_BYTES);
+  }
+
+  @Test
+  void whatIsDeletedOrWasNeverCreatedStopsCountingAtOnce() {
+    TopicHeap heap = new TopicHeap(stats, budget, true);
+    for (int n = 0; n < 1000; n++) {
+      ChannelName channel = new ChannelName("c" + n);
+      TopicName topic = new TopicName("t" + n);
+      assertThat(heap.take(ANY, 0, Map.of(channel, 8L), now)).isTrue();
+      assertThat(heap.take(topic, 8, Map.of(channel, 8L), now)).isTrue();
+      heap.release(ANY, channel);
+      heap.release(topic);
+    }
+    assertThat(budget.bytes()).isZero();
+  }
+
+  @Test
+  void consumersThatCreateTheSameChannelReserveItOnce() {
+    TopicHeap heap = new TopicHeap(stats, budget, false);
+    for (int n = 0; n < 100; n++) {
+      assertThat(heap.take(ANY, 0, Map.of(CHANNEL, 8L), now)).isTrue();
+    }
+    assertThat(budget.bytes()).isEqualTo(8 * CHANNEL_BYTES);
+  }
+
+  @Test
+  void aTopicThatExceedsTheBudgetAfterAFailoverLeavesOthersTheirMinimum() {
+    TopicHeap heap = new TopicHeap(stats, budget, true);
+    for (int partition = 0; partition < 100; partition++) {
+      stats.partition(ANY, partition);
+    }
+    assertThat(heap.take(ANY, 0, Map.of(CHANNEL, 1L), now)).isFalse();
+    assertThat(heap.take(new TopicName("quiet"), 2, Map.of(CHANNEL, 2L), now)).isTrue();
+    assertThat(heap.take(new TopicName("wide"), 7, Map.of(), now)).isFalse();
   }
 
   @Test

@@ -255,8 +255,11 @@ class ConcurrentOperationsTest {
     Await.until(
         "a subscription is rejected",
         () -> {
-          for (long channels = 1 << 20; channels > 0; ) { // fills the budget for a few seconds
-            channels /= world.shared.heap().refusal(TOPIC, 0, channels) == null ? 1 : 2;
+          var filler = new ChannelName("filler"); // fills the budget for a few seconds
+          long granted = 0;
+          for (long more = 1 << 20; more > 0; more /= 2) {
+            String refusal = world.shared.heap().refusal(TOPIC, 0, Map.of(filler, granted + more));
+            granted += refusal == null ? more : 0;
           }
           var channel = new ChannelName("c" + consumers + "#ephemeral");
           return send(to -> new TopicsProtocol.Resubscribe(TOPIC, channel, 0, subscriber(to)))

@@ -79,6 +79,11 @@ public enum Access {
         || this == ADMIN_TOPIC;
   }
 
+  /** Whether the caller must be allowed to use the query's topic. */
+  boolean isForTopic() {
+    return ofTopic;
+  }
+
   /** Whether permitted requests are also audited. */
   boolean isAudited() {
     return role == Role.ADMIN;

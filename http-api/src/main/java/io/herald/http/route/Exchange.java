@@ -71,6 +71,7 @@ public final class Exchange {
   private final HttpRequest request;
   private final HttpRuntime runtime;
   private final String parameter;
+  private ClientMemory memory;
   private QueryParameters query;
   private boolean bodyTaken;
   private volatile boolean isBodyHeld; // it has had to wait for memory
@@ -85,6 +86,7 @@ public final class Exchange {
   public Exchange(HttpRequest request, HttpRuntime runtime, String parameter) {
     this.request = request;
     this.runtime = runtime;
+    this.memory = runtime.memory();
     this.parameter = parameter;
   }
 
@@ -164,6 +166,14 @@ public final class Exchange {
 
   public String remark() {
     return remark;
+  }
+
+  /** Charges the request and its response to the owner of this view. */
+  public void chargeTo(ClientMemory view) {
+    memory = view;
+    request
+        .getAttribute(HttpConnection.OF_REQUEST)
+        .ifPresent(connection -> connection.chargeTo(view));
   }
 
   void fanOutBytes(long bytes) {
@@ -419,14 +429,16 @@ public final class Exchange {
     if (reserved.isPresent() && line.equals(runtime.memory().publishes())) {
       return runWith(reserved.get(), work);
     }
-    if (line.rejects(bytes)) {
+    HeapBudget.WaitQueue queue = line.of(memory.budget().owner());
+    if (queue.rejects(bytes)) {
       throw HttpError.lowOnMemory();
     }
     isHolding |= bytes > ClientMemory.SMALL_BYTES && line.equals(runtime.memory().responses());
     CompletableFuture<T> answer = new CompletableFuture<>();
     AtomicBoolean isWaiting = new AtomicBoolean(true);
     var unused =
-        line.spend(
+        queue
+            .spend(
                 bytes,
                 runtime.executor(),
                 stop -> limitWait(line, stop, isWaiting, answer),
@@ -466,7 +478,7 @@ public final class Exchange {
     if (!isHolding && request.getAttribute(BODY_MEMORY).isEmpty()) {
       return spend(runtime.memory().responses(), bytes, place -> work.get());
     }
-    HeapBudget budget = runtime.memory().budget();
+    HeapBudget budget = memory.budget();
     if (!budget.tryTake(bytes)) { // waiting for more memory while holding some could deadlock
       throw HttpError.lowOnMemory();
     }

@@ -9,6 +9,7 @@ import akka.http.javadsl.model.headers.TimeoutAccess;
 import akka.util.ByteString;
 import io.herald.broker.request.BrokerException;
 import io.herald.config.Secrets;
+import io.herald.config.ClientMemory;
 import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
@@ -410,6 +411,9 @@ public class RouteTable implements HttpSite {
       HttpResponse answer = unrouted(exchange, patternOf(exchange.path()));
       return run(any -> exchange.drain().thenApply(done -> answer), exchange);
     }
+    String topic = route.access.isForTopic() ? exchange.queryOrEmpty("topic") : "";
+    ClientMemory memory = runtime.memory();
+    exchange.chargeTo(TopicName.isValid(topic) ? memory.of(new TopicName(topic)) : memory);
     if (route.access.mayFanOut()) {
       exchange.fanOutBytes(fanOutBytes.applyAsLong(exchange));
     }

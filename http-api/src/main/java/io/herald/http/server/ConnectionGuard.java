@@ -27,7 +27,6 @@ import akka.stream.stage.TimerGraphStageLogic;
 import akka.util.ByteString;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.stats.ConnectionCounters.Reason;
-import io.herald.config.ClientMemory;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.function.UnaryOperator;
@@ -50,7 +49,7 @@ final class ConnectionGuard
   private final Outlet<HttpResponse> responseOut = Outlet.create("responseOut");
   private final HttpConnection connection;
   private final Duration firstRequestTimeout;
-  private final ClientMemory memory;
+
   private final RemoteAddress peer;
 
   /**
@@ -59,10 +58,10 @@ final class ConnectionGuard
    * @param firstRequestTimeout time after which the connection is closed if the head of its first
    *     request is not complete, or if a body arrives more slowly than the minimum rate
    */
-  ConnectionGuard(HttpConnection connection, Duration firstRequestTimeout, ClientMemory memory) {
+  ConnectionGuard(HttpConnection connection, Duration firstRequestTimeout) {
     this.connection = connection;
     this.firstRequestTimeout = firstRequestTimeout;
-    this.memory = memory;
+
     this.peer = RemoteAddress.create(connection.peer());
   }
 
@@ -176,7 +175,7 @@ final class ConnectionGuard
     public void onTimer(Object timer) {
       if (timer.equals(FIRST_REQUEST)) {
         connection.evict(Reason.FIRST_COMMAND);
-      } else if (isStalled() && (memory.hasWaiters() || memory.isLow())) {
+      } else if (isStalled() && connection.isLowOnMemory()) {
         connection.evict(Reason.MEMORY);
       } else {
         checkLater();

@@ -81,6 +81,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
   private Runnable fallback; // starts Akka HTTP
   private ChannelHandlerContext context;
   private ByteBuf unread = Unpooled.EMPTY_BUFFER;
+  private ClientMemory reservedFrom; // null until the first reservation
   private long reservedBytes; // from the client memory budget
   private Cancellation cancellation = Cancellation.NONE; // of the latest run
   private boolean isAnswering;
@@ -371,14 +372,18 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     if (more <= 0 || bytes <= ClientMemory.SMALL_BYTES) {
       return true;
     }
-    boolean isReserved = fastPath.memory().publishes().tryTake(more);
+    if (reservedBytes == 0) {
+      TopicName topic = run.chargedTopic();
+      reservedFrom = topic == null ? fastPath.memory() : fastPath.memory().of(topic);
+    }
+    boolean isReserved = reservedFrom.publishes().tryTake(more);
     reservedBytes += isReserved ? more : 0;
     return isReserved;
   }
 
   private void release() {
     if (reservedBytes > 0) {
-      fastPath.memory().publishes().release(reservedBytes);
+      reservedFrom.publishes().release(reservedBytes);
       reservedBytes = 0;
     }
   }

@@ -57,7 +57,8 @@ public final class HttpConnection {
   private final InetSocketAddress peer;
   private final ConnectionCounters counters;
   private final int bodyRateMin;
-  private final ClientMemory memory;
+  private volatile ClientMemory memory; // the view of the latest request
+
   private long headBytes;
   private long unreadBytes; // response bytes not yet written to the socket
   private long streamBytes;
@@ -127,6 +128,17 @@ public final class HttpConnection {
         evict(Reason.MEMORY);
       }
     }
+  }
+
+  /** Charges what the connection holds to the owner of this view. */
+  public synchronized void chargeTo(ClientMemory view) {
+    memory.budget().transfer(countedBytes, view.budget());
+    memory = view;
+  }
+
+  /** Whether memory is so low that a client that does not read must be disconnected. */
+  boolean isLowOnMemory() {
+    return memory.hasWaiters() || memory.isLow();
   }
 
   /** Counts a new response of this size as unread. */

@@ -271,8 +271,7 @@ public final class HttpServer {
     private void run(
         HttpConnection connection, Optional<SSLEngine> tls, Supplier<ByteString> received) {
       try {
-        ConnectionGuard guard =
-            new ConnectionGuard(connection, limits.firstCommandTimeout(), runtime.memory());
+        ConnectionGuard guard = new ConnectionGuard(connection, limits.firstCommandTimeout());
         oneByOne()
             .join(
                 BidiFlow.fromGraph(guard)

@@ -232,6 +232,11 @@ final class PublishRun {
     return topic;
   }
 
+  /** The topic of the run or, if it is empty, of the request that is arriving; null if unknown. */
+  TopicName chargedTopic() {
+    return isEmpty() ? head.topic : topic;
+  }
+
   int requests() {
     return requests;
   }

@@ -171,15 +171,16 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
    * it.
    */
   public void unregisterOwn(Registration registration) {
-    RegistryChange own =
-        isStoreShared()
-            ? new RegistryChange.Unregister(ProducerId.OWN_BROKER, registration)
-            : new RegistryChange.Retire(registration);
     boolean isEverywhere = // an ephemeral channel is removed from each partition separately
         isStoreShared()
             && !(registration.isChannel()
                 && TopicRows.isEphemeral(registration.topic(), registration.channel()));
-    tell(isEverywhere ? List.of(own, new RegistryChange.Purge(registration)) : List.of(own));
+    tell(
+        isEverywhere
+            ? List.of(
+                new RegistryChange.Unregister(ProducerId.OWN_BROKER, registration),
+                new RegistryChange.Purge(registration))
+            : List.of(new RegistryChange.Retire(registration)));
   }
 
   /**

@@ -41,6 +41,11 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private static final Duration TICK = Duration.ofSeconds(1);
   private static final int TIDYINGS_PER_SETTLING = 10;
 
+  /** How long a cluster keeps removal markers while there are many; far above the gossip delay. */
+  private static final Duration EARLY_SETTLING = Duration.ofSeconds(90);
+
+  private static final int TICKS_PER_EARLY_SETTLING = 10;
+
   public sealed interface Command {}
 
   /**
@@ -270,7 +275,26 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     if (++ticks % ticksPerTidying == 0) {
       tidy(now);
     }
+    settleEarly(now);
     if (heardIsNew) {
+      flushSoon();
+    }
+  }
+
+  /**
+   * Drops removal markers before they keep new topics from being listed. Only other nodes need
+   * them, so a single node drops them within a tick or two.
+   */
+  private void settleEarly(Instant now) {
+    boolean isAlone = membership.nodes().members().stream().allMatch(setup.self()::equals);
+    Duration age = isAlone ? TICK : EARLY_SETTLING;
+    boolean isDue = isAlone || ticks % TICKS_PER_EARLY_SETTLING == 0;
+    if (isDue
+        && membership.isFirst()
+        && membership.isSettled(age, now)
+        && replica.hasManyMarkers()) {
+      long upTo = now.minus(age).toEpochMilli();
+      replica.settle(upTo, upTo - rules.tombstoneLifetime().toMillis()).forEach(this::gossip);
       flushSoon();
     }
   }

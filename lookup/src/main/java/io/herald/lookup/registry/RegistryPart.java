@@ -71,6 +71,17 @@ record RegistryPart(
     return count - rowCount();
   }
 
+  /** The most markers of removed rows that any topic other than this one has. */
+  long markersOfLargestOther(String topic) {
+    return topics.entrySet().stream()
+        .filter(other -> !other.getKey().equals(topic))
+        .mapToLong(
+            other ->
+                other.getValue().rows().values().stream().filter(life -> !life.isLive()).count())
+        .max()
+        .orElse(0);
+  }
+
   /** The number of registrations, counted per producer and topic or channel. */
   int registrationCount() {
     int count = 0;
@@ -115,10 +126,12 @@ record RegistryPart(
    * Drops removed rows, empty slots, expired tombstones and slots of departed nodes, once they are
    * old enough for every node to have seen them. A removed row stays while a slot still holds
    * registrations from before its removal; otherwise they would reappear with the row.
+   *
+   * @param expiredTo the stamp up to which tombstones have expired
    */
-  RegistryPart settled(long upTo, Predicate<NodeId> gone) {
+  RegistryPart settled(long upTo, long expiredTo, Predicate<NodeId> gone) {
     Map<String, TopicRows> kept = new HashMap<>();
-    topics.forEach((name, rows) -> kept.put(name, settled(rows, upTo, gone)));
+    topics.forEach((name, rows) -> kept.put(name, settled(rows, upTo, expiredTo, gone)));
     kept.values().removeIf(TopicRows::isEmpty);
     Map<NodeId, ProducerSlot> slots = new HashMap<>(producers);
     slots
@@ -133,7 +146,8 @@ record RegistryPart(
     return new RegistryPart(Math.max(horizon, upTo), TopicRows.frozen(kept), Map.copyOf(slots));
   }
 
-  private static TopicRows settled(TopicRows topic, long upTo, Predicate<NodeId> gone) {
+  private static TopicRows settled(
+      TopicRows topic, long upTo, long expiredTo, Predicate<NodeId> gone) {
     Map<String, TopicRows.RowLife> rows = new HashMap<>(topic.rows());
     rows.entrySet()
         .removeIf(
@@ -150,7 +164,7 @@ record RegistryPart(
                 slot.getValue().version() <= upTo
                     && (slot.getValue().isEmpty() || gone.test(slot.getKey())));
     Map<ProducerId, TopicRows.Tombstone> tombstones = new HashMap<>(topic.tombstones());
-    tombstones.values().removeIf(tombstone -> tombstone.stamp() <= upTo);
+    tombstones.values().removeIf(tombstone -> tombstone.stamp() <= expiredTo);
     return new TopicRows(TopicRows.frozen(rows), Map.copyOf(slots), Map.copyOf(tombstones));
   }
 }

@@ -202,9 +202,16 @@ final class Replica {
 
   /** Drops removal markers older than {@code upTo}; returns the parts that changed. */
   List<Integer> settle(long upTo) {
+    return settle(upTo, upTo);
+  }
+
+  /**
+   * Like {@link #settle(long)}, but keeps the tombstones after the earlier stamp {@code expiredTo}.
+   */
+  List<Integer> settle(long upTo, long expiredTo) {
     List<Integer> changed = new ArrayList<>();
     for (int index = 0; index < RegistryParts.COUNT; index++) {
-      RegistryPart settled = parts.part(index).settled(upTo, this::isGone);
+      RegistryPart settled = parts.part(index).settled(upTo, expiredTo, this::isGone);
       if (!settled.equals(parts.part(index))) {
         replace(index, settled);
         changed.add(index);
@@ -390,9 +397,20 @@ final class Replica {
     return markerCount >= rowsMax / 2;
   }
 
+  /** Whether the removal markers have reached half of a limit. */
+  boolean hasManyMarkers() {
+    int half = PART_ENTRIES_MAX / 2;
+    return markerCount >= rowsMax / 4
+        || (markerCount >= half
+            && parts.all().stream().anyMatch(part -> part.markerCount() >= half));
+  }
+
+  /** As in a memory budget, what another topic of the part uses beyond an eighth does not count. */
   private boolean hasTooManyMarkers(String topic, int factor) {
+    RegistryPart part = partOf(topic);
+    long excess = Math.max(0, part.markersOfLargestOther(topic) - PART_ENTRIES_MAX / 8);
     return markerCount >= rowsMax / 2 * factor
-        || partOf(topic).markerCount() >= PART_ENTRIES_MAX * factor;
+        || part.markerCount() - excess >= (long) PART_ENTRIES_MAX * factor;
   }
 
   private boolean isFull(String topic) {

@@ -162,7 +162,7 @@ record TopicRows(
    *
    * @param added stamp, 0 if never
    * @param removed stamp, 0 if never; registrations up to it were removed with the row
-   * @param retired stamp of the last deletion by a broker with its own store, 0 if never
+   * @param retired stamp of the last deletion that applied to one broker only, 0 if never
    */
   record RowLife(long added, long removed, long retired) {
     static final RowLife NONE = new RowLife(0, 0, 0);

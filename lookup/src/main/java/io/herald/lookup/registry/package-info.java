@@ -35,7 +35,8 @@
  * of entries that were removed before that are dropped. Gossip would bring the markers back, so the
  * first member also raises the part's horizon, and replicas that still have them drop them when
  * they merge. A node that was cut off for longer may find its own entries below the horizon, and
- * writes them again.
+ * writes them again. While there are many markers, they are dropped after 90 seconds, or after one
+ * on a single node.
  *
  * <p><b>PING.</b> Pings are not replicated. Only the node that a producer is connected to tracks
  * its last PING. Other nodes are notified when it becomes inactive or active, and receive the time

@@ -37,6 +37,17 @@ class RegistryChurnTest {
   }
 
   @Test
+  void churnOfOneTopicDoesNotHideAnotherInTheSamePart() {
+    for (int i = 0; i < Replica.PART_ENTRIES_MAX; i++) {
+      large.apply(new RegistryChange.Create(new Registration("Aa", "c" + i)), NOW);
+      large.apply(new RegistryChange.DeleteChannel("Aa", "c" + i), NOW);
+    }
+    assertThat(large.hasManyMarkers()).isTrue();
+    assertThat(large.apply(new RegistryChange.Create(new Registration("Aa", "c")), NOW)).isFalse();
+    assertThat(large.apply(new RegistryChange.Create(new Registration("BB", "c")), NOW)).isTrue();
+  }
+
+  @Test
   void churnAtTheLookupPortIsLimited() {
     for (int i = 0; i < 1000; i++) {
       replica.apply(new RegistryChange.Create(new Registration("t" + i, "")), NOW);

@@ -83,6 +83,20 @@ class RegistrySettlingTest {
     assertThat(two.lookup().topics()).doesNotContain("passing");
   }
 
+  @Test
+  void aSingleNodeListsNewTopicsSoonAfterChurn() {
+    Duration hour = Duration.ofHours(1);
+    try (LookupNode node =
+        LookupNode.alone(new RegistryRules(hour, hour, hour, hour.multipliedBy(2), 100, false))) {
+      for (int i = 0; i < 100; i++) {
+        Registration topic = new Registration(i + "#ephemeral", "");
+        node.lookup().registerOwn(topic);
+        node.lookup().unregisterOwn(topic);
+      }
+      Await.until("there is room", () -> outcome(node.lookup().createTopic(new TopicName("new"))));
+    }
+  }
+
   private static int producersAt(LookupNode node, String topic) {
     return node.lookup().lookup(topic).map(answer -> answer.producers().size()).orElse(0);
   }
