@@ -51,7 +51,7 @@ record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
    */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
     if (exchange.caller().filter(Caller::isLimited).isEmpty()) { // no tenant can use this minimum
-      exchange.chargeTo(runtime.memory().of("/metrics"));
+      exchange.chargeTo(exchange.runtime().memory().of("/metrics"));
     }
     return broker.counted().thenComposeAsync(done -> reserved(exchange), exchange.account());
   }

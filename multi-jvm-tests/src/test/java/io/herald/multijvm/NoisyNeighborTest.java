@@ -1,14 +1,17 @@
 package io.herald.multijvm;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -50,6 +53,7 @@ class NoisyNeighborTest {
                 .withDataPath(data)
                 .withMaxHeapMebibytes(192)
                 .with("--msg-timeout", "10m")
+                .withHerald("--http-max-connections", "100")
                 .withHerald("--durability", "process"));
     http = new HttpProbe(node.http());
   }
@@ -183,6 +187,62 @@ class NoisyNeighborTest {
     }
     awaitUsed("deliveries", 0.75);
     theQuietTenantWorks();
+  }
+
+  @Test
+  void longPollsOnAllHttpConnections() throws Exception {
+    declare("noisy", "{'channels':{'c':{}}}");
+    for (int n = 0; n < 110; n++) {
+      NsqConnection socket = NsqConnection.openWithoutMagic(node.http());
+      noisy.add(socket);
+      socket.send(
+          "POST /channel/receive?topic=noisy&channel=c&wait=50s HTTP/1.1\r\n"
+              + "Host: localhost\r\nContent-Length: 0\r\n\r\n");
+    }
+    // Once this last connection is served, the node closes no more, not even the probe's idle one.
+    try (Socket last = new Socket(node.http().getAddress(), node.http().getPort())) {
+      last.setSoTimeout((int) LIMIT.toMillis());
+      last.getOutputStream()
+          .write("GET /ping HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(US_ASCII));
+      assertThat(last.getInputStream().readNBytes(12)).asString().isEqualTo("HTTP/1.1 200");
+    }
+    assertThat(http.channelStats("noisy", "c").path("client_count").asInt()).isGreaterThan(20);
+    theQuietTenantWorks();
+  }
+
+  /** Each channel reads the backlog ahead and parses it for another field: gigabytes in total. */
+  @Test
+  void theEventLoop() throws Exception {
+    int channels = 100;
+    int messages = 600;
+    declare(
+        "noisy",
+        "{'channels':{"
+            + lines(channels, n -> "'c%d':{'order-by':'json:k%d'}".formatted(n, n))
+                .replace('\n', ',')
+            + "}}");
+    post("/topic/pause?topic=noisy", "");
+    String keys = lines(channels, n -> "\"k" + n + "\":1").replace('\n', ',');
+    String body = "{\"x\":[" + "{\"\":0},".repeat(10_000) + "0]," + keys + "}";
+    NsqConnection publisher = noisy();
+    for (int n = 0; n < messages; n++) {
+      publisher.pub("noisy", body);
+    }
+    for (int n = 0; n < channels; n++) {
+      subscribe(noisy(), "noisy", "c" + n, 2);
+    }
+    post("/topic/unpause?topic=noisy", "");
+    Await.until("parsing has begun", LIMIT, NoisyNeighborTest::parsed, count -> count > 0);
+    theQuietTenantWorks();
+    assertThat(parsed()).as("it did not wait for the end").isLessThan(channels * (messages - 1));
+  }
+
+  private static int parsed() throws Exception {
+    int count = 0;
+    for (JsonNode channel : http.topicStats("noisy").path("channels")) {
+      count += channel.path("waiting_for_key_count").asInt();
+    }
+    return count;
   }
 
   @Test

@@ -19,6 +19,7 @@ import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.util.NetUtil;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -57,6 +58,7 @@ public final class HttpConnection {
   private final InetSocketAddress peer;
   private final ConnectionCounters counters;
   private final int bodyRateMin;
+  private final String commonOwner;
   private volatile ClientMemory memory; // the view of the latest request
 
   private long headBytes;
@@ -78,6 +80,7 @@ public final class HttpConnection {
 
   private volatile long requestDue = opened; // when the wait for the next request started
   private volatile long bodyDue = NEVER; // when the wait for more of the current body started
+  private volatile long servedAt; // when the head of the latest request arrived
   private long bodyCoveredUntil;
 
   private long unsent; // at the last call of waitedNanos()
@@ -94,6 +97,7 @@ public final class HttpConnection {
     this.socket = socket;
     this.counters = counters;
     this.memory = memory;
+    this.commonOwner = memory.budget().owner();
     this.watch = new RequestWatch(socket, memory);
     this.peer = Listening.peer(socket);
     socket
@@ -227,6 +231,7 @@ public final class HttpConnection {
 
   /** Records that the head of a request has arrived. */
   void served() {
+    servedAt = now();
     hasAsked = true;
     bodyDue = NEVER;
     isServed = true;
@@ -286,6 +291,17 @@ public final class HttpConnection {
 
   private static long now() {
     return System.nanoTime() - ORIGIN;
+  }
+
+  /** The owner of a complete request that awaits its response, unless it is the common owner. */
+  Optional<String> waitingOwner() {
+    return Optional.of(memory.budget().owner())
+        .filter(owner -> isServed && bodyDue == NEVER && !owner.equals(commonOwner));
+  }
+
+  /** The age of the latest request. */
+  long requestNanos() {
+    return now() - servedAt;
   }
 
   boolean hasAsked() {

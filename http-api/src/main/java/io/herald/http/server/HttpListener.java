@@ -8,13 +8,20 @@ import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.netty.channel.Channel;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** An address bound by {@link HttpServer}, and its open connections. */
 public final class HttpListener {
+  /** Longer than an ordinary request takes, or a new client needs to send one. */
+  private static final long LONG_NANOS = Duration.ofSeconds(2).toNanos();
 
   private final ActorSystem<?> system;
   private final ConnectionLimits limits;
@@ -60,8 +67,9 @@ public final class HttpListener {
   }
 
   /**
-   * Closes the connection that has been idle longest. Does nothing if all clients are waiting for
-   * the node.
+   * Closes the connection that has been idle longest. If none has been idle for long, a topic whose
+   * requests occupy most connections loses its oldest one, or its long polls would lock out all
+   * other clients. Otherwise, clients that wait for the node are never closed.
    */
   void closeIdlest() {
     HttpConnection idlest = null;
@@ -73,9 +81,26 @@ public final class HttpListener {
         longest = waited;
       }
     }
-    if (idlest != null) {
-      idlest.evict(Reason.TOTAL);
+    HttpConnection closed = longest > LONG_NANOS ? idlest : oldestOfDominantTopic().orElse(idlest);
+    if (closed != null) {
+      closed.evict(Reason.TOTAL);
     }
+  }
+
+  private Optional<HttpConnection> oldestOfDominantTopic() {
+    Map<String, List<HttpConnection>> byOwner = new HashMap<>();
+    for (HttpConnection connection : open.keySet()) {
+      connection
+          .waitingOwner()
+          .ifPresent(
+              owner -> byOwner.computeIfAbsent(owner, any -> new ArrayList<>()).add(connection));
+    }
+    int half = Math.max(open.size(), ConnectionLimit.UNCHARGED_MAX) / 2;
+    return byOwner.values().stream()
+        .filter(owned -> owned.size() > half)
+        .flatMap(List::stream)
+        .max(Comparator.comparingLong(HttpConnection::requestNanos))
+        .filter(oldest -> oldest.requestNanos() > LONG_NANOS);
   }
 
   /** Stops accepting connections; open ones continue. */
