@@ -299,6 +299,9 @@ record StatsView(
       json.writeStringField("remote_address", client.remoteAddress());
       json.writeNumberField("state", client.phase().statsCode());
       write(client, READY, IN_FLIGHT, MESSAGES, FINISHED, REQUEUED);
+      if (client.value(Count.SLOW) > 0) {
+        json.writeBooleanField(Count.SLOW.field(), true);
+      }
       json.writeNumberField("connect_ts", client.connectedAt().getEpochSecond());
       json.writeNumberField("sample_rate", identity.sampleRate());
       json.writeBooleanField("deflate", transport.deflate());
@@ -521,7 +524,7 @@ record StatsView(
           client.value(FINISHED),
           client.value(REQUEUED),
           client.value(MESSAGES),
-          connected);
+          client.value(Count.SLOW) > 0 ? connected + " slow" : connected);
     }
 
     /** A duration as Go prints it: {@code 1h2m3.5s}, without leading zero units. */

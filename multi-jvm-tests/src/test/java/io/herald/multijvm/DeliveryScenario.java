@@ -336,6 +336,42 @@ abstract class DeliveryScenario extends ClientScenario {
     }
   }
 
+  @Test
+  @HeraldOnly("has no partitions")
+  void idlePartitionsLeaveTheReadyCountToTheOneWithABacklog() throws Exception {
+    post("/topic/create?topic=" + topic + "&partition_num=4");
+    act("/channel/create", topic, "channel");
+    try (NsqConnection consumer = broker.connect()) {
+      consumer.mpub(topic, nCopies(20, new byte[] {1}));
+      consumer.sub(topic, "channel");
+      consumer.rdy(4);
+      for (int n = 0; n < 4; n++) {
+        assertThat(consumer.delivery().attempt()).isEqualTo(1);
+      }
+    }
+  }
+
+  @Test
+  @HeraldOnly("may redeliver to the same consumer")
+  void aHungConsumerIsMarkedAsSlowAndItsMessageGoesToAnother() throws Exception {
+    try (NsqConnection healthy = consumer(topic, "channel");
+        NsqConnection hung = broker.connect()) {
+      hung.identify("{\"client_id\":\"hung\",\"msg_timeout\":1000}");
+      hung.sub(topic, "channel");
+      hung.rdy(100);
+      awaitReadyCounts("100", "100");
+      healthy.mpub(topic, nCopies(20, new byte[] {1}));
+      for (int n = 0; n < 20; n++) {
+        ReceivedMessage message = healthy.delivery();
+        assertThat(message.attempt()).isLessThanOrEqualTo(2);
+        healthy.fin(message.id());
+      }
+      assertThat(awaitChannel("channel", "/in_flight_count", 0).findParents("slow"))
+          .map(client -> client.path("client_id").asText())
+          .containsExactly("hung");
+    }
+  }
+
   private void awaitReadyCounts(String... counts) throws Exception {
     Await.until(
         "all consumers are ready",

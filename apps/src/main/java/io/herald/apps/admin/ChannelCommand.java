@@ -349,6 +349,7 @@ public final class ChannelCommand extends CommandGroup {
       long inFlight,
       long finished,
       long requeued,
+      boolean slow,
       Duration age) {
     static ClientRow of(JsonNode client) {
       return new ClientRow(
@@ -358,6 +359,7 @@ public final class ChannelCommand extends CommandGroup {
           client.path("in_flight_count").asLong(),
           client.path("finish_count").asLong(),
           client.path("requeue_count").asLong(),
+          client.path("slow").asBoolean(),
           Duration.between(
               Instant.ofEpochSecond(client.path("connect_ts").asLong()), Instant.now()));
     }
@@ -371,6 +373,7 @@ public final class ChannelCommand extends CommandGroup {
           inFlight + other.inFlight,
           finished + other.finished,
           requeued + other.requeued,
+          slow || other.slow,
           age);
     }
   }

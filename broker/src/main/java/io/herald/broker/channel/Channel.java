@@ -558,7 +558,11 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
     remove(consumer.id()); // a duplicate subscription replaces the previous one
     Proximity proximity = proximity(consumer.stats().identity());
     ledger.addConsumer(
-        consumer.id(), consumer.messageTimeoutMillis(), consumer.sampleRate(), proximity);
+        consumer.id(),
+        consumer.messageTimeoutMillis(),
+        consumer.sampleRate(),
+        proximity,
+        consumer.isPolled() ? consumer.stats().identity() : null);
     Counts counts = stats.partition(index);
     delivery.add(
         consumer.with(stats.add(consumer.id(), index, consumer.stats())),

@@ -35,6 +35,7 @@ import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
 
 /**
  * Delivers the messages of a channel: offers unread messages to the ledger and sends each to the
@@ -78,6 +79,8 @@ final class Delivery {
   private final ExpiryClock expiry = new ExpiryClock();
   private final ConsumerFilters filters = new ConsumerFilters();
   private final WorkSlice work;
+
+  private final LongSupplier unread = this::deliverableUnread;
   private long filtersApplied;
   private long filteredSinceMillis;
   private boolean isFinishingUnwanted;
@@ -145,6 +148,9 @@ final class Delivery {
   void add(Subscriber consumer, LongConsumer delivered) {
     outboxes.add(consumer, delivered);
     ledger.filter(consumer.id(), filters.add(consumer));
+    if (!consumer.filter().tag().isEmpty()) {
+      ledger.tagged(consumer.id());
+    }
     filtersMayHaveChanged();
   }
 
@@ -322,6 +328,7 @@ final class Delivery {
     long next = Math.min(ledger.nextWakeMillis(), oldest.nextWakeMillis());
     next = Math.min(next, Math.min(finishUnwantedFromMillis(), delayLimit.nextMillis()));
     next = Math.min(next, waiting.nextCheckMillis());
+    next = Math.min(next, ledger.scheduleLimits(batches.hasUnread() && !batches.isStalled()));
     return isCaughtUp() ? next : Math.min(next, nextBacklogCheckMillis());
   }
 
@@ -388,6 +395,9 @@ final class Delivery {
     }
     memory.limit();
     batches.skipLost();
+    if (ledger.limitConsumers(unread, now)) {
+      publishConsumerStats();
+    }
     if (!isCaughtUp()) {
       offerWaiting(now);
     }
@@ -461,8 +471,20 @@ final class Delivery {
     if (!outboxes.isAnyInterested()) {
       return;
     }
-    boolean moreWaits = !ledger.isPaused() && isAnyDeliverable();
+    boolean moreWaits = !ledger.isPaused() && !isHeld && !isRateLimited() && isAnyDeliverable();
     outboxes.confirmReadyCounts(moreWaits, this::waitsFor);
+  }
+
+  private boolean isRateLimited() {
+    return Math.min(messagesPerSecond.nextMillis(), bytesPerSecond.nextMillis()) != Long.MAX_VALUE;
+  }
+
+  /** The backlog that waits only for consumers. Under a rate limit, that is what it allows now. */
+  private long deliverableUnread() {
+    long count = (batches.isStalled() ? 0 : batches.unread()) + parkedDue();
+    return messagesPerSecond.isSet()
+        ? Math.min(count, messagesPerSecond.left(NodeClock.millis()))
+        : count;
   }
 
   /** Whether any of the waiting messages may be for this consumer. */

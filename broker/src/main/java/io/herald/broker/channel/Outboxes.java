@@ -11,6 +11,7 @@ import io.herald.broker.api.ConnectionMessage.ReadySet;
 import io.herald.broker.api.DeliveryMemory;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.message.Headers;
@@ -118,6 +119,7 @@ final class Outboxes {
 
   void publish(Outbox outbox) {
     outbox.stats.set(IN_FLIGHT, ledger.inFlightCount(outbox.id));
+    outbox.stats.set(Count.SLOW, ledger.isSlow(outbox.id) ? 1 : 0);
   }
 
   void publishAll() {

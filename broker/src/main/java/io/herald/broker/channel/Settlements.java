@@ -74,6 +74,7 @@ final class Settlements {
    * Dead-lettering is idempotent, so that a request can be retried.
    */
   boolean fail(FailMessages request, long offset, long now) {
+    ledger.respondingAt(now);
     boolean isOnTcp = request.holder() == FailMessages.TCP_CONSUMER;
     MessageState seen = ledger.view().at(offset);
     if (request.isDead()
@@ -111,6 +112,7 @@ final class Settlements {
   /** Applies a consumer's commands in order, and returns the errors for it. */
   List<Failure> apply(Outbox outbox, Settlement settlement, long now) {
     List<Failure> failures = new ArrayList<>();
+    ledger.respondingAt(now);
     for (int n = 0; n < settlement.size(); n++) {
       settle(outbox, settlement, n, now, failures);
     }
@@ -143,9 +145,14 @@ final class Settlements {
           notInFlight(consumer, kind, offset, failures);
         }
       }
+      case Settlement.BUSY -> ledger.busy(consumer);
       default -> {
-        ledger.ready(consumer, (int) argument);
-        outbox.stats.set(READY, argument);
+        if (argument == Settlement.ELSEWHERE) {
+          ledger.readyElsewhere(consumer);
+        } else {
+          ledger.ready(consumer, (int) argument);
+        }
+        outbox.stats.set(READY, Math.max(0, argument));
         if (kind == Settlement.READY_ANSWERED) {
           outboxes.confirmLater(outbox);
         }
@@ -184,6 +191,7 @@ final class Settlements {
 
   /** Adds the error for a command, unless its message was dead-lettered over HTTP. */
   private void notInFlight(long consumer, byte kind, long offset, List<Failure> failures) {
+    ledger.busy(consumer);
     if (!ledger.deadLetters().takeAnswer(consumer, offset, kind != Settlement.TOUCH)) {
       failures.add(Failure.notInFlight(kind, offset < 0 ? -1 : MessageId.of(partition, offset)));
     }

@@ -470,7 +470,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private void share(int partition, int count, boolean toBeAnswered) {
     if (phase == Phase.RECEIVING) {
-      ready(links.get(partition), count, toBeAnswered);
+      ready(links.get(partition), count == 0 ? Settlement.ELSEWHERE : count, toBeAnswered);
     }
   }
 

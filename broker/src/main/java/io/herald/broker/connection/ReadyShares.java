@@ -1,8 +1,10 @@
 package io.herald.broker.connection;
 
+import io.herald.broker.delivery.ConsumerSpeed;
 import io.herald.protocol.message.MessageId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntConsumer;
 
 /**
  * Divides a connection's ready count (RDY) among the partitions it consumes from, so that it never
@@ -21,24 +23,34 @@ import java.util.List;
  *       │ ◄─── 7 in flight, more waits ─── │  bound: 7, and 5 once two are finished
  * </pre>
  *
- * <p>Shares start out equal and then shift to partitions with a backlog: each idle partition keeps
- * a share of one, and the busy partitions split the rest. If the ready count is less than the
- * number of partitions, idle partitions get nothing and busy ones take turns.
+ * <p>Shares start out equal and then shift to partitions with a backlog: each may grow to about
+ * twice what it uses, up to an equal part of the ready count. Only what none of them needs is
+ * spread over all partitions, which saves the next message a round trip. If there are more busy
+ * partitions than the ready count, they take turns.
  *
  * <p>The overflow partition has low priority. While other partitions have messages waiting, it gets
- * only its {@link OverflowShare}. Otherwise, it gets as much as its {@link OverflowWindow} allows.
- * The other partitions divide the rest.
+ * only its {@link OverflowShare}. Otherwise, it gets what the consumer finishes quickly ({@link
+ * ConsumerSpeed}), because whatever a client has buffered delays the next normal message. The other
+ * partitions divide the rest.
  *
- * <p>This class has no clock; its owner sets the tick interval. Not thread-safe.
+ * <p>This class has no clock; its owner calls {@link #tick} every 100 ms. Not thread-safe.
  */
 public final class ReadyShares {
   /** Ticks after which an unconfirmed ready count is resent. */
   private static final int TIMEOUT_TICKS = 100;
 
+  private static final long TICK_MILLIS = 100;
+
+  /** Until a low-priority message is finished, their limit doubles at this interval. */
+  private static final long DOUBLING_MILLIS = 1000;
+
   private final Output output;
   private final List<Share> shares = new ArrayList<>(); // the overflow is last
   private final OverflowShare guaranteed = new OverflowShare();
-  private OverflowWindow window; // null until there is an overflow
+  private ConsumerSpeed speed; // for low-priority messages; null until there is an overflow
+  private int unmeasured; // low-priority messages in flight that queue behind a normal backlog
+  private int overflowLimit = 1;
+  private long nowMillis; // advances with the ticks
   private Share overflow; // null if there is none
   private boolean isOneRequest;
   private int readyCount;
@@ -59,12 +71,15 @@ public final class ReadyShares {
     int given; // the last ready count that was sent to it
     int bound; // the most it may have in flight
     int inFlight; // as of its last reply
+    int used; // the most that it is known to have used at once since the last tick
+    int usedBefore; // the same for the tick before
     int unanswered;
     int turnsUnanswered;
     boolean isAsked; // must be queried at least once, or it never reports waiting messages
     boolean isKnown; // has reported whether messages are waiting
     boolean wants; // has messages waiting for capacity
     boolean hasNoneWaiting; // has since reported that none are waiting
+    boolean hasResponses; // since the last call to reportBusy
     boolean isTouched; // had deliveries or settlements since the last query
 
     Share(int partition) {
@@ -91,7 +106,7 @@ public final class ReadyShares {
         share.isAsked = false;
         share.isKnown = false;
       }
-      window = window == null ? new OverflowWindow() : window;
+      speed = speed == null ? new ConsumerSpeed(TICK_MILLIS) : speed;
       overflow = new Share(partition);
       shares.add(overflow);
     } else {
@@ -133,10 +148,15 @@ public final class ReadyShares {
     ready(count);
   }
 
+  /** Whether the ready count is above 0. */
+  boolean isReady() {
+    return readyCount > 0;
+  }
+
   /** Handles RDY. */
   public void ready(int count) {
-    if (readyCount == 0 && window != null) {
-      window.resume();
+    if (isReady() != (count > 0)) { // partitions without a share must also learn of this
+      shares.forEach(share -> share.isAsked = false);
     }
     readyCount = count;
     if (isSingle()) {
@@ -149,11 +169,18 @@ public final class ReadyShares {
 
   public void delivered(int partition, int count) {
     Share share = isSingle() ? null : touch(partition);
+    if (share != null) {
+      share.used = Math.max(share.used, count);
+    }
     if (share == null || overflow == null) {
       return;
     }
     if (share.equals(overflow)) {
-      window.delivered(count);
+      if (guaranteed.readyCount(readyCount) > 0 && hasNormalBacklog()) {
+        unmeasured += count;
+      } else {
+        speed.delivered(count, nowMillis);
+      }
       guaranteed.spend(count, !hasNormalBacklog(), readyCount);
     } else if (overflow.mayHaveBacklog() && hasNormalBacklog()) {
       guaranteed.earn(count, readyCount);
@@ -171,11 +198,13 @@ public final class ReadyShares {
     if (share == null) {
       return;
     }
-    boolean blocksOverflow = false;
-    if (overflow != null) {
-      window.finished(finished, share.equals(overflow));
-      blocksOverflow = overflow.wants && !share.equals(overflow) && share.mayHaveBacklog();
+    share.hasResponses |= finished > 0;
+    int measured = share.equals(overflow) ? releaseOverflow(finished) : 0;
+    if (measured > 0) {
+      speed.responded(measured, nowMillis);
     }
+    boolean blocksOverflow =
+        overflow != null && overflow.wants && !share.equals(overflow) && share.mayHaveBacklog();
     if ((share.isDraining() || blocksOverflow) && share.unanswered == 0) {
       sendReady(share, share.given);
     }
@@ -189,6 +218,13 @@ public final class ReadyShares {
     Share share = find(partition);
     sendReady(share, share.given);
     share.isAsked = !isSingle(); // with a single partition, the reply is ignored
+  }
+
+  /** Counts low-priority messages that are no longer in flight; returns how many were measured. */
+  private int releaseOverflow(int count) {
+    int skipped = Math.min(count, unmeasured);
+    unmeasured -= skipped;
+    return Math.min(count - skipped, speed.held());
   }
 
   private Share touch(int partition) {
@@ -217,8 +253,16 @@ public final class ReadyShares {
     share.isKnown = true;
     share.inFlight = inFlight;
     share.bound = Math.max(share.given, inFlight);
+    share.used = Math.max(share.used, inFlight);
+    if (share.equals(overflow)) {
+      int timedOut = Math.max(0, unmeasured + speed.held() - inFlight);
+      speed.withdrawn(releaseOverflow(timedOut), nowMillis);
+    }
     if (moreWaits) {
       want(share);
+      if (inFlight >= share.target) {
+        shareOut();
+      }
     } else {
       noneWaits(share);
     }
@@ -229,6 +273,7 @@ public final class ReadyShares {
   public void moreWaits(int partition) {
     Share share = find(partition);
     if (share != null) {
+      share.used = share.wants ? share.used : Math.max(share.used, share.given);
       want(share);
       apply();
     }
@@ -238,22 +283,19 @@ public final class ReadyShares {
     share.hasNoneWaiting = false;
     if (!share.wants) {
       share.wants = true;
-      if (share.equals(overflow)) {
-        window.resume();
-      } else {
-        wanting++;
-      }
+      wanting += share.equals(overflow) ? 0 : 1;
       shareOut();
     }
   }
 
   /**
    * Records that a partition has no waiting messages. If the ready count is large enough for all
-   * partitions, shares are rebalanced only on a tick, to prevent flapping.
+   * partitions, shares are rebalanced only on a tick, to prevent flapping. A single request cannot
+   * wait for that.
    */
   private void noneWaits(Share share) {
     share.hasNoneWaiting = true;
-    if (share.wants && !share.equals(overflow) && isScarce()) {
+    if (share.wants && !share.equals(overflow) && (isScarce() || isOneRequest)) {
       if (share.target > 0) {
         first = (shares.indexOf(share) + 1) % normalCount();
       }
@@ -271,7 +313,7 @@ public final class ReadyShares {
   public boolean needsTick() {
     return !isSingle()
         && readyCount > 0
-        && (wanting > 0 || isShort() || (overflow != null && overflow.wants));
+        && (wanting > 0 || isShort() || (overflow != null && (overflow.wants || speed.held() > 0)));
   }
 
   private boolean isShort() {
@@ -287,7 +329,11 @@ public final class ReadyShares {
     if (isSingle()) {
       return;
     }
+    nowMillis += TICK_MILLIS;
+    boolean wasAnyWanting = wanting > 0;
     for (Share share : shares) {
+      share.usedBefore = share.used;
+      share.used = share.inFlight;
       if (share.wants && share.hasNoneWaiting) {
         unwant(share);
       }
@@ -298,15 +344,30 @@ public final class ReadyShares {
     if (wanting > normalReadyCount) {
       rotate();
     }
-    if (wanting > 0) {
+    if (wasAnyWanting) {
       shareOut();
     }
     apply();
     shares.forEach(this::askAgain);
   }
 
+  /**
+   * Lists the partitions whose messages have queued in the client behind those of others since the
+   * last call. Unless they are told, they assume that the client waits for a full batch.
+   */
+  public void reportBusy(IntConsumer toPartition) {
+    boolean isBusy = shares.stream().anyMatch(share -> share.hasResponses);
+    for (Share share : shares) {
+      if (isBusy && !share.hasResponses && share.wants && share.inFlight > 0) {
+        toPartition.accept(share.partition);
+      }
+      share.hasResponses = false;
+    }
+  }
+
   private void tickOverflow() {
-    window.tick(readyCount);
+    overflowLimit =
+        speed.responses() > 0 ? speed.quickCount() : speed.trialCount(DOUBLING_MILLIS, nowMillis);
     // Its messages may be unreadable for now, which must not hold up the others.
     if (!overflow.isTouched && overflow.inFlight < overflow.given) {
       guaranteed.forfeit();
@@ -367,7 +428,7 @@ public final class ReadyShares {
     if (!overflow.wants) {
       return 0;
     }
-    return isOneRequest ? readyCount : Math.min(readyCount, window.limit());
+    return isOneRequest ? readyCount : Math.min(readyCount, overflowLimit);
   }
 
   private void shareOut() {
@@ -380,18 +441,44 @@ public final class ReadyShares {
     if (count == 0) {
       return;
     }
-    int least = isScarce() ? 0 : 1;
-    int takers = wanting == 0 ? count : wanting;
-    int rest = normalReadyCount - least * count;
-    int odd = rest % takers;
-    for (int n = 0; n < count; n++) {
+    int rest = shareAmongBusy();
+    for (int n = 0; n < count && wanting > 0; n++) { // what is in flight cannot be reassigned
       Share share = at(n);
-      share.target = least;
-      if (share.wants || wanting == 0) {
-        share.target += rest / takers + (odd > 0 ? 1 : 0);
-        odd--;
+      int held = Math.min(rest, Math.max(0, share.inFlight - share.target));
+      share.target += held;
+      rest -= held;
+    }
+    for (int n = 0; n < count; n++) {
+      at(n).target += rest / count + (n < rest % count ? 1 : 0);
+    }
+  }
+
+  /** Gives the busy partitions equal targets, but none more than it needs; returns the rest. */
+  private int shareAmongBusy() {
+    for (int n = 0; n < normalCount(); n++) {
+      at(n).target = 0;
+    }
+    int rest = normalReadyCount;
+    for (int takers = wanting; takers > 0 && rest > 0; ) {
+      int each = Math.max(1, rest / takers);
+      takers = 0;
+      for (int n = 0; n < normalCount(); n++) {
+        Share share = at(n);
+        int more = (int) Math.min(Math.min(each, rest), need(share) - share.target);
+        share.target += more;
+        rest -= more;
+        takers += share.target < need(share) ? 1 : 0;
       }
     }
+    return rest;
+  }
+
+  /** A partition may have a backlog and still use little, for example if it has only one key. */
+  private long need(Share share) {
+    if (!share.wants) {
+      return 0;
+    }
+    return isOneRequest ? readyCount : 2L * Math.max(share.used, share.usedBefore) + 1;
   }
 
   /** The shares in the order in which they are served; the overflow is last. */

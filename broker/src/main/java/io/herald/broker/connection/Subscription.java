@@ -409,7 +409,7 @@ public final class Subscription {
   private void ready(int partition, int count, boolean toBeAnswered) {
     byte kind = toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY;
     Link link = link(partition);
-    add(link, kind, 0, count, "");
+    add(link, kind, 0, count == 0 && shares.isReady() ? Settlement.ELSEWHERE : count, "");
     if (toBeAnswered) {
       link.requestedBytes.addLast(link.unrequestedBytes);
       unrequestedBytes -= link.unrequestedBytes;
@@ -475,6 +475,7 @@ public final class Subscription {
   void tick() {
     readOverflowShare();
     shares.tick();
+    shares.reportBusy(partition -> add(link(partition), Settlement.BUSY, 0, 0, ""));
     if (needsAnswers()) {
       requestAnswers();
     }

@@ -18,6 +18,7 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Collections;
 import java.util.SortedSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
 
@@ -141,7 +142,18 @@ public final class ChannelLedger {
    */
   public void addConsumer(
       long consumer, long msgTimeoutMillis, int sampleRate, Proximity proximity) {
-    dispatcher.add(consumer, msgTimeoutMillis, sampleRate, proximity);
+    addConsumer(consumer, msgTimeoutMillis, sampleRate, proximity, null);
+  }
+
+  /**
+   * Adds a consumer that may be one request of a polling client.
+   *
+   * @param poller equal for all requests of that client, which share one estimate of its speed;
+   *     null for a connection
+   */
+  public void addConsumer(
+      long consumer, long msgTimeoutMillis, int sampleRate, Proximity proximity, Object poller) {
+    dispatcher.add(consumer, msgTimeoutMillis, sampleRate, proximity, poller);
   }
 
   /**
@@ -190,6 +202,11 @@ public final class ChannelLedger {
     dispatcher.find(consumer).filter = filter;
   }
 
+  /** Records that consumers without a filter do not receive the messages that this one accepts. */
+  public void tagged(long consumer) {
+    dispatcher.find(consumer).hasTag = true;
+  }
+
   /** Whether any waiting messages may match this consumer's filter. */
   public boolean isAnyWaitingFor(long consumer) {
     return redeliveries.isAnyFor(dispatcher.find(consumer).filter);
@@ -197,7 +214,61 @@ public final class ChannelLedger {
 
   /** Handles RDY, the number of messages that the consumer may have in flight. */
   public void ready(long consumer, int count) {
-    dispatcher.ready(consumer, count);
+    dispatcher.ready(consumer, count, false);
+  }
+
+  /**
+   * Sets a ready count of 0 for a consumer that will raise it if messages wait in this partition.
+   */
+  public void readyElsewhere(long consumer) {
+    dispatcher.ready(consumer, 0, true);
+  }
+
+  /** Sets the time of the FINs and REQs that follow, which measure their consumer's speed. */
+  public void respondingAt(long nowMillis) {
+    dispatcher.limits.timeIs(nowMillis);
+  }
+
+  /**
+   * Records that a consumer responds to messages that have timed out or are in another partition.
+   */
+  public void busy(long consumer) {
+    dispatcher.limits.busy(dispatcher.find(consumer).client);
+  }
+
+  /**
+   * Limits each consumer to what it can finish. Call this before each round of deliveries.
+   *
+   * @param unread supplies the number of unread messages that can be delivered
+   * @return whether {@link #isSlow} has changed for any consumer
+   */
+  public boolean limitConsumers(LongSupplier unread, long nowMillis) {
+    dispatcher.limits.timeIs(nowMillis);
+    return dispatcher.limits.isRevisionDue() && dispatcher.limits.revise(work(unread.getAsLong()));
+  }
+
+  private ConsumerLimits.Work work(long unread) {
+    long known = (long) inFlightCount() + readyCount() + order.awaitedCount();
+    if (order.hasOneKey()) {
+      return new ConsumerLimits.Work(1, readyCount(), Math.min(1, unread), unread, true);
+    }
+    return new ConsumerLimits.Work(
+        known, readyCount(), order.stopsReading() ? 0 : unread, order.waitingCount(), order.isOn());
+  }
+
+  /**
+   * Returns when {@link #limitConsumers} must be called again; Long.MAX_VALUE = never. Call this
+   * after each round of deliveries.
+   */
+  public long scheduleLimits(boolean hasUnread) {
+    boolean isAnyWaiting = readyCount() > 0 || (hasUnread && !order.stopsReading());
+    return dispatcher.limits.schedule(isAnyWaiting && !isPaused(), inFlightCount() > 0);
+  }
+
+  /** Whether a consumer is much slower than another, or has not responded since a timeout. */
+  public boolean isSlow(long consumer) {
+    ConsumerShare share = dispatcher.find(consumer);
+    return share != null && share.client.isSlow;
   }
 
   /** Stops deliveries to a consumer while its output buffer is full. */
@@ -337,7 +408,7 @@ public final class ChannelLedger {
     boolean newWait = newMessagesWait && !order.stopsReading();
     if (dispatcher.isFiltering()) {
       return capacity() > 0
-          ? redeliveries.takeFiltered(max, dispatcher::spare, newWait, nowMillis)
+          ? redeliveries.takeFiltered(max, newWait, nowMillis)
           : Redeliveries.NOTHING;
     }
     return redeliveries.take(max, capacity(), newWait, nowMillis);
@@ -412,8 +483,11 @@ public final class ChannelLedger {
       skip(offset);
       return Redelivery.UNWANTED;
     }
+    dispatcher.limits.timeIs(nowMillis);
     ConsumerShare consumer =
-        window.isClosed() ? null : dispatcher.pick(offset, isFirstDelivery, wanted);
+        window.isClosed()
+            ? null
+            : dispatcher.pick(offset, isFirstDelivery, wanted, messages.isAbandoned(slot));
     if (consumer == null && (!dispatcher.isFiltering() || window.isClosed())) {
       redeliveries.putBack(offset, slot);
       return Redelivery.PUT_BACK;
@@ -632,6 +706,7 @@ public final class ChannelLedger {
    * @return the number of messages requeued
    */
   public int expire(long nowMillis) {
+    dispatcher.limits.timeIs(nowMillis);
     return redeliveries.promoteDue(nowMillis) + window.expire(nowMillis);
   }
 

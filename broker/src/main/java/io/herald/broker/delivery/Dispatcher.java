@@ -10,8 +10,9 @@ import java.util.function.BooleanSupplier;
  *
  * <p>A batch is divided into one contiguous run per consumer, in proportion to their capacities.
  * Each batch starts with a different consumer, so that single messages are distributed round-robin.
- * If a consumer samples or filters, messages are distributed one by one. The nearest consumers come
- * first; the others receive the overflow.
+ * If the channel is ordered, or a consumer samples or filters, messages are distributed one by one,
+ * to the consumer that holds the fewest. The nearest consumers come first. A consumer's capacity is
+ * bounded by its ready count and by {@link ConsumerLimits}.
  */
 @SuppressWarnings("EnumOrdinal") // only an index, in the order of preference
 final class Dispatcher {
@@ -21,11 +22,17 @@ final class Dispatcher {
    */
   private static final long SAMPLED_AWAY = Long.MIN_VALUE;
 
+  /** The number of consumers that are compared for a single message. */
+  private static final int CHOICES = 4;
+
+  final ConsumerLimits limits = new ConsumerLimits(this);
   private final long sampleSeed; // determines which messages sampling consumers receive
   private final Map<Long, ConsumerShare> byId = new HashMap<>();
   private ConsumerShare[] bySlot = new ConsumerShare[8];
   private final Ring[] rings = {new Ring(), new Ring(), new Ring()}; // indexed by proximity
   private long spare; // capacity of all consumers
+  private long trustedSpare; // capacity for abandoned messages
+  private long unusedReady; // what the capacity would be without limits
   private int sampling; // number of sampling consumers
   private int sampleRateMax;
   private ChannelLedger.Filters filters = ChannelLedger.Filters.NONE;
@@ -50,8 +57,13 @@ final class Dispatcher {
     final int sampleRate; // percent; 0 = no sampling
     final Ring ring; // the consumers with the same proximity
 
+    ConsumerLimits.Client client;
     int filter; // filter number; 0 = none
+    boolean hasTag; // consumers without a filter do not receive its messages
     int readyCount; // RDY: the upper limit for inFlight
+    boolean isReadyElsewhere; // other partitions have all of its ready count
+    int limit = ConsumerLimits.NONE; // another upper limit for inFlight
+    boolean isTrusted = true; // whether it may receive abandoned messages
     int inFlight;
     boolean held; // whether its output buffer is full
 
@@ -64,6 +76,11 @@ final class Dispatcher {
     }
 
     int spare() {
+      return Math.min(room(), Math.max(0, limit - inFlight));
+    }
+
+    /** The unused part of its ready count. */
+    int room() {
       return held ? 0 : Math.max(0, readyCount - inFlight);
     }
   }
@@ -82,7 +99,8 @@ final class Dispatcher {
     boolean setAside(long offset, long passed);
   }
 
-  ConsumerShare add(long id, long msgTimeoutMillis, int sampleRate, Proximity proximity) {
+  ConsumerShare add(
+      long id, long msgTimeoutMillis, int sampleRate, Proximity proximity, Object poller) {
     if (byId.containsKey(id)) {
       throw new IllegalArgumentException("consumer " + id + " has already been added");
     }
@@ -91,6 +109,7 @@ final class Dispatcher {
         new ConsumerShare(id, slot, msgTimeoutMillis, sampleRate, rings[proximity.ordinal()]);
     byId.put(id, consumer);
     bySlot[slot] = consumer;
+    limits.add(consumer, poller);
     countSampling();
     return consumer;
   }
@@ -98,6 +117,7 @@ final class Dispatcher {
   void remove(ConsumerShare consumer) {
     update(consumer, 0, consumer.inFlight, true);
     byId.remove(consumer.id);
+    limits.remove(consumer);
     bySlot[consumer.slot] = null;
     countSampling();
   }
@@ -134,6 +154,11 @@ final class Dispatcher {
     return mustYield.getAsBoolean();
   }
 
+  /** Whether any consumer accepts only some messages. */
+  boolean isSelective() {
+    return sampling > 0 || isFiltering();
+  }
+
   /** A bit mask of the filters that match a message and whose sampling does not skip it. */
   long wanted(long offset, boolean firstDelivery) {
     long passed = filters.passed(offset);
@@ -148,10 +173,13 @@ final class Dispatcher {
   }
 
   /** How many messages the consumers with this filter could receive. */
-  int spare(int filter) {
+  int spare(int filter, boolean mustBeTrusted) {
     int sum = 0;
     for (ConsumerShare consumer : byId.values()) {
-      sum += consumer.filter == filter ? consumer.spare() : 0;
+      sum +=
+          consumer.filter == filter && (consumer.isTrusted || !mustBeTrusted)
+              ? consumer.spare()
+              : 0;
     }
     return sum;
   }
@@ -164,9 +192,26 @@ final class Dispatcher {
     return spare;
   }
 
-  void ready(long id, int count) {
+  boolean hasTrustedSpare() {
+    return trustedSpare > 0;
+  }
+
+  /** Whether the limits may keep a message from a consumer that is ready for it. */
+  boolean isWithholding() {
+    return trustedSpare < unusedReady;
+  }
+
+  void limit(ConsumerShare consumer, int limit, boolean isTrusted) {
+    count(consumer, -1);
+    consumer.limit = limit;
+    consumer.isTrusted = isTrusted;
+    count(consumer, 1);
+  }
+
+  void ready(long id, int count, boolean isReadyElsewhere) {
     ConsumerShare consumer = find(id);
     if (consumer != null) {
+      consumer.isReadyElsewhere = isReadyElsewhere;
       update(consumer, count, consumer.inFlight, consumer.held);
     }
   }
@@ -178,7 +223,20 @@ final class Dispatcher {
     }
   }
 
+  /** Counts a FIN or REQ. */
+  void responded(ConsumerShare consumer, boolean isFinished) {
+    limits.responded(consumer.client, isFinished);
+    update(consumer, consumer.readyCount, consumer.inFlight - 1, consumer.held);
+  }
+
+  private void delivered(ConsumerShare consumer, int count) {
+    limits.delivered(consumer.client, count);
+    update(consumer, consumer.readyCount, consumer.inFlight + count, consumer.held);
+  }
+
+  /** Counts a message that is taken from a consumer without its response. */
   void released(ConsumerShare consumer) {
+    limits.withdrawn(consumer.client);
     update(consumer, consumer.readyCount, consumer.inFlight - 1, consumer.held);
   }
 
@@ -192,7 +250,7 @@ final class Dispatcher {
     if (room <= 0 || count == 0) {
       return 0;
     }
-    if (sampling > 0 || isFiltering()) {
+    if (isSelective()) {
       return shareSingly(firstOffset, count, room, allotment);
     }
     int wanted = Math.min(count, room);
@@ -212,22 +270,39 @@ final class Dispatcher {
    * matching consumer has capacity.
    *
    * @param wanted see {@link #wanted}
+   * @param isAbandoned whether its last consumer timed out or left
    */
-  ConsumerShare pick(long offset, boolean firstDelivery, long wanted) {
+  ConsumerShare pick(long offset, boolean firstDelivery, long wanted, boolean isAbandoned) {
     for (Ring ring : rings) {
-      int slot = nextOpen(ring, ring.next);
-      for (int asked = 0; slot >= 0 && asked < byId.size(); asked++) {
+      ConsumerShare best = null;
+      int first = nextOpen(ring, ring.next);
+      int choices = 0;
+      for (int slot = first; slot >= 0 && choices < CHOICES; ) {
         ConsumerShare consumer = bySlot[slot];
-        boolean isWanted = (wanted >> consumer.filter & 1) != 0;
-        if (isWanted && (!firstDelivery || takesSample(consumer.sampleRate, offset))) {
-          ring.next = slot + 1;
-          update(consumer, consumer.readyCount, consumer.inFlight + 1, consumer.held);
-          return consumer;
+        if ((wanted >> consumer.filter & 1) != 0
+            && (consumer.isTrusted || !isAbandoned)
+            && (!firstDelivery || takesSample(consumer.sampleRate, offset))) {
+          best = best == null || isBetter(consumer, best, firstDelivery) ? consumer : best;
+          choices++;
         }
-        slot = nextOpen(ring, slot + 1);
+        int next = nextOpen(ring, slot + 1);
+        slot = next == first ? -1 : next;
+      }
+      if (best != null) {
+        ring.next = best.slot + 1;
+        delivered(best, 1);
+        return best;
       }
     }
     return null;
+  }
+
+  /** Whether a consumer should receive a message instead of one whose turn comes earlier. */
+  private static boolean isBetter(ConsumerShare one, ConsumerShare earlier, boolean firstDelivery) {
+    if (!firstDelivery && one.client.mayFail() != earlier.client.mayFail()) {
+      return earlier.client.mayFail();
+    }
+    return one.inFlight < earlier.inFlight && !one.client.isFailing();
   }
 
   /** Whether a message is finished without delivery, because no consumer would accept it. */
@@ -279,7 +354,7 @@ final class Dispatcher {
       // Rounded up, so that batches smaller than the number of consumers are also distributed.
       long product = (long) left * spareHere;
       int share = (int) ((product + spareLeft - 1) / spareLeft);
-      update(consumer, consumer.readyCount, consumer.inFlight + share, consumer.held);
+      delivered(consumer, share);
       allotment.give(consumer, firstOffset + room - left, share);
       if (share * spareLeft != product) {
         ring.next =
@@ -294,7 +369,8 @@ final class Dispatcher {
     }
   }
 
-  private int shareSingly(long firstOffset, int count, int room, Allotment allotment) {
+  /** Like {@link #share}, but selects a consumer for each message. */
+  int shareSingly(long firstOffset, int count, int room, Allotment allotment) {
     int given = 0;
     for (int i = 0; i < count; i++) {
       if (i > 0 && mustYield()) {
@@ -306,7 +382,7 @@ final class Dispatcher {
         allotment.drop(offset);
         continue;
       }
-      ConsumerShare consumer = given < room ? pick(offset, true, wanted) : null;
+      ConsumerShare consumer = given < room ? pick(offset, true, wanted, false) : null;
       if (consumer != null) {
         given++;
         allotment.give(consumer, offset, 1);
@@ -318,15 +394,22 @@ final class Dispatcher {
   }
 
   private void update(ConsumerShare consumer, int readyCount, int inFlight, boolean held) {
-    int before = consumer.spare();
+    count(consumer, -1);
     consumer.readyCount = readyCount;
     consumer.inFlight = inFlight;
     consumer.held = held;
-    int after = consumer.spare();
-    spare += after - before;
+    count(consumer, 1);
+  }
+
+  /** Adds a consumer's capacity to the totals (1), or subtracts it (-1). */
+  private void count(ConsumerShare consumer, int sign) {
+    int change = sign * consumer.spare();
+    spare += change;
+    trustedSpare += consumer.isTrusted ? change : 0;
+    unusedReady += (long) sign * consumer.room();
     Ring ring = consumer.ring;
-    ring.spare += after - before;
-    if (after > 0) {
+    ring.spare += change;
+    if (change > 0) {
       ring.open[consumer.slot >> 6] |= 1L << consumer.slot;
     } else {
       ring.open[consumer.slot >> 6] &= ~(1L << consumer.slot);

@@ -129,7 +129,7 @@ final class InFlightWindow {
       observe(MessageEvent.FINISHED, offset, consumer, messages.attempts(slot));
     }
     messages.finish(slot);
-    dispatcher.released(holder);
+    dispatcher.responded(holder, true);
     changes.finished(offset);
     finishes++;
     return true;
@@ -194,6 +194,7 @@ final class InFlightWindow {
           }
           if (slots.time[i] <= now) {
             timeouts++;
+            dispatcher.limits.timedOut(dispatcher.at(slots.consumer[i]));
             release(offset, slots, i, DeadLetterReason.TIMED_OUT, now);
           } else {
             deadlineBound = Math.min(deadlineBound, slots.time[i]);
@@ -298,7 +299,12 @@ final class InFlightWindow {
   private void released(long offset, MessageSlots slots, int i, DeadLetterReason reason) {
     ConsumerShare holder = dispatcher.at(slots.consumer[i]);
     observe(eventOf(reason), offset, holder.id, slots.attempts[i]);
-    dispatcher.released(holder);
+    if (reason == DeadLetterReason.REQUEUED) {
+      dispatcher.responded(holder, false);
+    } else {
+      dispatcher.released(holder);
+      slots.consumer[i] = MessageSlots.ABANDONED;
+    }
     slots.time[i] = 0;
     if (reason != DeadLetterReason.NOT_FINISHED) {
       slots.failures[i] = (char) Math.min(slots.failures[i] + 1, slots.attempts[i]);

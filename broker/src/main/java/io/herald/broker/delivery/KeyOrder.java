@@ -130,6 +130,11 @@ public final class KeyOrder {
     return isOn;
   }
 
+  /** Whether the whole partition is delivered in order. */
+  boolean hasOneKey() {
+    return !rule.readsAhead();
+  }
+
   private boolean blocksOnFailure() {
     return isOn && rule.blocksOnFailure();
   }
@@ -355,6 +360,11 @@ public final class KeyOrder {
   }
 
   // ---- flushes
+
+  /** The number of messages that wait only for a flush. */
+  int awaitedCount() {
+    return awaited;
+  }
 
   /** Whether keys wait for the next flush. */
   boolean hasUnstored() {

@@ -145,7 +145,7 @@ final class NewMessages implements Dispatcher.Allotment {
       return order.accept(hash);
     }
     order.take(hash);
-    boolean isAccepted = dispatcher.share(offset, 1, 1, this) == 1;
+    boolean isAccepted = dispatcher.shareSingly(offset, 1, 1, this) == 1;
     if (!isAccepted) {
       order.untake();
       return false;

@@ -395,7 +395,7 @@ final class Redeliveries {
 
   /** Whether capacity was reserved for new messages that cannot use it. */
   boolean hasUnusedCapacity(int capacity) {
-    return newStuck && capacity > 0 && (failed.queue.size() > 0 || hasUntried());
+    return newStuck && capacity > 0 && (hasFailed() || hasUntried());
   }
 
   /** Takes as many waiting messages for fetching as there is capacity for. */
@@ -407,25 +407,24 @@ final class Redeliveries {
    * Like {@link #take}, for consumers with filters. Also takes messages that may not match any
    * consumer with capacity, because that is known only after reading them. While new messages are
    * waiting, every second call takes nothing.
-   *
-   * @param capacityOf the capacity of consumers by filter number
    */
-  long[] takeFiltered(int max, IntUnaryOperator capacityOf, boolean newWaiting, long now) {
+  long[] takeFiltered(int max, boolean newWaiting, long now) {
+    IntUnaryOperator trustedCapacity = filter -> dispatcher.spare(filter, true);
     boolean newWait = newWaiting && !newStuck;
     isTurnOfNew = newWait && !isTurnOfNew;
     if (newWait && !isTurnOfNew) {
       return NOTHING;
     }
-    long[] wanted = owed > 0 ? NOTHING : failed.aside.take(max, capacityOf);
+    long[] wanted = owed > 0 ? NOTHING : failed.aside.take(max, trustedCapacity);
     if (wanted.length == 0) {
-      wanted = untried.aside.take(max, capacityOf);
+      wanted = untried.aside.take(max, filter -> dispatcher.spare(filter, false));
       if (owed > 0 && wanted.length > 0) {
         paid(wanted.length);
         return fetching(wanted);
       }
     }
     if (wanted.length == 0 && !newWait && untried.queue.size() == 0) {
-      wanted = failed.aside.take(max, capacityOf);
+      wanted = failed.aside.take(max, trustedCapacity);
     }
     return fetching(fill(wanted, max, newWait, now));
   }
@@ -447,16 +446,22 @@ final class Redeliveries {
     boolean hasUntried = hasUntried();
     if (!newWait && !hasUntried) {
       owed = untried.aside.size() == 0 ? 0 : owed;
-      return failed.queue.size() > 0 ? failed : null;
+      return hasFailed() ? failed : null;
     }
     long untriedSince = hasUntried ? waitingSince(untried) : Long.MAX_VALUE;
-    long failedSince = owed > 0 ? Long.MAX_VALUE : waitingSince(failed);
+    long failedSince = owed > 0 || !hasFailed() ? Long.MAX_VALUE : waitingSince(failed);
     long since = Math.min(untriedSince, failedSince);
     long newSince = isOrdered ? Long.MAX_VALUE : readMillis;
     if (newWait && since >= newSince && since > now - WAIT_MILLIS_MAX) {
       return null;
     }
     return failedSince < untriedSince ? failed : untried;
+  }
+
+  private boolean hasFailed() {
+    return failed.queue.size() > 0
+        && (dispatcher.hasTrustedSpare()
+            || !messages.isAbandoned(messages.find(failed.queue.peek())));
   }
 
   private boolean hasUntried() {

@@ -31,6 +31,15 @@ public final class Settlement {
    */
   public static final byte READY_ANSWERED = 4;
 
+  /** The client has responded to messages of other partitions. */
+  public static final byte BUSY = 5;
+
+  /**
+   * A special RDY that has the effect of 0: the client is ready, but other partitions have all of
+   * its ready count.
+   */
+  public static final int ELSEWHERE = -1;
+
   private byte[] kinds = new byte[16];
   private long[] offsets = new long[16];
   private long[] arguments;

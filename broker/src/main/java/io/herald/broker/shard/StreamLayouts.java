@@ -335,7 +335,7 @@ final class StreamLayouts {
   }
 
   private static byte kind(long code) {
-    if (code > Settlement.READY_ANSWERED) {
+    if (code > Settlement.BUSY) {
       throw new IllegalArgumentException("unknown command " + code);
     }
     return (byte) code;

@@ -74,6 +74,7 @@ public final class ClientStats extends PartitionedCounts {
    */
   void left(int partition) {
     partition(partition).set(Count.READY, 0);
+    partition(partition).set(Count.SLOW, 0);
     partition(partition).set(Count.IN_FLIGHT, 0);
   }
 

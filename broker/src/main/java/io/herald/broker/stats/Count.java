@@ -81,6 +81,8 @@ public enum Count {
    * to this node. When it changes, the totals of the topic and its channels jump.
    */
   INHERITED("inherited_count"),
+  /** Partitions in which the client is much slower than another, or lets messages time out. */
+  SLOW("slow"),
   /** The number of messages that the client may hold (RDY). */
   READY("ready_count");
 

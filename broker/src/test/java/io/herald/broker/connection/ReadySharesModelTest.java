@@ -208,6 +208,13 @@ class ReadySharesModelTest {
 
     /** Delivers all pending messages and lets the client finish everything that it holds. */
     void exchange() {
+      transmit();
+      for (int partition = 0; partition < channels.size(); partition++) {
+        finish(partition, Integer.MAX_VALUE);
+      }
+    }
+
+    void transmit() {
       boolean isQuiet = false;
       while (!isQuiet) {
         isQuiet = true;
@@ -218,9 +225,6 @@ class ReadySharesModelTest {
           toConnection(partition);
           check();
         }
-      }
-      for (int partition = 0; partition < channels.size(); partition++) {
-        finish(partition, Integer.MAX_VALUE);
       }
     }
 
@@ -306,12 +310,33 @@ class ReadySharesModelTest {
   }
 
   @Test
-  void sharesMoveImmediatelyToBusyPartitionsAndIdleOnesKeepOne() {
+  void sharesMoveImmediatelyToBusyPartitionsAndIdleOnesKeepNothing() {
     World world = world(4, 100);
     world.publish(world.channels.get(2), 1000);
     world.exchange();
     world.exchange();
-    assertThat(world.channels).extracting(channel -> channel.ready).containsExactly(1, 1, 97, 1);
+    assertThat(world.channels).extracting(channel -> channel.ready).containsExactly(0, 0, 100, 0);
+  }
+
+  @Test
+  void aMovingBacklogFillsAnyReadyCount() {
+    for (int partitions : new int[] {2, 3, 8, 32}) {
+      for (int ready = 1; ready <= 70; ready++) {
+        World world = world(partitions, ready);
+        for (int published = 0, at = 0; published < ready; at = (at + 5) % partitions) {
+          int count = 1 + world.random.nextInt(ready);
+          published += count;
+          world.publish(world.channels.get(at), count);
+          for (int tick = 0; tick < 4; tick++) {
+            world.turn();
+            world.transmit();
+          }
+          assertThat(world.channels.stream().mapToInt(each -> each.inFlight).sum())
+              .as("%d partitions, RDY %d", partitions, ready)
+              .isEqualTo(Math.min(published, ready));
+        }
+      }
+    }
   }
 
   @Test

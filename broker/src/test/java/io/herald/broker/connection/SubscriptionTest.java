@@ -81,7 +81,7 @@ class SubscriptionTest {
     List<String> commands = new ArrayList<>();
     Settlement said = settle.settlement();
     for (int n = 0; n < said.size(); n++) {
-      String kind = List.of("FIN", "REQ", "TOUCH", "RDY", "RDY?").get(said.kind(n));
+      String kind = List.of("FIN", "REQ", "TOUCH", "RDY", "RDY?", "BUSY").get(said.kind(n));
       commands.add(kind + ":" + said.offset(n) + ":" + said.argument(n));
     }
     return commands;
@@ -214,12 +214,14 @@ class SubscriptionTest {
       client.session.received(new ReadySet(partition, 0, false));
     }
     client.session.received(new MoreWaits(1));
-    assertThat(told(0)).containsExactly("RDY?:0:1");
+    assertThat(told(0)).containsExactly("RDY?:0:" + Settlement.ELSEWHERE);
     channels.get(1).expectNoMessage();
-    client.session.received(new ReadySet(0, 3, false)); // sent three before it received the 1
+    client.session.received(new ReadySet(0, 3, false)); // sent three before it received that
     assertThat(told(1)).containsExactly("RDY?:0:7");
     client.send("FIN " + id(0, 1) + "\n");
-    assertThat(told(0)).as("asked again").containsExactly("FIN:1:0", "RDY?:0:1");
+    assertThat(told(0))
+        .as("asked again")
+        .containsExactly("FIN:1:0", "RDY?:0:" + Settlement.ELSEWHERE);
   }
 
   @Test

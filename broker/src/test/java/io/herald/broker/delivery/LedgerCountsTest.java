@@ -91,7 +91,7 @@ class LedgerCountsTest extends LedgerFixture {
 
   @Test
   void wrongConsumerCountersAreReported() {
-    ConsumerShare consumer = ledger.dispatcher.add(7, TIMEOUT, 0, Proximity.ZONE);
+    ConsumerShare consumer = ledger.dispatcher.add(7, TIMEOUT, 0, Proximity.ZONE, null);
     messages.append(2, MessageSlots.IN_FLIGHT, 1, consumer.slot, NOW, NOW);
     consumer.inFlight = 1;
     assertThat(differences())

@@ -222,9 +222,8 @@ class RemotePartitionTest {
         () ->
             world.owner.stats("c").clients().stream()
                 .allMatch(client -> client.value(READY) == 10));
-    publish(0, 10);
-    assertThat(near.consume(5)).hasSize(5);
-    assertThat(far.consume(5)).hasSize(5);
+    publish(0, 2);
+    assertThat(near.next().offset()).isNotEqualTo(far.next().offset());
   }
 
   @Test

@@ -82,7 +82,7 @@ function consumers(page, data) {
       ${sorter(page, 'connect_ts', 'Connected', {wide: true})}
     </tr></thead>
     <tbody>${data.clients.map(client => html`<tr>
-      <td class="name">${client.client_id} <span class="soft">${traits(client)}</span></td>
+      <td class="name">${client.client_id}${client.slow ? html` <span class="mark urgent" title="It is much slower than another consumer, or its messages time out.">slow</span>` : nothing} <span class="soft">${traits(client)}</span></td>
       <td class="wide">${client.remote_address}</td>
       <td class="wide">${nodeLink(client.node)}</td>
       <td class="n">${count(client.ready_count)}</td>

@@ -1276,6 +1276,7 @@ schemas:
       message_count: int64
       finish_count: int64
       requeue_count: int64
+      slow?: boolean Present if the consumer is much slower than another, or has not responded since a message timed out.
       connect_ts: int64 In seconds since 1970.
       sample_rate: integer
       deflate: boolean
