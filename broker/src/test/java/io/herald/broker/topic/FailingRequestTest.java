@@ -12,6 +12,7 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelRequest;
 import io.herald.broker.request.PartitionAccess;
@@ -30,6 +31,8 @@ import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -60,6 +63,19 @@ class FailingRequestTest {
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       throw new IllegalStateException("a bug in the partition");
+    }
+  }
+
+  /** Continues until it is canceled. */
+  private record Endless(CompletableFuture<Void> started) implements PartitionRequest {
+    @Override
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+      partition.when(
+          new CompletableFuture<Done>()
+              .completeOnTimeout(Done.getInstance(), 10, TimeUnit.MILLISECONDS),
+          replyTo,
+          done -> handle(partition, replyTo));
+      started.complete(null);
     }
   }
 
@@ -145,5 +161,16 @@ class FailingRequestTest {
         assertThat(world.shared.directory().find(ORDERS) == before).isEqualTo(!isChange);
       }
     }
+  }
+
+  @Test
+  void aCanceledQueryStopsInItsPartition() {
+    publish(ORDERS);
+    Cancellation cancellation = new Cancellation();
+    Endless query = new Endless(new CompletableFuture<>());
+    var unused = query.started().thenRun(cancellation::cancel);
+    StatusReply<PartitionResults> reply =
+        ask(to -> new TopicsProtocol.Ask(ORDERS, query, cancellation, to));
+    assertThat(reply.getError()).hasMessage(Cancellation.error().getMessage());
   }
 }
