@@ -22,10 +22,19 @@ final class Throttle {
   /** Without jitter, the same connection would always be the first to ask for new tokens. */
   private static final long JITTER_MILLIS = 50;
 
+  /**
+   * While a limit is exhausted, a new connection gets no burst: its first publish waits until its
+   * share has covered it, but at most this long. A client that reconnects in a tight loop thus
+   * stores no copies.
+   */
+  private static final long TURN_MILLIS_MAX = 250;
+
   private final PublishAdmission admission;
   private HeapBudget heldBudget; // the view of the topic that was held last
 
   private boolean isStopping;
+  private boolean isNew = true; // no limit has been applied to the connection yet
+  private long turnMillis; // above 0 while the first publish waits for its turn
 
   /** The verdict on the latest publish; null if no limit has been applied to it. */
   private Verdict verdict;
@@ -56,8 +65,17 @@ final class Throttle {
       return admitWithoutLimit(command);
     }
     held = wasWaiting && held == null ? demand(command) : held;
-    Waiting waiting = wasWaiting ? Waiting.BEGUN : canHold(command);
-    verdict = admission.admit(command.topic(), wasWaiting ? held : demand(command), waiting);
+    Waiting waiting =
+        !wasWaiting ? canHold(command) : turnMillis > 0 ? Waiting.POSSIBLE : Waiting.BEGUN;
+    turnMillis =
+        isNew && waiting == Waiting.POSSIBLE
+            ? Math.min(TURN_MILLIS_MAX, admission.turnMillis(command.topic(), demand(command)))
+            : 0;
+    isNew = false;
+    verdict =
+        turnMillis > 0
+            ? new Verdict(Verdict.Kind.WAIT, turnMillis, "")
+            : admission.admit(command.topic(), wasWaiting ? held : demand(command), waiting);
     verdict = isStopping && verdict.kind() == Verdict.Kind.WAIT ? Verdict.ADMIT : verdict;
     if (verdict.kind() != Verdict.Kind.WAIT) {
       release();
@@ -105,6 +123,9 @@ final class Throttle {
 
   /** When to check a held publish again, in milliseconds. */
   long retryMillis() {
+    if (turnMillis > 0) {
+      return turnMillis;
+    }
     return Math.max(RETRY_MILLIS_MIN, Math.min(RETRY_MILLIS_MAX, verdict.waitMillis()))
         + ThreadLocalRandom.current().nextLong(JITTER_MILLIS);
   }

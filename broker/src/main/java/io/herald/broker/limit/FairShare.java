@@ -107,6 +107,11 @@ final class FairShare {
     return (long) Math.ceil(Math.max(0, missing) / share);
   }
 
+  /** How long the publisher's share takes to cover this cost. */
+  long turnMillis(Account own, double cost) {
+    return (long) (cost / share(own == null ? common : own));
+  }
+
   /** Charges a publish that has been allowed. */
   void use(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);

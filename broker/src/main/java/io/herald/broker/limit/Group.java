@@ -85,6 +85,13 @@ final class Group {
         members.millisUntil(accountOf(member), GroupTable.isNew(member, now), cost(part)));
   }
 
+  /** How long a member's share takes to cover a publish; 0 unless the buckets are empty. */
+  long turnMillis(Group member, Part part, long now) {
+    return members == null || millisUntil(0, now) == 0
+        ? 0
+        : members.turnMillis(accountOf(member), cost(part));
+  }
+
   /** Takes tokens for a member. Call {@link #millisUntilAllowed} first. */
   void useFor(Group member, Part part, long now) {
     boolean isNew = GroupTable.isNew(member, now);

@@ -104,6 +104,18 @@ final class PublishLimiter {
     return 0;
   }
 
+  /** How long the publisher's share of an exhausted limit takes to cover a publish; otherwise 0. */
+  long turnMillis(Demand demand, long now) {
+    long millis = 0;
+    for (Part part : demand.parts(rule.by())) {
+      Claim claim = claim(part, demand, now);
+      if (claim.group() != null) {
+        millis = Math.max(millis, claim.group().turnMillis(claim.member(), part, now));
+      }
+    }
+    return millis;
+  }
+
   /**
    * One part of a publish, and the limits that it counts against.
    *

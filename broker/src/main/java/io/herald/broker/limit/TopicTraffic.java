@@ -123,6 +123,16 @@ public final class TopicTraffic {
     return new Verdict(kind, wait, "");
   }
 
+  /**
+   * With {@code wait} and an exhausted limit, the milliseconds that a publish takes at its
+   * publisher's share; otherwise 0. Counts nothing.
+   */
+  public synchronized long turnMillis(Demand demand) {
+    return limiter == null || limiter.rule().whenLimited() != WhenLimited.WAIT
+        ? 0
+        : limiter.turnMillis(demand, millis.getAsLong());
+  }
+
   private String reason(long waitMillis) {
     return "topic "
         + name

@@ -60,6 +60,12 @@ public final class PublishAdmission {
     return topic != null && topic.isLowPriority(headers, messages) ? LOW_PRIORITY : Verdict.ADMIT;
   }
 
+  /** See {@link TopicTraffic#turnMillis}. */
+  public long turnMillis(TopicName name, Demand demand) {
+    TopicTraffic topic = limited(name);
+    return topic == null ? 0 : topic.turnMillis(demand);
+  }
+
   /** Whether the topic has a limit; false if this node has not opened it yet. */
   public boolean hasLimit(TopicName name) {
     return limited(name) != null;

@@ -8,10 +8,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.ConnectionMessage.TopicOpened;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.limit.TopicTraffic.Counts;
 import io.herald.config.TopicSettings;
+import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
+import java.util.Collections;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -56,6 +60,19 @@ class ThrottleTest {
     assertThat(client.append().frames()).endsWith((byte) 'c');
     assertThat(client.append().frames()).endsWith((byte) 'd');
     assertThat(client.session.isThrottled()).isTrue();
+  }
+
+  @Test
+  void theFirstPublishOfAConnectionWaitsForItsTurnIfTheLimitIsExhausted() {
+    limit("wait");
+    var flood =
+        FramedMessages.of(Collections.nCopies(10, new byte[1]), 0, PublishMetadata.of("other:1"));
+    client.traffic.find(T).admit(flood.demand(), "other:1", TopicTraffic.Waiting.IMPOSSIBLE);
+    client.open("t").send(pub("t", "a"));
+    assertThat(client.session.isThrottled()).isTrue();
+    assertThat(client.session.throttledMillis()).isEqualTo(250);
+    client.session.retryThrottled();
+    assertThat(client.append().count()).isOne();
   }
 
   @Test
