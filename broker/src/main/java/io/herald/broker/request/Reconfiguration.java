@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * A change to a topic's {@link TopicState}. It consists only of events: the topic stores them and
@@ -79,6 +80,12 @@ public interface Reconfiguration extends Change, Retryable {
   record DeclareTopic(
       int partitions, SettingValues settings, Map<ChannelName, SettingValues> channels)
       implements Reconfiguration {
+    /** The declared settings, as one change for each channel. */
+    public Stream<ConfigChange> channelChanges() {
+      return channels.entrySet().stream()
+          .map(each -> new ConfigChange(Optional.of(each.getKey()), each.getValue().byName()));
+    }
+
     /** Creates the request from key-value pairs. */
     public static DeclareTopic of(
         int partitions,

@@ -214,10 +214,7 @@ public final class CallerBroker implements Broker {
     private static Stream<ConfigChange> orderChanges(TopicRequest request) {
       Stream<ConfigChange> changes =
           request instanceof DeclareTopic declared
-              ? declared.channels().entrySet().stream()
-                  .map(
-                      each ->
-                          new ConfigChange(Optional.of(each.getKey()), each.getValue().byName()))
+              ? declared.channelChanges()
               : request instanceof ConfigChange one ? Stream.of(one) : Stream.empty();
       return changes.filter(
           change ->
