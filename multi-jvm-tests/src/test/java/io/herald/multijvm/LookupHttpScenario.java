@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
+import io.herald.testkit.NsqConnection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +52,22 @@ abstract class LookupHttpScenario extends ClientScenario {
     assertThat(answer.text()).isEqualTo("{\"message\":\"" + message + "\"}");
     assertThat(answer.status()).isEqualTo(status);
     assertThat(answer.header("X-NSQ-Content-Type")).contains("nsq; version=1.0");
+  }
+
+  /** With a shared store, several nodes delete it at once, and each still sees the others. */
+  @Test
+  @HeraldOnly("has no partitions")
+  void anEphemeralChannelOfSeveralPartitionsIsNotListedAfterItsDeletion() throws Exception {
+    Await.until(
+        "the topic exists",
+        () -> broker.http().post("/topic/create?partition_num=4&topic=" + topic).status() == 200);
+    try (NsqConnection consumer = broker.connect()) {
+      consumer.sub(topic, "tail#ephemeral");
+      awaitListed(topic, "tail#ephemeral");
+    }
+    Await.until(
+        "it is not listed",
+        () -> broker.lookup().get("/channels?topic=" + topic).json().path("channels").isEmpty());
   }
 
   @Test

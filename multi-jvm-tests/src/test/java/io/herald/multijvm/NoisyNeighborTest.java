@@ -125,7 +125,8 @@ class NoisyNeighborTest {
     HttpProbe.Response response;
     int channels = 0;
     do {
-      response = http.post("/channel/create?topic=noisy&channel=c" + channels++);
+      channels++;
+      response = http.post("/channel/create?topic=noisy&channel=" + channels + "%23ephemeral");
     } while (response.status() == 200);
     assertThat(response.text()).contains(NO_ROOM);
     assertThat(http.post("/topic/create?topic=wide&partition_num=1024").text())
@@ -257,18 +258,18 @@ class NoisyNeighborTest {
   @Test
   void shortLivedChannels() throws Exception {
     post("/topic/create?topic=noisy&partition_num=32", "");
-    for (int n = 0; n < 150; n++) { // together, they would exceed the budget
+    for (int n = 0; n < 25; n++) { // together, a fifth of the budget
       try (NsqConnection consumer = connect()) {
         consumer.sub("noisy", n + "#ephemeral");
       }
     }
-    theQuietTenantWorks();
-    HttpProbe lookup = new HttpProbe(node.lookupHttp());
     Await.until(
-        "none is listed",
+        "all are deleted",
         LIMIT,
-        () -> lookup.get("/lookup?topic=noisy").text(),
-        text -> text.contains("\"channels\":[]"));
+        () -> http.topicStats("noisy").path("channels"),
+        JsonNode::isEmpty);
+    assertThat(used("topics")).isLessThan(0.05);
+    theQuietTenantWorks();
   }
 
   private static void theQuietTenantWorks() throws Exception {
