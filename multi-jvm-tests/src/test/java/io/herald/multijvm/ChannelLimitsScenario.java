@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests settings that throttle a channel or stop its deliveries. */
 abstract class ChannelLimitsScenario extends ClientScenario {
@@ -48,6 +51,28 @@ abstract class ChannelLimitsScenario extends ClientScenario {
       consume(MESSAGES);
       long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun);
       assertThat(millis).as(limit).isGreaterThan(1000);
+    }
+  }
+
+  /** Partition 0 keeps a backlog that it may not deliver, so partition 1 needs the ready count. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"rate-limit-bytes=100", "order-by=key&order-on-failure=block&max-attempts=1"})
+  void aPartitionThatCannotDeliverGivesUpItsReadyCount(String setting) throws Exception {
+    broker.http().post("/topic/create?topic=" + topic + "&partition_num=2");
+    broker.http().post("/channel/create?topic=" + topic + "&channel=c");
+    configure(setting);
+    try (NsqConnection client = broker.connect()) {
+      client.pub(topic + " key=b", "x".repeat(100_000));
+      client.pub(topic + " key=b", "x".repeat(100_000));
+      client.sub(topic, "c");
+      client.rdy(2);
+      client.req(client.delivery().id(), Duration.ZERO);
+      for (String key : List.of("a", "c")) {
+        assertThat(broker.http().post("/pub?topic=" + topic + "&key=" + key, key).status())
+            .isEqualTo(200);
+        assertThat(client.delivery().text()).isEqualTo(key);
+      }
     }
   }
 

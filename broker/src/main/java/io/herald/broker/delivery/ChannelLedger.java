@@ -249,11 +249,18 @@ public final class ChannelLedger {
 
   private ConsumerLimits.Work work(long unread) {
     long known = (long) inFlightCount() + readyCount() + order.awaitedCount();
+    boolean hasSpareAttempt = redeliveries.hasSpareAttempt();
     if (order.hasOneKey()) {
-      return new ConsumerLimits.Work(1, readyCount(), Math.min(1, unread), unread, true);
+      return new ConsumerLimits.Work(
+          1, readyCount(), Math.min(1, unread), unread, true, hasSpareAttempt);
     }
     return new ConsumerLimits.Work(
-        known, readyCount(), order.stopsReading() ? 0 : unread, order.waitingCount(), order.isOn());
+        known,
+        readyCount(),
+        order.stopsReading() ? 0 : unread,
+        order.waitingCount(),
+        order.isOn(),
+        hasSpareAttempt);
   }
 
   /**

@@ -17,7 +17,8 @@ import java.util.Map;
  *   <li>One that does not respond is either hung or waiting for a full batch. Its limit doubles at
  *       intervals, as far as its peers can spare the messages.
  *   <li>One that is too slow for a single message receives an occasional probe.
- *   <li>A message that timed out, or whose consumer left, goes only to the healthiest consumers.
+ *   <li>A message that timed out, or whose consumer left, goes only to the healthiest consumers. If
+ *       they do not keep up, an idle one gets a probe.
  * </ul>
  */
 final class ConsumerLimits {
@@ -85,6 +86,7 @@ final class ConsumerLimits {
     private boolean wasFull; // at that timeout, so it was not waiting for a batch
     private long responsesBefore; // of all clients, when its silence began
     private long absentMillis; // for how long messages have waited for its ready count
+    private long passedOverMillis; // for how long messages have waited while it held none
     private long room; // unused ready count
     private int active; // consumers that are ready or hold messages
     private int failures; // recent REQs minus FINs, from 0 to twice FAILURES_MIN
@@ -153,8 +155,15 @@ final class ConsumerLimits {
    * @param known messages that are in flight or ready, or will be ready after the next flush
    * @param ready those of them that wait only for a consumer
    * @param unread messages that can be read now; in an ordered channel, their keys may be taken
+   * @param hasSpareAttempt whether the next redelivery may fail without becoming a dead letter
    */
-  record Work(long known, long ready, long unread, long waitingForKey, boolean isOrdered) {
+  record Work(
+      long known,
+      long ready,
+      long unread,
+      long waitingForKey,
+      boolean isOrdered,
+      boolean hasSpareAttempt) {
     boolean areKeysScarce() {
       return waitingForKey > known;
     }
@@ -211,6 +220,7 @@ final class ConsumerLimits {
   void delivered(Client client, int count) {
     if (client.speed.held() == 0) {
       client.responsesBefore = responses;
+      client.passedOverMillis = 0;
     }
     client.speed.delivered(count, now);
   }
@@ -270,26 +280,39 @@ final class ConsumerLimits {
   /** Sets all limits; returns whether a client has become slow or is no longer slow. */
   boolean revise(Work work) {
     boolean haveWaited = work.ready + work.unread > 0 && !dispatcher.hasTrustedSpare();
-    Peers[] byFilter = findPeers(haveWaited ? Math.min(now - revisedMillis, REVISION_MILLIS) : 0);
+    long passedMillis = Math.min(now - revisedMillis, REVISION_MILLIS);
+    Peers[] byFilter = findPeers(haveWaited ? passedMillis : 0);
     boolean hasChanged = false;
     for (Client client : clients.values()) {
       Peers peers = byFilter[client.newest().filter];
       boolean isSlow = isSlow(client, peers.fastest);
       hasChanged |= isSlow != client.isSlow;
       client.isSlow = isSlow;
+      client.passedOverMillis =
+          work.ready > 0 && client.speed.held() == 0 ? client.passedOverMillis + passedMillis : 0;
       Client peer = peers.bestExcept(client);
       if (peer == null) {
         apply(client, NONE, true, work);
       } else {
         boolean isTrusted =
             !client.health.isBelow(peer.health) && (!isSlow || peers.fastest == null);
-        apply(client, limit(client, peer.health, peers, work), isTrusted, work);
+        if (!isTrusted && isPassedOver(client) && work.hasSpareAttempt) {
+          apply(client, 1, true, work);
+        } else {
+          apply(client, limit(client, peer.health, peers, work), isTrusted, work);
+        }
       }
     }
     revisedMillis = now;
     calls = 0;
     isStale = false;
     return hasChanged;
+  }
+
+  /** If all waiting messages are abandoned, only one of those can show that a client is healthy. */
+  private static boolean isPassedOver(Client client) {
+    return client.passedOverMillis
+        > Math.max(SILENT_MILLIS, client.hasTimedOut ? client.newest().msgTimeoutMillis : 0);
   }
 
   private Peers[] findPeers(long waitedMillis) {

@@ -458,6 +458,15 @@ final class Redeliveries {
     return failedSince < untriedSince ? failed : untried;
   }
 
+  /** Whether the oldest failed message can fail again without reaching the attempt limit. */
+  boolean hasSpareAttempt() {
+    if (failed.queue.size() + failed.aside.size() == 0) {
+      return false;
+    }
+    long next = failed.aside.size() > 0 ? failed.aside.first(1)[0] : failed.queue.peek();
+    return !deadLetters.isExhausted(messages.failures(messages.find(next)) + 1);
+  }
+
   private boolean hasFailed() {
     return failed.queue.size() > 0
         && (dispatcher.hasTrustedSpare()

@@ -474,6 +474,46 @@ class SlowConsumerTest {
     assertThat(worker.finished).isGreaterThan(250);
   }
 
+  @ParameterizedTest
+  @CsvSource({"1,0", "4,0", "1,200"})
+  void aRestartedConsumerSharesWhatItAbandoned(int partitions, int keys) {
+    World world = new World(partitions, keys);
+    world.partitions.forEach(each -> each.ledger.limitAttempts(3));
+    Worker restarted = abandon100BesideABusyConsumer(world);
+
+    restarted.reconnect(0);
+    world.run(15_000);
+    assertThat(world.sum(ChannelLedger::finishCount)).isEqualTo(108);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0,true", "3,true", "2,false"})
+  void aConsumerThatTimedOutIsProbedButNotWithALastAttempt(int attempts, boolean isTried) {
+    World world = new World(1, PLAIN);
+    world.partitions.get(0).ledger.limitAttempts(attempts);
+    Worker recovered = abandon100BesideABusyConsumer(world);
+
+    world.run(20_000);
+    assertThat(recovered.finished > 50).isEqualTo(isTried);
+  }
+
+  /**
+   * Returns a consumer that never finishes its 100 messages, but would finish further ones fast.
+   */
+  private static Worker abandon100BesideABusyConsumer(World world) {
+    Worker worker = world.add(100, 200, HUNG);
+    world.run(10);
+    world.publish(100);
+    world.run(100);
+    Worker busy = world.add(1, 1, 10);
+    world.run(10);
+    world.publish(8);
+    world.run(1000);
+    busy.millis = 1000;
+    worker.millis = 10;
+    return worker;
+  }
+
   @Test
   void aConsumerThatRequeuesEverythingDoesNotCountAsFast() {
     World world = new World(1, PLAIN);
