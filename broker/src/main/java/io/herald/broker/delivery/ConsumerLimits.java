@@ -83,6 +83,7 @@ final class ConsumerLimits {
     private final ConsumerSpeed speed = new ConsumerSpeed(1);
     private Health health = Health.NEW;
     private boolean hasTimedOut;
+    private long timedOutMillis;
     private boolean wasFull; // at that timeout, so it was not waiting for a batch
     private long responsesBefore; // of all clients, when its silence began
     private long absentMillis; // for how long messages have waited for its ready count
@@ -107,6 +108,13 @@ final class ConsumerLimits {
       return isSlow || failures > 0;
     }
 
+    /** Clients that have all timed out take turns, because any of them may have recovered. */
+    private boolean isLessHealthyThan(Client other) {
+      return hasTimedOut && other.hasTimedOut
+          ? timedOutMillis > other.timedOutMillis
+          : health.isBelow(other.health);
+    }
+
     private ConsumerShare newest() {
       return consumers.get(consumers.size() - 1);
     }
@@ -123,10 +131,10 @@ final class ConsumerLimits {
     int unresponsive;
 
     void add(Client client) {
-      if (best == null || best.health.isBelow(client.health)) {
+      if (best == null || best.isLessHealthyThan(client)) {
         second = best;
         best = client;
-      } else if (second == null || second.health.isBelow(client.health)) {
+      } else if (second == null || second.isLessHealthyThan(client)) {
         second = client;
       }
       if (client.isFailing()) {
@@ -247,6 +255,7 @@ final class ConsumerLimits {
   void timedOut(ConsumerShare consumer) {
     Client client = consumer.client;
     client.hasTimedOut = true;
+    client.timedOutMillis = now;
     client.wasFull |= client.isPolling || (consumer.readyCount > 0 && consumer.room() == 0);
     isStale = true;
   }
@@ -279,7 +288,9 @@ final class ConsumerLimits {
 
   /** Sets all limits; returns whether a client has become slow or is no longer slow. */
   boolean revise(Work work) {
-    boolean haveWaited = work.ready + work.unread > 0 && !dispatcher.hasTrustedSpare();
+    // With filters, the spare capacity may be of no use for the waiting messages.
+    boolean haveWaited =
+        work.ready + work.unread > 0 && (!dispatcher.hasTrustedSpare() || dispatcher.isSelective());
     long passedMillis = Math.min(now - revisedMillis, REVISION_MILLIS);
     Peers[] byFilter = findPeers(haveWaited ? passedMillis : 0);
     boolean hasChanged = false;
@@ -294,8 +305,7 @@ final class ConsumerLimits {
       if (peer == null) {
         apply(client, NONE, true, work);
       } else {
-        boolean isTrusted =
-            !client.health.isBelow(peer.health) && (!isSlow || peers.fastest == null);
+        boolean isTrusted = !client.isLessHealthyThan(peer) && (!isSlow || peers.fastest == null);
         if (!isTrusted && isPassedOver(client) && work.hasSpareAttempt) {
           apply(client, 1, true, work);
         } else {
@@ -375,7 +385,7 @@ final class ConsumerLimits {
         client.room + client.speed.held() > 0 ? 0 : client.absentMillis + waitedMillis;
     return client.room > 0
         || (isReady
-            && Health.SILENT.isBelow(client.health)
+            && (Health.SILENT.isBelow(client.health) || client.speed.held() == 0)
             && client.absentMillis <= silenceMaxMillis(client));
   }
 

@@ -527,6 +527,22 @@ class SlowConsumerTest {
     assertThat(healthy.isSlow()).isFalse();
   }
 
+  @ParameterizedTest
+  @CsvSource({"1", "4"})
+  void aHungConsumerInTheSameZoneDoesNotShutOutOneThatHasRecovered(int partitions) {
+    World world = new World(partitions, PLAIN);
+    Partition last = world.partitions.get(partitions - 1);
+    last.ledger.limitAttempts(0);
+    world.add(100, 1, HUNG).proximity = Proximity.ZONE;
+    Worker far = world.add(1, 100, HUNG);
+    world.run(10);
+    last.tail = 1;
+    world.publish(0);
+    world.run(3L * TIMEOUT);
+    far.millis = 1;
+    assertThat(world.run(3L * TIMEOUT)).isEqualTo(1);
+  }
+
   @Test
   void aHealthyConsumerInTheSameZoneIsStillPreferred() {
     World world = new World(1, PLAIN);
