@@ -47,9 +47,6 @@ class SocketApiTest {
     NodeUnderTest node = start(api);
     try {
       assertThat(node.running().transport()).isEqualTo(api);
-      for (String topic : List.of("hasty", "small")) {
-        node.post("/topic/create?topic=" + topic); // a long wait for it would add heartbeats
-      }
       whoHangsUpAtOnceStillGetsTheAnswer(node);
       whoHasSentEverythingStillGetsEveryAnswer(node);
       whatFollowsTheWishForCompressionIsNeverReadWithout(node);

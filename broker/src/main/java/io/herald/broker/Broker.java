@@ -24,7 +24,7 @@ import java.util.concurrent.CompletionStage;
 /**
  * The broker of a node, for callers in the same process such as the HTTP routes. Each returned
  * stage completes when the change is durable, or fails with {@link BrokerException}. A publish
- * whose {@link Cancellation} is canceled is discarded, unless a partition already has it.
+ * whose {@link Cancellation} is canceled stops waiting for an unavailable topic or partition.
  */
 public interface Broker {
 

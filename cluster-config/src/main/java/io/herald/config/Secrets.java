@@ -15,8 +15,10 @@ public final class Secrets {
   private static final Pattern LABELED =
       Pattern.compile(
           "(?i)((?:token|secret|password|api[_-]?key)(?:=|%3D)|bearer(?: |\\+|%20)(?=[\\w.-]{16}))[^\\s&;\"]+");
-  private static final Pattern USER_INFO = Pattern.compile("://[^\\s/?@\"]++@");
-  private static final Pattern WORD = Pattern.compile("[^\\s\"\\\\]+");
+  private static final Pattern USER_INFO = Pattern.compile("(?<!akka)://[^\\s/?@\"]++@");
+
+  /** A JSON escape is a separate word, so that masking never splits it. */
+  private static final Pattern WORD = Pattern.compile("\\\\(?:u\\p{XDigit}{4}|.)|[^\\s\"\\\\]+");
 
   private Secrets() {}
 

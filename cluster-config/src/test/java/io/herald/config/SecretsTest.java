@@ -24,4 +24,16 @@ class SecretsTest {
         .extracting(LoadedSettings.Value::value)
         .containsOnly("http://...@host/path?...");
   }
+
+  @Test
+  void maskingPathsKeepsJsonEscapesIntact() {
+    assertThat(Secrets.maskPaths("{\"detail\":\"t/c:\\n/data/other \\\"/data\\\"\"}"))
+        .isEqualTo("{\"detail\":\"t/c:\\n... \\\"...\\\"\"}");
+  }
+
+  @Test
+  void theNameOfAnActorSystemIsNoCredential() {
+    assertThat(Secrets.maskCredentials("akka://herald@a:1 http://ann:one@b"))
+        .isEqualTo("akka://herald@a:1 http://...@b");
+  }
 }

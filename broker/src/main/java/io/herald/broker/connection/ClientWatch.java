@@ -1,5 +1,6 @@
 package io.herald.broker.connection;
 
+import io.herald.broker.request.Cancellation;
 import io.herald.config.ClientMemory;
 import java.time.Duration;
 
@@ -18,6 +19,7 @@ public final class ClientWatch {
   /** Ordinary requests complete within this time, even if the client has not waited for them. */
   public static final Duration GRACE = TICK.multipliedBy(GRACE_TICKS);
 
+  private static final long TOPIC_TICKS = Cancellation.TOPIC_GRACE.dividedBy(TICK);
   private static final int READ_AHEAD_BYTES = 64 << 10;
 
   /** What a connection has seen of its input. */
@@ -39,17 +41,24 @@ public final class ClientWatch {
   }
 
   private int ticks;
+  private int topicTicks;
   private int endedTicks;
 
   /** Starts over, because the wait has ended or the client has been sent a reply. */
   public void reset() {
     ticks = 0;
+    topicTicks = 0;
     endedTicks = 0;
   }
 
   /** Counts one interval of waiting, and returns whether it has lasted for {@link #GRACE}. */
   public boolean tick() {
     return ++ticks >= GRACE_TICKS;
+  }
+
+  /** Like {@link #tick}, but ignores the first {@link Cancellation#TOPIC_GRACE} of the wait. */
+  boolean tickForTopic() {
+    return ++topicTicks > TOPIC_TICKS && tick();
   }
 
   /**

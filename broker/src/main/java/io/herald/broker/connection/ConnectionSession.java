@@ -307,6 +307,11 @@ final class ConnectionSession {
         || (authentication != null && authentication.isWaiting());
   }
 
+  /** Whether a publish waits for its topic to open. */
+  boolean awaitsTopic() {
+    return publishing.awaitsTopic();
+  }
+
   /** Rejects the publishes that no partition has, and drops the input behind them. */
   void discardUnsent() {
     if (publishing.hasUnsent()) {

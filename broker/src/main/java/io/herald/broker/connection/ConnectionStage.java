@@ -255,7 +255,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private void onWatch() {
       if (!session.isBlocked()) {
         watch.reset();
-      } else if (watch.tick()) {
+      } else if (session.awaitsTopic() ? watch.tickForTopic() : watch.tick()) {
         Input input = readAhead.get();
         if (!socket.isActive()) {
           end();

@@ -336,6 +336,11 @@ final class Publishing {
     return held != null && heldFor == WaitsFor.LIMIT;
   }
 
+  /** Whether the held command waits for its topic to open. */
+  boolean awaitsTopic() {
+    return held != null && heldFor == WaitsFor.TOPIC;
+  }
+
   Throttle throttle() {
     return throttle;
   }

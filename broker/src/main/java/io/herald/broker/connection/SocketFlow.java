@@ -29,6 +29,7 @@ import io.netty.channel.RecvByteBufAllocator.ExtendedHandle;
 import io.netty.channel.SingleThreadEventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
+import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.ReferenceCountUtil;
@@ -394,6 +395,19 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
       channel.config().setAutoRead(true);
     }
 
+    /** Merges small chunks that are read ahead, or each byte could occupy a whole buffer. */
+    private void enqueue(ByteBuf chunk) {
+      boolean isMerged =
+          isReadingAhead
+              && !arrived.isEmpty()
+              && arrived.getLast().readableBytes() + chunk.readableBytes() <= RECEIVE_BYTES_SHORT;
+      arrived.addLast(
+          isMerged
+              ? ByteToMessageDecoder.MERGE_CUMULATOR.cumulate(
+                  channel.alloc(), arrived.removeLast(), chunk)
+              : chunk);
+    }
+
     ByteBuf next() {
       ByteBuf chunk = arrived.removeFirst();
       count(-chunk.readableBytes());
@@ -424,10 +438,11 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
         if (logic != null) {
           logic.greet();
         }
-        arrived.addLast(chunk);
+        int newBytes = chunk.readableBytes();
+        enqueue(chunk);
         long waitingBytes = arrivedBytes;
-        count(chunk.readableBytes());
-        if (memory.rejectsUnrequested(waitingBytes, chunk.readableBytes())) {
+        count(newBytes);
+        if (memory.rejectsUnrequested(waitingBytes, newBytes)) {
           stop();
           context.close();
         }

@@ -129,9 +129,6 @@ public final class Publisher {
       FramedMessages messages,
       Waiting waiting,
       Cancellation cancellation) {
-    if (cancellation.isCanceled()) {
-      return CompletableFuture.failedFuture(Cancellation.error());
-    }
     PublishAdmission admission = new PublishAdmission(traffic, directory, messages.metadata());
     if (admission.publisher().isEmpty()) {
       return send(topic, key, partition, messages, cancellation);

@@ -1,5 +1,6 @@
 package io.herald.broker.request;
 
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +14,12 @@ import java.util.concurrent.CompletionStage;
 public final class Cancellation {
   /** For work that must complete, or that has no client. It ignores all signals. */
   public static final Cancellation NONE = new Cancellation();
+
+  /**
+   * How long a publish waits for its topic to open regardless of its client. Scripts publish to a
+   * new topic and close without reading the reply, which works with nsqd.
+   */
+  public static final Duration TOPIC_GRACE = Duration.ofSeconds(10);
 
   /** What is known about the client. */
   public enum Signal {

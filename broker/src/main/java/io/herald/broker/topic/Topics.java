@@ -60,6 +60,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -350,15 +353,17 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         reason -> open.replyTo().tell(new OpenFailed(open.topic(), reason)));
   }
 
-  /** A canceled publish releases its messages at once, although the topic may stay unavailable. */
+  /** A canceled publish releases its messages if the topic stays unavailable. */
   private void onPublish(Publish publish) {
     AtomicReference<Publish> waiting = new AtomicReference<>(publish);
     Supplier<Optional<Publish>> take = () -> Optional.ofNullable(waiting.getAndSet(null));
     Consumer<StatusReply<Published>> reject =
         error -> take.get().ifPresent(taken -> taken.replyTo().tell(error));
-    publish
-        .cancellation()
-        .on(Signal.CLOSED, () -> reject.accept(StatusReply.error(Cancellation.error())));
+    Runnable discard = () -> reject.accept(StatusReply.error(Cancellation.error()));
+    Executor afterGrace =
+        CompletableFuture.delayedExecutor(
+            Cancellation.TOPIC_GRACE.toMillis(), TimeUnit.MILLISECONDS, Runnable::run);
+    publish.cancellation().on(Signal.CLOSED, () -> afterGrace.execute(discard));
     use(
         publish.topic(),
         TopicSpec.UNSPECIFIED,

@@ -9,10 +9,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpHandler;
+import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.stats.ClientAuth;
+import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -43,6 +45,15 @@ class AuthenticationTest extends AuthFixture {
     assertThat(client.stats.auth()).isEqualTo(ClientAuth.NONE);
     client.send(AUTH);
     isRefused(client, "E_AUTH_DISABLED AUTH disabled");
+  }
+
+  @Test
+  void errorsNameNoPaths() {
+    SessionFixture client = authed();
+    client.send(pub("orders", "a"));
+    client.session.received(
+        new ConnectionMessage.OpenFailed(new TopicName("orders"), "cannot write /data/other"));
+    assertThat(client.frames()).singleElement().asString().endsWith("cannot write ...");
   }
 
   @Test

@@ -8,6 +8,7 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.TopicOpened;
 import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.request.Cancellation;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.protocol.command.ClientCommand.Publish.Kind;
@@ -154,5 +155,19 @@ class PublishReservationTest {
     Append append = client.append();
     client.store(append);
     assertThat(client.frames()).containsExactly("OK");
+  }
+
+  @Test
+  void aPublishThatWaitsForMemoryIsDiscardedAfterTheEarlierReplies() {
+    long others = client.memory.recount(0, client.memory.bytesMax());
+    client.send(pub("orders", "1"), longPub("orders").substring(0, LONG / 2));
+    assertThat(client.session.isHolding()).isTrue();
+    client.session.discardUnsent();
+    assertThat(client.memory.hasWaiters()).isFalse();
+    client.store(client.append());
+    assertThat(client.frames())
+        .containsExactly("OK", "E_PUB_FAILED PUB failed: " + Cancellation.error().getMessage());
+    assertThat(client.session.isClosing()).isTrue();
+    assertThat(client.memory.bytes()).isEqualTo(others);
   }
 }

@@ -16,6 +16,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class SocketFlowTest {
@@ -101,5 +102,14 @@ class SocketFlowTest {
     assertEquals(0, memory.bytes());
     assertEquals(0, much.refCnt());
     assertFalse(channel.isOpen());
+  }
+
+  @Test
+  void singleBytesThatAreReadAheadShareABuffer() {
+    assertEquals(ClientWatch.Input.OPEN, flow.readAhead());
+    List<ByteBuf> chunks =
+        Stream.generate(() -> Unpooled.buffer(512).writeByte(1)).limit(1000).toList();
+    chunks.forEach(channel::writeInbound);
+    assertTrue(chunks.stream().filter(chunk -> chunk.refCnt() > 0).count() <= 1);
   }
 }

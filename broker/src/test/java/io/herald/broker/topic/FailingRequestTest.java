@@ -173,4 +173,15 @@ class FailingRequestTest {
         ask(to -> new TopicsProtocol.Ask(ORDERS, query, cancellation, to));
     assertThat(reply.getError()).hasMessage(Cancellation.error().getMessage());
   }
+
+  @Test
+  void theFirstPublishToATopicIsStoredAlthoughItsClientHasLeft() {
+    publish(ORDERS); // the first topic is much slower to open
+    Cancellation left = new Cancellation();
+    left.cancel();
+    var layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
+    StatusReply<Published> reply =
+        ask(to -> new TopicsProtocol.Publish(new TopicName("new"), "", -1, layout, left, to));
+    assertThat(reply.isSuccess()).as("%s", reply).isTrue();
+  }
 }

@@ -24,7 +24,7 @@ final class RequestWatch {
 
   /** The code that currently reads and writes the socket. Called on the event loop. */
   interface Transport {
-    /** The input that has been read from the socket, but not handled. */
+    /** The memory for input that has been read from the socket, but not handled. */
     long bufferedBytes();
 
     /** Runs the probe where responses are written, unless one is being written. */

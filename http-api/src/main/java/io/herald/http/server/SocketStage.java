@@ -47,6 +47,9 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
   /** Time for the client to stop sending after its last response. */
   private static final long HANG_UP_MILLIS = 500;
 
+  /** The heap that a queued chunk of input uses in addition to its bytes. */
+  private static final int CHUNK_BYTES = 128;
+
   private final Inlet<ByteString> toSocket = Inlet.create("toSocket");
   private final Outlet<ByteString> fromSocket = Outlet.create("fromSocket");
   private final HttpConnection connection;
@@ -145,12 +148,12 @@ final class SocketStage extends GraphStage<FlowShape<ByteString, ByteString>> {
     }
 
     private void arrived(ByteString bytes) {
-      bufferedBytes.addAndGet(bytes.size());
+      bufferedBytes.addAndGet((long) bytes.size() + CHUNK_BYTES);
       onRead.invoke(bytes);
     }
 
     private void forward(ByteString bytes) {
-      int size = bytes.size();
+      int size = bytes.size() + CHUNK_BYTES;
       Effect taken = () -> bufferedBytes.addAndGet(-size);
       emit(fromSocket, bytes, taken);
     }
