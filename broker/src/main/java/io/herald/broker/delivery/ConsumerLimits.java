@@ -110,7 +110,7 @@ final class ConsumerLimits {
 
     /** Clients that have all timed out take turns, because any of them may have recovered. */
     private boolean isLessHealthyThan(Client other) {
-      return hasTimedOut && other.hasTimedOut
+      return (hasTimedOut && other.hasTimedOut)
           ? timedOutMillis > other.timedOutMillis
           : health.isBelow(other.health);
     }
