@@ -16,4 +16,4 @@ jobs:
             25
             17
           cache: maven
-      - run: SHIPPED_JAVA_HOME="$JAVA_HOME_25_X64" .ci/run
+      - run: SHIPPED_JAVA_HOME="$JAVA_HOME_25_X64" .ci/run all

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
  * {@code -Dseed=N} reproduces a run.
  */
 @Tag("long")
+@Tag("rotation-3")
 @HeraldOnly("has no such store")
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
 class CassandraFaultsTest {

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** If a node cannot or should not use its Cassandra, it prints one clear line and exits. */
 @Tag("long")
+@Tag("rotation-1")
 @HeraldOnly("has no such store")
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
 class CassandraStartTest {

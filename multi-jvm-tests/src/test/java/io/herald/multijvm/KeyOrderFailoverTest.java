@@ -29,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * and consume numbered events. Each event of a key must repeat or directly follow the previous one.
  */
 @Tag("long")
+@Tag("rotation-3")
 @HeraldOnly("has no order")
 @Timeout(900)
 class KeyOrderFailoverTest {

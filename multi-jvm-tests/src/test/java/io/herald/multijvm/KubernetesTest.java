@@ -33,6 +33,7 @@ import org.yaml.snakeyaml.Yaml;
  * command line, environment and probes from the manifest. A hosts file replaces DNS.
  */
 @Tag("long")
+@Tag("rotation-3")
 @HeraldOnly("has no manifests")
 class KubernetesTest {
   private static final Path MANIFESTS = Path.of("../apps/src/package/kubernetes");

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * a joining node, without losing acknowledged messages.
  */
 @Tag("long")
+@Tag("rotation-2")
 @HeraldOnly("does not move topics")
 @Timeout(900)
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties

@@ -30,6 +30,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * rejection of an untrusted peer, and the console's view of shared topics.
  */
 @Tag("long")
+@Tag("rotation-2")
 @HeraldOnly("knows no other nsqd")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties

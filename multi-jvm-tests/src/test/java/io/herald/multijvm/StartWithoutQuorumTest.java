@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /** A replicated node opens its ports before it has a quorum, and tells clients why it waits. */
 @Tag("long")
+@Tag("rotation-1")
 @HeraldOnly("has no quorum")
 class StartWithoutQuorumTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * must not join the node that uses it.
  */
 @Tag("long")
+@Tag("rotation-2")
 @HeraldOnly("has no such store")
 class StrangeCassandraTest {
   /** Contains quotes, a backslash and HOCON substitution syntax. */

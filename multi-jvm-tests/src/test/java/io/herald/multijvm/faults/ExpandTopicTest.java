@@ -26,6 +26,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Adds partitions to a topic while messages are in flight. */
 @Tag("long")
+@Tag("rotation-1")
 @HeraldOnly("has no partitions")
 @Timeout(900)
 class ExpandTopicTest {

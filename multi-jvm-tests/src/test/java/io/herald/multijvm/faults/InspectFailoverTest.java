@@ -37,6 +37,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * the same on either node, even after the partition's owner is killed.
  */
 @Tag("long")
+@Tag("rotation-2")
 @HeraldOnly("has no trace, no dead letters and no partitions")
 @Timeout(900)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

@@ -30,6 +30,7 @@ import org.junit.jupiter.api.TestFactory;
  * timing and the victims.
  */
 @Tag("long")
+@Tag("rotation-1")
 @HeraldOnly("has no replication")
 @Order(2) // takes long: see junit-platform.properties
 class InterruptedOperationsTest {

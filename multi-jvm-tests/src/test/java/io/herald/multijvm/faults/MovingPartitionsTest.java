@@ -40,6 +40,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * nodes. Meanwhile, the surviving nodes create, pause and unpause channels.
  */
 @Tag("long")
+@Tag("rotation-3")
 @HeraldOnly("has neither order nor deduplication keys")
 @Timeout(900)
 @Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Test;
  * </pre>
  */
 @Tag("long")
+@Tag("rotation-3")
 @HeraldOnly("loses what it has in memory")
 class PowerTest {
   private static final int ROUNDS = 2;

@@ -7,6 +7,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The reference model against two nodes with the Cassandra store. */
 @Tag("long")
+@Tag("rotation-3")
 class ModelOnCassandraTest extends ModelSuite {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
