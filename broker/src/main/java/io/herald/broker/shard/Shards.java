@@ -58,6 +58,7 @@ public final class Shards implements Topics.Router {
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
   private volatile boolean isStarted;
+  private volatile boolean isLoading;
 
   /**
    * Starts to route commands. This node runs no shard and opens no topic until {@link #start}.
@@ -97,7 +98,8 @@ public final class Shards implements Topics.Router {
     ActorRef<TopicLoader.Command> loader =
         NodeActors.start(
             system,
-            TopicLoader.create(store, leadership::shardOf, waker, isShared(), loaded),
+            TopicLoader.create(
+                store, leadership::shardOf, waker, isShared(), loaded, now -> isLoading = now),
             "herald-topic-loader",
             Props.empty());
     leadership.listen(
@@ -125,6 +127,11 @@ public final class Shards implements Topics.Router {
         });
     isStarted = true;
     return loaded;
+  }
+
+  /** Whether this node is still loading the topics of a shard after an election. */
+  public boolean isLoading() {
+    return isLoading;
   }
 
   /** Stops this node's topics and partitions; completes when they have flushed their state. */

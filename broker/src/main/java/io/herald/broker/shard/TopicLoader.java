@@ -27,6 +27,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
 
 /**
@@ -85,6 +86,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   private final CompletableFuture<Done> loaded;
   private final Set<TopicName> waiting = new LinkedHashSet<>();
   private final Set<Integer> led = new HashSet<>();
+  private final Consumer<Boolean> loading;
   private int starting;
   private boolean isListing;
   private boolean isListStale; // a shard was elected after the listing began
@@ -96,7 +98,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       ToIntFunction<TopicOrPartition> shardOf,
       Waker waker,
       boolean isShared,
-      CompletableFuture<Done> loaded) {
+      CompletableFuture<Done> loaded,
+      Consumer<Boolean> loading) {
     super(context);
     context.setLoggerName(TopicLoader.class);
     this.timers = timers;
@@ -104,6 +107,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     this.waker = waker;
     this.atOnce = isShared ? AT_ONCE : AT_ONCE_EMBEDDED;
     this.loaded = loaded;
+    this.loading = loading;
     this.shardOf = shardOf;
     if (isShared) {
       timers.startTimerWithFixedDelay(ListTopics.INSTANCE, CHECK_INTERVAL);
@@ -118,12 +122,14 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       ToIntFunction<TopicOrPartition> shardOf,
       Waker waker,
       boolean isShared,
-      CompletableFuture<Done> loaded) {
+      CompletableFuture<Done> loaded,
+      Consumer<Boolean> loading) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
                 timers ->
-                    new TopicLoader(context, timers, store, shardOf, waker, isShared, loaded)));
+                    new TopicLoader(
+                        context, timers, store, shardOf, waker, isShared, loaded, loading)));
   }
 
   @Override
@@ -156,6 +162,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       return;
     }
     led.add(leads.shard());
+    loading.accept(true);
     if (isListing) {
       isListStale = true;
     } else {
@@ -207,6 +214,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       waker.wake(getContext(), topic, () -> self.tell(Woken.INSTANCE));
     }
     if (starting == 0) {
+      loading.accept(false);
       loaded.complete(Done.getInstance());
     }
   }

@@ -74,7 +74,8 @@ class TopicLoaderTest {
             TopicLoader.repeating(
                 (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo)), retry),
             true,
-            loaded));
+            loaded,
+            isLoading -> {}));
   }
 
   @Test
