@@ -29,7 +29,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Simulates publishers against the limits, on a clock that the test advances. */
 @Tag("fast")
 class PublishTrafficTest {
-  private static final long SEED = Long.getLong("herald.model.seed", System.nanoTime());
+  /** Fixed by default, because the tolerances are statistical. */
+  private static final long SEED = Long.getLong("herald.model.seed", 1);
+
   private static final TopicName LOGS = new TopicName("logs");
   private static final int BODY_BYTES = 100;
 
@@ -186,9 +188,11 @@ class PublishTrafficTest {
     TopicTraffic topic = limit(node, "publish-rate=5000");
     IntStream.range(0, 100).forEach(n -> new Client(topic, "client-" + n, 1 + n % 20, 0));
     run(100); // until the others have caught up with those that got the burst
-    run(20);
-    assertThat(stored()).isCloseTo(100_000, withinPercentage(5));
-    assertThat(clients).allSatisfy(client -> assertThat(client.stored).isBetween(800L, 1200L));
+    run(60); // at any moment, a publisher with large batches may be a few seconds ahead or behind
+    assertThat(stored()).isCloseTo(300_000, withinPercentage(5));
+    assertThat(clients)
+        .extracting(client -> client.stored)
+        .allSatisfy(stored -> assertThat(stored).isBetween(2400L, 3600L));
   }
 
   @Test

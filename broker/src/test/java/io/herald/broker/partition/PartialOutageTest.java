@@ -78,11 +78,7 @@ class PartialOutageTest {
     for (int n = 0; n < FILLERS; n++) {
       world.publish("x".repeat(n < FILLERS - 1 ? 4_000 : 1)); // the last one opens a segment
     }
-    Await.until(
-        "only the open segment is local",
-        TIMEOUT,
-        () -> world.storedLogs().stream().filter(id -> id.startsWith("segment|")).count(),
-        count -> count <= 1);
+    world.awaitSealedEvicted();
   }
 
   private void begin(Fault fault) {

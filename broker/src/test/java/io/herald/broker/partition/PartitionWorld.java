@@ -18,6 +18,7 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.history.LogExtent;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.PartitionReply;
@@ -51,6 +52,7 @@ import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -339,6 +341,24 @@ public final class PartitionWorld implements AutoCloseable {
         .runWith(Sink.seq(), kit.system())
         .toCompletableFuture()
         .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+  }
+
+  /** Waits until the manifest records the evictions, which happens after the files are deleted. */
+  void awaitSealedEvicted() {
+    Await.until(
+        "all sealed segments are evicted",
+        TIMEOUT,
+        () -> {
+          var extent = new CompletableFuture<LogExtent>();
+          PartitionRequest read =
+              (access, replyTo) -> {
+                extent.complete(access.extent());
+                replyTo.answer(Applied.INSTANCE);
+              };
+          assertThat(ask(read)).isInstanceOf(PartitionReply.Answered.class);
+          return extent.join().segments().stream().filter(each -> !each.isEvicted()).toList();
+        },
+        local -> local.size() <= 1);
   }
 
   /** Opens a channel and waits until it is stored. */
