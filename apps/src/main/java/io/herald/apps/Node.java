@@ -9,6 +9,7 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.remote.RemoteTransportException;
 import com.typesafe.config.Config;
+import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
@@ -38,8 +39,11 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.PartitionMap.Partitions;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
+import io.herald.lookup.registry.RegistryChange;
+import io.herald.lookup.registry.TopicLayout;
 import io.herald.lookup.tcp.LookupListener;
 import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.GoDuration;
@@ -75,10 +79,13 @@ final class Node {
   private static final Duration LISTED_WITHIN = Duration.ofSeconds(20);
 
   /**
-   * The shorter wait once some topics are running. In an established cluster, the only missing
+   * The shorter wait once some topics are listed. In an established cluster, the only missing
    * topics are those deleted through a lookup port but not on the nodes.
    */
   private static final Duration NEXT_LISTED_WITHIN = Duration.ofSeconds(4);
+
+  /** The time that a new leader gets to register its topics with external nsqlookupds. */
+  private static final Duration REGISTERED_WITHIN = Duration.ofSeconds(1);
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
@@ -197,10 +204,15 @@ final class Node {
   }
 
   private LocalBroker newBroker(LookupRegistry lookup) throws Exception {
-    var announcer = new TopicAnnouncer(lookup, lookupds);
+    BrokerStore opened = store.open(system);
+    boolean isShared = settings.store().store().isShared();
+    if (isShared) {
+      lookup.follow(opened.leadership(), () -> opened.trouble().get().isEmpty());
+      lookupds.follow(lookup.ledTopics());
+    }
+    var announcer = new TopicAnnouncer(lookup, isShared ? Optional.empty() : Optional.of(lookupds));
     LocalBroker started =
-        new LocalBroker(
-            system, loops, settings, store.open(system), announcer, new ChannelsElsewhere());
+        new LocalBroker(system, loops, settings, opened, announcer, new ChannelsElsewhere());
     lookup.describeWith(topic -> partitions(started, topic));
     return started;
   }
@@ -211,10 +223,7 @@ final class Node {
         .thenApply(
             spec ->
                 new Partitions(
-                    spec.partitions(),
-                    spec.keyPartitions(),
-                    spec.isOrdered(),
-                    broker.localPartitions(topic)))
+                    spec.partitions(), spec.keyPartitions(), spec.isOrdered(), List.of()))
         .exceptionallyCompose(
             failure ->
                 BrokerException.unwrap(failure) instanceof BrokerException refusal
@@ -249,11 +258,12 @@ final class Node {
   }
 
   /** Announces this node to consumers and other nodes once it can serve. */
-  private void announce(ProducerInfo self) {
+  private void announce(ProducerInfo self) throws Exception {
     if (self.tcpPort() > 0) { // remote consumers cannot reach a Unix socket
       lookup.announce(self);
       lookupds.announce(self);
     }
+    await("announcing this node", shutdown.unlessEnded(lookup.started()));
     isReady = true;
     MetricsBroadcaster.start(
         system,
@@ -489,7 +499,7 @@ final class Node {
   }
 
   /**
-   * Waits until all stored topics are running, which takes a while after a full cluster restart. A
+   * Waits until all stored topics are listed, which takes a while after a full cluster restart. A
    * consumer that does not find its topic would not retry for a minute.
    */
   private void awaitListed(LookupRegistry lookup) throws Exception {
@@ -514,7 +524,7 @@ final class Node {
           .log()
           .warn(
               "{} stored topics are not listed yet, such as {}; starting anyway. /lookup"
-                  + " lists each topic as soon as it is running",
+                  + " lists each topic as soon as it has a leader",
               missing.size(),
               missing.iterator().next());
     }
@@ -531,9 +541,12 @@ final class Node {
     statsd.ifPresent(StatsdPush::close);
     try {
       lookup.withdraw();
-      lookupds.close();
+      if (!cluster.hasSuccessor()) {
+        lookupds.close();
+      }
       await("closing the TCP port", tcp.unbind());
       handOver(limit.dividedBy(HAND_OVER_DIVISOR));
+      leaveLookupds();
       http.stopNsqd();
       Duration left = limit.minusNanos(System.nanoTime() - begun);
       Duration timeout = left.minus(left.dividedBy(STORE_DIVISOR));
@@ -543,6 +556,21 @@ final class Node {
     } catch (Exception failure) {
       system.log().error("Shutdown did not complete cleanly; stopping anyway", failure);
     }
+  }
+
+  /**
+   * Consumers look up their topic once when they are disconnected, so the new leaders must have
+   * registered it by then.
+   */
+  private void leaveLookupds() throws Exception {
+    if (cluster.hasSuccessor() && !lookupds.addresses().isEmpty()) {
+      await(
+          "waiting for the new leaders",
+          new CompletableFuture<Done>()
+              .completeOnTimeout(
+                  Done.getInstance(), REGISTERED_WITHIN.toMillis(), TimeUnit.MILLISECONDS));
+    }
+    lookupds.close();
   }
 
   private void handOver(Duration timeout) throws Exception {
@@ -578,16 +606,21 @@ final class Node {
     directory.close();
   }
 
-  /** Registers this node's topics and channels in the lookup registry and with nsqlookupds. */
-  record TopicAnnouncer(LookupRegistry lookup, Nsqlookupds lookupds) implements TopicListener {
+  /**
+   * Registers this node's topics and channels in the lookup registry and with nsqlookupds.
+   *
+   * @param lookupds empty with a shared store, where they follow the registry
+   */
+  record TopicAnnouncer(LookupRegistry lookup, Optional<Nsqlookupds> lookupds)
+      implements TopicListener {
     private void register(Registration registration) {
       lookup.registerOwn(registration);
-      lookupds.register(registration);
+      lookupds.ifPresent(all -> all.register(registration));
     }
 
     private void unregister(Registration registration) {
       lookup.unregisterOwn(registration);
-      lookupds.unregister(registration);
+      lookupds.ifPresent(all -> all.unregister(registration));
     }
 
     @Override
@@ -613,7 +646,29 @@ final class Node {
     @Override
     public void topicLeft(TopicName topic) {
       lookup.unregisterMoved(topic);
-      lookupds.unregister(Registration.of(topic));
+    }
+
+    @Override
+    public void topicsFound(List<TopicName> topics) {
+      lookup.tell(
+          topics.stream()
+              .<RegistryChange>map(topic -> new RegistryChange.Found(topic.value()))
+              .toList());
+    }
+
+    @Override
+    public void topicDefined(TopicName topic, TopicSpec spec) {
+      if (!topic.isEphemeral()) {
+        var layout =
+            new TopicLayout(
+                spec.partitions(), spec.keyPartitions(), spec.isOrdered(), spec.hasOverflow());
+        lookup.tell(List.of(new RegistryChange.Store(Registration.of(topic), layout)));
+      }
+    }
+
+    @Override
+    public void topicAbsent(TopicName topic) {
+      lookup.tell(List.of(new RegistryChange.Absent(topic.value())));
     }
 
     @Override

@@ -144,22 +144,22 @@ class GossipTest {
   @Test
   @Tag("long")
   void twoOfThreeCrashAndOneReturns() throws IOException {
-    String shared = "--store=cassandra";
+    String shared = "--store=cassandra"; // only ephemeral topics are registered by node
     TestedNode survivor = new TestedNode(0, shared);
     TestedNode second = new TestedNode(1, shared);
     TestedNode third = new TestedNode(2, shared);
     awaitOneAkkaCluster(survivor, second, third);
-    second.register("orders");
-    awaitListed("orders", second, survivor, second, third);
+    second.register("orders#ephemeral");
+    awaitListed("orders#ephemeral", second, survivor, second, third);
 
     second.crash();
     third.crash();
-    awaitListed("orders", survivor, survivor); // as a standby
+    awaitListed("orders#ephemeral", survivor, survivor); // as a standby
     TestedNode restarted = new TestedNode(1, shared);
-    restarted.register("orders");
-    survivor.register("invoices");
-    awaitListed("orders", restarted, survivor, restarted);
-    awaitListed("invoices", survivor, survivor, restarted);
+    restarted.register("orders#ephemeral");
+    survivor.register("invoices#ephemeral");
+    awaitListed("orders#ephemeral", restarted, survivor, restarted);
+    awaitListed("invoices#ephemeral", survivor, survivor, restarted);
     awaitOneAkkaCluster(survivor, restarted);
 
     forget(survivor, third);

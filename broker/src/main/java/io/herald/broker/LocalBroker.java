@@ -403,15 +403,6 @@ public final class LocalBroker implements Broker {
     return topicRequests.ask(false, replyTo -> new TopicsProtocol.FindSpec(topic, replyTo));
   }
 
-  /** The indexes of the topic's partitions that run on this node, without the overflow. */
-  public List<Integer> localPartitions(TopicName topic) {
-    return Stream.ofNullable(directory.find(topic))
-        .flatMap(open -> open.partitions().stream())
-        .filter(partition -> partition.isLocal() && !partition.isOverflow())
-        .map(TopicDirectory.PartitionRef::index)
-        .toList();
-  }
-
   public int partitions() {
     return shards.partitions();
   }

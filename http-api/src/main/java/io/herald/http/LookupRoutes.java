@@ -37,7 +37,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 
@@ -116,9 +115,20 @@ public final class LookupRoutes extends RouteTable {
     }
     CompletionStage<Optional<LookupRegistry.TopicResponse>> found =
         isToPublish(exchange)
-            ? CompletableFuture.completedFuture(lookup.whereToPublish(topic))
+            ? lookup.whereToPublish(topic)
             : lookup.whereToConsume(topic, exchange.query().flag("standby", false));
-    return found.thenApply(answer -> answer.orElseThrow(LookupRoutes::noTopic));
+    return found.thenApply(
+        answer -> {
+          requireStartedUnlessListed(answer);
+          return answer.orElseThrow(LookupRoutes::noTopic);
+        });
+  }
+
+  /** After a restart of all nodes, a topic that is not listed yet must not look deleted. */
+  private void requireStartedUnlessListed(Optional<LookupRegistry.TopicResponse> found) {
+    if (found.filter(topic -> !topic.producers().isEmpty()).isEmpty() && lookup.isStarting()) {
+      throw new HttpError(503, "NOT_AVAILABLE - this node is starting");
+    }
   }
 
   private static HttpError noTopic() {
@@ -131,6 +141,7 @@ public final class LookupRoutes extends RouteTable {
         .partitionMap(topic, isToPublish(exchange))
         .thenApply(
             found -> {
+              requireStartedUnlessListed(found.map(PartitionMap::topic));
               PartitionMap map = found.orElseThrow(LookupRoutes::noTopic);
               if (!map.isReliable()) {
                 throw new HttpError(503, "NOT_AVAILABLE - a node of the topic does not respond");

@@ -81,7 +81,9 @@ abstract class LookupHttpScenario extends ClientScenario {
         Await.until(
             "only the owner is listed",
             () -> lookup.get("/lookup?topic=" + topic).json(),
-            seen -> seen.get("producers").size() == 1);
+            seen ->
+                seen.path("producers").size() == 1
+                    && seen.at("/producers/0/tcp_port").asInt() == broker.owner().tcp().getPort());
     assertThat(keys(found)).containsExactlyInAnyOrder("channels", "producers");
     JsonNode producer = found.at("/producers/0");
     assertThat(keys(producer))
@@ -95,7 +97,7 @@ abstract class LookupHttpScenario extends ClientScenario {
             "topology_zone",
             "topology_region");
     assertThat(producer.get("broadcast_address").asText()).isEqualTo("127.0.0.1");
-    assertThat(producer.get("tcp_port").asInt()).isEqualTo(broker.owner().tcp().getPort());
+
     assertThat(producer.get("http_port").asInt()).isEqualTo(broker.owner().http().getPort());
     assertThat(lookup.get("/topics").json().get("topics"))
         .anyMatch(name -> name.asText().equals(topic));

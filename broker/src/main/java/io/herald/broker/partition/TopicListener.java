@@ -1,7 +1,9 @@
 package io.herald.broker.partition;
 
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.List;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -29,8 +31,19 @@ public interface TopicListener {
 
   default void topicDeleted(TopicName topic) {}
 
-  /** With a shared store, called when the topic no longer has any partition on this node. */
+  /** With a shared store, called when an ephemeral topic no longer runs on this node. */
   default void topicLeft(TopicName topic) {}
+
+  /**
+   * With a shared store, called with the stored topics that this node leads, before they are read.
+   */
+  default void topicsFound(List<TopicName> topics) {}
+
+  /** With a shared store, called when a topic's leader has read or changed its partitions. */
+  default void topicDefined(TopicName topic, TopicSpec spec) {}
+
+  /** With a shared store, called when a topic's leader finds that it does not exist. */
+  default void topicAbsent(TopicName topic) {}
 
   /** Called when a channel starts to accept consumers. */
   default void channelOpened(TopicName topic, ChannelName channel) {}

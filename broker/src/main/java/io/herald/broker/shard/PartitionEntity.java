@@ -151,8 +151,11 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
           shared.listener().channelDeleted(topic, channel);
         }
       }
-      if (described != null && described.isLive()) {
-        shards.closed(topic, phase == Phase.LIVE);
+      if (phase == Phase.LIVE) {
+        shards.closed();
+      }
+      if (described != null && topic.isEphemeral()) {
+        shared.listener().topicLeft(topic);
       }
     }
     return Behaviors.unhandled();
@@ -244,9 +247,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private void start(TopicState answer) {
     phase = Phase.STARTING;
     described = answer;
-    if (answer.isLive()) {
-      shards.starting(topic);
-    }
+
     ActorRef<TopicProtocol.Command> fromPartition =
         getContext().messageAdapter(TopicProtocol.Command.class, FromPartition::new);
     partition =
@@ -274,7 +275,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     }
     phase = described.isLive() ? Phase.LIVE : Phase.REMOVING;
     if (phase == Phase.LIVE) {
-      shards.opened(topic);
+      shards.opened();
+      shared.listener().topicOpened(topic);
     }
     return early.unstashAll(this);
   }

@@ -61,6 +61,7 @@ final class ShardedHost implements Host {
 
   @Override
   public void opened(TopicState state) {
+    shards.listener().topicDefined(name, state.spec());
     users.values().forEach(user -> user.tell(attachedTo(state)));
   }
 
@@ -96,6 +97,7 @@ final class ShardedHost implements Host {
 
   @Override
   public void closed(TopicState state) {
+    shards.listener().topicAbsent(name);
     shards.passivate(TopicOrPartition.of(name));
     users.values().forEach(user -> user.tell(TopicProtocol.Gone.INSTANCE));
   }

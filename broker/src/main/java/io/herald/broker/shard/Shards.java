@@ -10,6 +10,7 @@ import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.TopicContext;
+import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
@@ -28,13 +29,13 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
 /**
@@ -53,8 +54,7 @@ public final class Shards implements Topics.Router {
   private final Leadership leadership;
   private final Supplier<Optional<String>> storeTrouble;
   private final ActorRef<ShardHost.Command> host;
-  private final Map<TopicName, Integer> running = new HashMap<>(); // partitions; guards itself
-  private final Map<TopicName, Integer> started = new HashMap<>(); // also unready; same lock
+  private final AtomicInteger running = new AtomicInteger(); // partitions
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
   private volatile boolean isStarted;
@@ -174,40 +174,21 @@ public final class Shards implements Topics.Router {
     if (!isShared()) {
       return shared.directory().partitions();
     }
-    synchronized (running) {
-      return running.values().stream().mapToInt(Integer::intValue).sum();
-    }
+    return running.get();
   }
 
-  /** Notes that a partition is starting. Its channels register the topic before it is ready. */
-  void starting(TopicName topic) {
-    synchronized (running) {
-      started.merge(topic, 1, Integer::sum);
-    }
+  /** Notes that a partition runs on this node. */
+  void opened() {
+    running.incrementAndGet();
   }
 
-  /**
-   * Notes that a partition runs on this node. A topic is registered for /lookup with its first
-   * partition and removed with its last, so that consumers connect to the nodes that have messages.
-   */
-  void opened(TopicName topic) {
-    synchronized (running) {
-      if (running.merge(topic, 1, Integer::sum) == 1) {
-        shared.listener().topicOpened(topic);
-      }
-    }
+  /** Notes that a partition has stopped after {@link #opened}. */
+  void closed() {
+    running.decrementAndGet();
   }
 
-  /** Notes that a partition has stopped after {@link #starting}. */
-  void closed(TopicName topic, boolean wasOpened) {
-    synchronized (running) {
-      if (wasOpened) {
-        running.compute(topic, (name, count) -> count == 1 ? null : count - 1);
-      }
-      if (started.compute(topic, (name, count) -> count == 1 ? null : count - 1) == null) {
-        shared.listener().topicLeft(topic);
-      }
-    }
+  TopicListener listener() {
+    return shared.listener();
   }
 
   /**

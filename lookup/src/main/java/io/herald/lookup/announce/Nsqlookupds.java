@@ -6,14 +6,15 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import io.herald.cluster.node.NodeActors;
 import io.herald.config.Endpoint;
+import io.herald.lookup.registry.LedTopics;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.Backoff;
 import java.net.http.HttpClient;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -37,13 +38,17 @@ public final class Nsqlookupds {
   /** A connection holds the names of all topics and channels until its actor has closed it. */
   static final int CLOSING_MAX = 16;
 
+  private static final Duration FOLLOW_INTERVAL = Duration.ofMillis(100);
+
   private final ActorSystem<?> system;
   private final Timing timing;
   private HttpClient http; // created for the first query
   private final Map<Endpoint, Peer> peers = new LinkedHashMap<>();
-  private final Set<Registration> registrations = new LinkedHashSet<>();
+  private final Map<String, Set<Registration>> registrations = new LinkedHashMap<>(); // by topic
   private List<Endpoint> addresses;
   private Optional<ProducerInfo> self = Optional.empty();
+  private Optional<LedTopics> led = Optional.empty();
+  private boolean isFollowing;
   private int started;
   private int closing;
 
@@ -130,18 +135,41 @@ public final class Nsqlookupds {
     return true;
   }
 
+  /** Keeps these topics of a shared store registered. Call it before {@link #announce}. */
+  public synchronized void follow(LedTopics topics) {
+    led = Optional.of(topics);
+  }
+
+  /** Repeats itself while there are nsqlookupds. */
+  private synchronized void registerLed() {
+    isFollowing = led.isPresent() && !peers.isEmpty();
+    if (isFollowing) {
+      led.orElseThrow().update(System.nanoTime(), this::register, this::unregister);
+      var unused =
+          system
+              .scheduler()
+              .scheduleOnce(
+                  FOLLOW_INTERVAL,
+                  this::registerLed,
+                  system.dispatchers().lookup(DispatcherSelector.blocking()));
+    }
+  }
+
   /** Registers a new topic or channel of this node. */
   public synchronized void register(Registration registration) {
-    if (registrations.add(registration)) {
+    if (registrations
+        .computeIfAbsent(registration.topic(), topic -> new HashSet<>())
+        .add(registration)) {
       tellAll(new LookupdConnection.Register(registration));
     }
   }
 
   /** Unregisters a channel, or a topic and its channels. */
   public synchronized void unregister(Registration registration) {
-    registrations.remove(registration);
     if (!registration.isChannel()) {
-      registrations.removeIf(other -> other.topic().equals(registration.topic()));
+      registrations.remove(registration.topic());
+    } else if (registrations.containsKey(registration.topic())) {
+      registrations.get(registration.topic()).remove(registration);
     }
     tellAll(new LookupdConnection.Unregister(registration));
   }
@@ -162,6 +190,9 @@ public final class Nsqlookupds {
         .forEach(peer -> disconnect(peer.getValue()));
     peers.keySet().retainAll(addresses);
     addresses.forEach(address -> peers.computeIfAbsent(address, this::connected));
+    if (!isFollowing) {
+      registerLed();
+    }
   }
 
   private Peer connected(Endpoint address) {
@@ -172,7 +203,7 @@ public final class Nsqlookupds {
                 LookupdConnection.create(
                     address,
                     self.orElseThrow(),
-                    List.copyOf(registrations),
+                    registrations.values().stream().flatMap(Set::stream).toList(),
                     timing,
                     peer::answersAt)),
             "herald-nsqlookupd-" + ++started,

@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.ddata.typed.javadsl.DistributedData;
 import akka.cluster.ddata.typed.javadsl.Replicator;
+import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.membership.ReplicatedRegistry;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeId;
@@ -33,6 +34,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -48,6 +50,12 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   /** Timeout for other nodes during a request. NSQ clients wait 2 s for a lookup. */
   private static final Duration NODE_TIMEOUT = Duration.ofSeconds(1);
 
+  /** The time in which a node must confirm that it accepts clients, or a lookup omits it. */
+  private static final Duration PROBE_LIMIT = Duration.ofMillis(100);
+
+  /** How long lookups omit a node that has not responded, before they probe it again. */
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+
   private static final Duration REPLICATOR_TIMEOUT = NODE_TIMEOUT.multipliedBy(3);
 
   /** The window in which a repeated deletion succeeds; see {@link #isJustDeleted}. */
@@ -61,19 +69,25 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   private final Registry.Setup shared;
   private final ActorRef<Done> accepting;
   private final PartitionQueries partitions;
+  private final Map<NodeId, CompletableFuture<Boolean>> probes = new ConcurrentHashMap<>();
+  private volatile BooleanSupplier isStoreUsable = () -> true;
+  private volatile boolean isStarting;
   private volatile boolean isWithdrawn;
 
   private final AtomicLong serials = new AtomicLong(ProducerId.OWN_BROKER);
 
   private LookupRegistry(ActorSystem<?> system, RegistryRules rules) {
     NodeId self = NodeId.of(system);
+    ShardLeaders leaders = new ShardLeaders(system.address());
     RegistryView empty =
-        new RegistryView(RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), rules);
+        new RegistryView(
+            RegistryParts.EMPTY, RegistryMembers.Nodes.only(self), Map.of(), rules, leaders::of);
     this.system = system;
     this.shared =
         new Registry.Setup(
             self,
             rules,
+            leaders,
             new AtomicReference<>(empty),
             new AtomicLong(),
             new AtomicReference<>(Optional.empty()));
@@ -127,6 +141,41 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   }
 
   /**
+   * Lists the topics of a shared store at the leaders of their partitions from now on.
+   *
+   * @param canUseStore while it is false, this node lists another one instead of itself
+   */
+  public void follow(Leadership leadership, BooleanSupplier canUseStore) {
+    shared.leaders().follow(leadership);
+    isStoreUsable = canUseStore;
+    isStarting = true;
+  }
+
+  /** Ends {@link #isStarting}; completes when all earlier changes are visible. */
+  public CompletionStage<?> started() {
+    return apply(List.of())
+        .handle(
+            (applied, slow) -> {
+              isStarting = false;
+              return Done.getInstance();
+            });
+  }
+
+  /** Whether topics of the shared store, or this node itself, may not be listed yet. */
+  public boolean isStarting() {
+    return isStarting;
+  }
+
+  /** Starts to track the topics of a shared store that this node leads. */
+  public LedTopics ledTopics() {
+    return new LedTopics(
+        shared.self(),
+        () -> view().parts(),
+        shared.leaders()::ownShards,
+        shared.leaders()::shardOf);
+  }
+
+  /**
    * Lets all nodes ask this node's broker about its partitions, for {@link #partitionMap}.
    *
    * @param broker returns {@link Partitions#NONE} for an unknown topic
@@ -145,9 +194,16 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
     accepting.tell(Done.getInstance());
   }
 
-  /** Registers a topic of this node's broker, or a channel and its topic. */
+  /**
+   * Registers a topic of this node's broker, or a channel and its topic. Names in a shared store
+   * belong to no node, so nothing is replicated when the next leader registers them again.
+   */
   public void registerOwn(Registration registration) {
-    tell(List.of(new RegistryChange.Register(ProducerId.OWN_BROKER, registration)));
+    tell(
+        List.of(
+            isStoreShared() && !registration.isEphemeral()
+                ? new RegistryChange.Store(registration, TopicLayout.UNKNOWN)
+                : new RegistryChange.Register(ProducerId.OWN_BROKER, registration)));
   }
 
   /** A counter that increases after each registry change, before the change is acknowledged. */
@@ -184,8 +240,9 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   }
 
   /**
-   * Removes a topic that no longer runs on this node. A stopping node stays registered, so that
-   * consumers that look up the topic before the next owner is listed are directed to a standby.
+   * Removes an ephemeral topic that no longer runs on this node. A stopping node stays registered,
+   * so that consumers that look up the topic before the next owner is listed are directed to a
+   * standby.
    */
   public void unregisterMoved(TopicName topic) {
     if (!isWithdrawn) {
@@ -203,69 +260,106 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   }
 
   /**
-   * {@code GET /lookup?topic=}; empty means 404 TOPIC_NOT_FOUND. With a shared store, another node
-   * is added if no owner confirms within a second that it accepts clients. This matters because
-   * go-nsq looks up a topic as soon as its connection closes, before the cluster has detected the
-   * failure, and then waits a minute before the next lookup.
+   * {@code GET /lookup?topic=}; empty means 404 TOPIC_NOT_FOUND. With a shared store, a leader that
+   * does not confirm within 100 ms that it accepts clients is replaced by another node. This
+   * matters because go-nsq looks up a topic as soon as its connection closes, before the cluster
+   * has detected the failure, and then waits a minute before the next lookup.
    *
    * @param withStandby whether to always return at least two nodes
    */
   public CompletionStage<Optional<TopicResponse>> whereToConsume(
       String topic, boolean withStandby) {
-    List<NodeId> owners = isStoreShared() ? view().owners(topic, NodeClock.instant()) : List.of();
-    Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
-    return CompletableFuture.allOf(
-            owners.stream()
-                .map(owner -> probe(owner, () -> refusing.add(owner)))
-                .toArray(CompletableFuture<?>[]::new))
-        .thenApply(
-            probed ->
-                view().whereToConsume(topic, NodeClock.instant(), refusing, withStandby ? 2 : 1));
+    int wanted = withStandby ? RegistryView.WITH_STANDBY : 1;
+    return refusing(topic, wanted, Set.of())
+        .thenApply(refusing -> view().whereToConsume(topic, NodeClock.instant(), refusing, wanted));
   }
 
   /**
    * {@code GET /lookup?metainfo=true}: a node for each partition; empty means 404 TOPIC_NOT_FOUND.
-   * Asks the listed nodes, and waits at most a second for them.
+   * Unless the registry has the topic's layout, asks the listed nodes, and waits at most a second
+   * for them.
    */
   public CompletionStage<Optional<PartitionMap>> partitionMap(String topic, boolean isToPublish) {
-    RegistryView view = view();
-    Optional<TopicResponse> found =
-        isToPublish || isStoreShared() // includes a standby
-            ? view.whereToPublish(topic, NodeClock.instant())
-            : view.lookup(topic, NodeClock.instant());
-    if (found.isEmpty()) {
-      return CompletableFuture.completedFuture(Optional.empty());
-    }
-    Map<ProducerInfo, NodeId> nodes = new HashMap<>();
-    for (ProducerInfo producer : found.get().producers()) {
-      view.nodeOf(producer).ifPresent(node -> nodes.put(producer, node));
-    }
-    return partitions
-        .ask(topic, nodes)
-        .thenApply(
-            answers -> {
-              var listing = new PartitionMap.Listing(topic, found.get(), nodes.keySet(), answers);
-              return Optional.of(
-                  isToPublish
-                      ? listing.toPublish(isStoreShared())
-                      : listing.toConsume(isStoreShared()));
-            });
+    return (isToPublish ? whereToPublish(topic) : whereToConsume(topic, false))
+        .thenCompose(
+            found ->
+                found.isEmpty()
+                    ? CompletableFuture.completedFuture(Optional.empty())
+                    : listing(topic, found.get())
+                        .thenApply(
+                            listing ->
+                                Optional.of(
+                                    isToPublish
+                                        ? listing.toPublish(isStoreShared())
+                                        : listing.toConsume(isStoreShared()))));
   }
 
-  private CompletableFuture<?> probe(NodeId node, Runnable onRefusing) {
-    return system
-        .classicSystem()
-        .actorSelection(node.address() + "/system/" + ACCEPTING)
-        .resolveOne(NODE_TIMEOUT)
-        .handleAsync(
-            (actor, failure) -> {
-              if (failure != null) {
-                onRefusing.run();
-              }
-              return Done.getInstance();
-            },
-            Runnable::run) // otherwise it runs in the common pool
-        .toCompletableFuture();
+  private CompletionStage<PartitionMap.Listing> listing(String topic, TopicResponse found) {
+    RegistryView view = view();
+    Map<ProducerInfo, NodeId> nodes = new HashMap<>();
+    for (ProducerInfo producer : found.producers()) {
+      view.nodeOf(producer).ifPresent(node -> nodes.put(producer, node));
+    }
+    Map<ProducerInfo, Partitions> known = new HashMap<>();
+    nodes.forEach(
+        (producer, node) ->
+            view.partitions(topic, node).ifPresent(its -> known.put(producer, its)));
+    return (known.isEmpty()
+            ? partitions.ask(topic, nodes)
+            : CompletableFuture.completedStage(known))
+        .thenApply(answers -> new PartitionMap.Listing(topic, found, nodes.keySet(), answers));
+  }
+
+  /** Probes the nodes that a lookup would list, and then the replacements of those that fail. */
+  private CompletionStage<Set<NodeId>> refusing(String topic, int wanted, Set<NodeId> known) {
+    if (!isStoreShared()) {
+      return CompletableFuture.completedFuture(known);
+    }
+    Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
+    refusing.addAll(known);
+    return CompletableFuture.allOf(
+            view().brokers(topic, NodeClock.instant(), known, wanted).stream()
+                .map(ProducerId::owner)
+                .filter(node -> !known.contains(node))
+                .map(
+                    node ->
+                        accepts(node)
+                            .thenAccept(
+                                yes -> {
+                                  if (!yes) {
+                                    refusing.add(node);
+                                  }
+                                }))
+                .toArray(CompletableFuture<?>[]::new))
+        .thenCompose(
+            probed ->
+                refusing.equals(known)
+                    ? CompletableFuture.completedFuture(known)
+                    : refusing(topic, wanted, refusing));
+  }
+
+  /** Lookups share a node's outstanding probe, so they do not wait once it is overdue. */
+  private CompletableFuture<Boolean> accepts(NodeId node) {
+    if (node.equals(shared.self())) {
+      return CompletableFuture.completedFuture(!isWithdrawn && isStoreUsable.getAsBoolean());
+    }
+    CompletableFuture<Boolean> probe = new CompletableFuture<>();
+    CompletableFuture<Boolean> outstanding = probes.putIfAbsent(node, probe);
+    if (outstanding != null) {
+      return outstanding;
+    }
+    var unused =
+        system
+            .classicSystem()
+            .actorSelection(node.address() + "/system/" + ACCEPTING)
+            .resolveOne(PROBE_TIMEOUT)
+            .whenCompleteAsync(
+                (actor, failure) -> {
+                  probes.remove(node);
+                  probe.complete(failure == null);
+                },
+                Runnable::run); // otherwise it runs in the common pool
+    return probe.completeOnTimeout(false, PROBE_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /**
@@ -315,8 +409,9 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
    * {@code GET /lookup?topic=&access=w}: the lookup for publishers. Excludes producers whose node
    * is down, unreachable or stopping.
    */
-  public Optional<TopicResponse> whereToPublish(String topic) {
-    return view().whereToPublish(topic, NodeClock.instant());
+  public CompletionStage<Optional<TopicResponse>> whereToPublish(String topic) {
+    return refusing(topic, RegistryView.WITH_STANDBY, Set.of())
+        .thenApply(refusing -> view().whereToPublish(topic, NodeClock.instant(), refusing));
   }
 
   @Override

@@ -27,7 +27,8 @@ import java.util.stream.Stream;
  * <pre>
  *   part       horizon:int64  n topic  n producers
  *   topic      name:utf  n row  n slot  n tombstone
- *   row        name:utf  added:int64  removed:int64  retired:int64
+ *   row        name:utf  added:int64  removed:int64  retired:int64  stored:int64  layout
+ *   layout     defined:int64  partitions, keyPartitions: int32  ordered, overflow: int8
  *   slot       node  version:int64  n (row:utf  n (serial:int64  stamp:int64))
  *   tombstone  node  serial:int64  stamp:int64  at:int64
  *   producers  node  version:int64  n (serial:int64  producer  lastSeen:int64  silent:int8)
@@ -37,7 +38,7 @@ import java.util.stream.Stream;
  */
 public final class PartSerializer extends SerializerWithStringManifest {
   private static final int IDENTIFIER = 41_600_001;
-  private static final String MANIFEST = "P1";
+  private static final String MANIFEST = "P2";
   private static final ClassValue<RecordComponent[]> COMPONENTS =
       new ClassValue<>() {
         @Override

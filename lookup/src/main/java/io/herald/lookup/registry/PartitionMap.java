@@ -39,7 +39,7 @@ public record PartitionMap(
   /**
    * A topic's partitions, as one node sees them.
    *
-   * @param local the indexes of those that run on the node
+   * @param local the indexes of those that the node is known to lead in a shared store
    */
   public record Partitions(int count, int keyPartitions, boolean isOrdered, List<Integer> local)
       implements NodeMessage {

@@ -14,6 +14,10 @@ public record Registration(String topic, String channel) {
     return new Registration(topic.value(), channel.value());
   }
 
+  boolean isEphemeral() {
+    return TopicRows.isEphemeral(topic, TopicRows.TOPIC) || TopicRows.isEphemeral(topic, channel);
+  }
+
   /** Whether this is a channel row rather than a topic row. */
   public boolean isChannel() {
     return !channel.isEmpty();

@@ -93,6 +93,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   record Setup(
       NodeId self,
       RegistryRules rules,
+      ShardLeaders leaders,
       AtomicReference<RegistryView> newest,
       AtomicLong version,
       AtomicReference<Optional<ActorRef<Replicator.Command>>> replicator) {}
@@ -220,6 +221,7 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
   private void merge(int index, RegistryPart part) {
     RegistryPart before = replica.parts().part(index);
     if (replica.merge(index, part)) {
+      replica.restoreStored(index, before, setup.leaders()::leads, NodeClock.instant());
       replica.restoreOwn(index, before, NodeClock.instant());
       if (!rules.everyNodeServes()) {
         replica.restoreRows(index, before, NodeClock.instant());
@@ -265,7 +267,13 @@ public final class Registry extends AbstractOnMessageBehavior<Registry.Command> 
     heardIsNew = false;
     setup
         .newest()
-        .set(new RegistryView(replica.parts(), membership.nodes(), Map.copyOf(heard), rules));
+        .set(
+            new RegistryView(
+                replica.parts(),
+                membership.nodes(),
+                Map.copyOf(heard),
+                rules,
+                setup.leaders()::of));
     setup.version().incrementAndGet();
   }
 

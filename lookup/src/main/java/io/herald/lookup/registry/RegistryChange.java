@@ -22,6 +22,23 @@ public sealed interface RegistryChange {
   record Purge(Registration registration) implements RegistryChange {}
 
   /**
+   * A topic, or a channel and its topic, is in the shared store. An unknown layout keeps the
+   * previous one.
+   */
+  record Store(Registration registration, TopicLayout layout) implements RegistryChange {}
+
+  /**
+   * The shared store listed a topic a moment ago. Unlike {@link Store}, this undoes no deletion.
+   */
+  record Found(String topic) implements RegistryChange {}
+
+  /**
+   * A topic is not in the shared store. Like {@link Purge}, but keeps names that were only created
+   * on the lookup port.
+   */
+  record Absent(String topic) implements RegistryChange {}
+
+  /**
    * This node's broker is deleting a topic or channel. Like {@link Unregister}, but also hides the
    * name once no other producer has it.
    */

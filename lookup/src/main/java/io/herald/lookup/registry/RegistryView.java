@@ -1,5 +1,6 @@
 package io.herald.lookup.registry;
 
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -11,12 +12,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.NavigableSet;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
@@ -29,18 +29,27 @@ import java.util.stream.Collectors;
  * first of these nodes in node order.
  */
 public final class RegistryView {
+  /** The number of nodes for a client that wants a standby. */
+  static final int WITH_STANDBY = 2;
+
   private final RegistryParts parts;
   private final RegistryMembers.Nodes nodes;
   private final Map<Long, Instant> heard;
   private final RegistryRules rules;
+  private final Function<TopicOrPartition, Optional<String>> leaders;
   private volatile TopicIndex index; // null until first used
 
-  /** {@code heard} holds the time of each local producer's last PING, by serial. */
+  /**
+   * {@code heard} holds the time of each local producer's last PING, by serial. {@code leaders}
+   * returns the current {@link NodeId#address} of a partition's leader.
+   */
   RegistryView(
       RegistryParts parts,
       RegistryMembers.Nodes nodes,
       Map<Long, Instant> heard,
-      RegistryRules rules) {
+      RegistryRules rules,
+      Function<TopicOrPartition, Optional<String>> leaders) {
+    this.leaders = leaders;
     this.parts = parts;
     this.nodes = nodes;
     this.heard = heard;
@@ -53,34 +62,106 @@ public final class RegistryView {
 
   /** The producers that have a topic; empty if there is no such topic. */
   public Optional<LookupRegistry.TopicResponse> lookup(String topic, Instant now) {
-    return whereToConsume(topic, now, Set.of(), 0);
+    return answer(topic, listed(topic, now));
+  }
+
+  /** {@code GET /lookup}. With a shared store, the Herald nodes are those of {@link #brokers}. */
+  Optional<LookupRegistry.TopicResponse> whereToConsume(
+      String topic, Instant now, Set<NodeId> refusing, int wanted) {
+    return answer(topic, chosen(topic, now, refusing, wanted));
+  }
+
+  /** {@code GET /lookup?access=w}: excludes producers on nodes that are down or stopping. */
+  Optional<LookupRegistry.TopicResponse> whereToPublish(
+      String topic, Instant now, Set<NodeId> refusing) {
+    Set<ProducerId> chosen = chosen(topic, now, refusing, WITH_STANDBY);
+    chosen.removeIf(id -> !nodes.serving().contains(id.owner()));
+    return answer(topic, chosen);
+  }
+
+  private Set<ProducerId> chosen(String topic, Instant now, Set<NodeId> refusing, int wanted) {
+    Set<ProducerId> chosen = listed(topic, now);
+    if (rules.everyNodeServes()) {
+      chosen.removeIf(ProducerId::isBroker);
+      chosen.addAll(brokers(topic, now, refusing, wanted));
+    }
+    return chosen;
   }
 
   /**
-   * {@code GET /lookup}. With a shared store, a {@link #standby} is added if fewer than {@code
-   * wanted} of the listed Herald nodes accept clients.
+   * The Herald nodes for a topic in a shared store: its leaders that accept clients, and standbys
+   * if these are fewer than {@code wanted}. If no node accepts clients, returns all, because some
+   * may only be slow. Empty if the topic does not exist, because a consumer would create it.
    *
    * @param refusing nodes that do not accept clients, although the cluster may not have detected
    *     that yet
    */
-  Optional<LookupRegistry.TopicResponse> whereToConsume(
-      String topic, Instant now, Set<NodeId> refusing, int wanted) {
-    return answer(topic, now, listed(topic, now), refusing, wanted);
+  List<ProducerId> brokers(String topic, Instant now, Set<NodeId> refusing, int wanted) {
+    TopicRows rows = parts.topic(topic);
+    if (!rows.isStored() && rows.producers(TopicRows.TOPIC, ProducerId::isBroker).isEmpty()) {
+      return List.of();
+    }
+    List<ProducerId> chosen = new ArrayList<>(listed(topic, now));
+    chosen.removeIf(id -> !isServingBroker(id) || refusing.contains(id.owner()));
+    // This node is known to be alive. Beside a leader, all nodes must choose the same standby.
+    ProducerId first = chosen.isEmpty() ? ProducerId.broker(nodes.self()) : chosen.get(0);
+    List<ProducerId> standbys =
+        nodes.serving().stream()
+            .map(ProducerId::broker)
+            .filter(id -> isPresent(id) && !chosen.contains(id) && !hasTombstone(topic, id, now))
+            .sorted(
+                Comparator.comparing((ProducerId id) -> id.compareTo(first) < 0)
+                    .thenComparing(Comparator.naturalOrder()))
+            .toList();
+    standbys.stream()
+        .filter(id -> !refusing.contains(id.owner()))
+        .limit(Math.max(0, wanted - chosen.size()))
+        .forEach(chosen::add);
+    return chosen.isEmpty() ? standbys : chosen;
   }
 
-  /** {@code GET /lookup?access=w}: excludes producers on nodes that are down or stopping. */
-  Optional<LookupRegistry.TopicResponse> whereToPublish(String topic, Instant now) {
-    Set<ProducerId> listed = listed(topic, now);
-    listed.removeIf(id -> !nodes.serving().contains(id.owner()));
-    return answer(topic, now, listed, Set.of(), 2);
+  /** The producers in a row, with the stamps after which tombstones apply to them. */
+  private Map<ProducerId, Long> producersOf(String topic, String row) {
+    TopicRows rows = parts.topic(topic);
+    Map<ProducerId, Long> producers = rows.producers(row, this::isPresent);
+    if (rows.life(row).isStored()) {
+      producers.keySet().removeIf(ProducerId::isBroker); // registered with an ephemeral channel
+      leadersOf(topic).forEach(id -> producers.put(id, rows.life(row).removed()));
+    }
+    return producers;
   }
 
-  /** The listed Herald nodes of a topic that the cluster considers up and reachable. */
-  List<NodeId> owners(String topic, Instant now) {
-    return listed(topic, now).stream()
-        .filter(this::isServingBroker)
-        .map(ProducerId::owner)
+  private List<ProducerId> leadersOf(String topic) {
+    Set<String> addresses =
+        parts
+            .topic(topic)
+            .layout()
+            .keys(topic)
+            .map(leaders)
+            .flatMap(Optional::stream)
+            .collect(Collectors.toSet());
+    return nodes.members().stream()
+        .filter(node -> addresses.contains(node.address()))
+        .map(ProducerId::broker)
+        .filter(this::isPresent)
         .toList();
+  }
+
+  /** A topic's partitions and those that a node leads; empty unless the registry has its layout. */
+  Optional<PartitionMap.Partitions> partitions(String topic, NodeId node) {
+    TopicLayout layout = parts.topic(topic).layout();
+    if (!parts.topic(topic).isStored() || !layout.isKnown()) {
+      return Optional.empty();
+    }
+    List<Integer> led =
+        layout
+            .keys(topic)
+            .filter(key -> leaders.apply(key).equals(Optional.of(node.address())))
+            .map(TopicOrPartition::partition)
+            .toList();
+    return Optional.of(
+        new PartitionMap.Partitions(
+            layout.partitions(), layout.keyPartitions(), layout.isOrdered(), led));
   }
 
   /** The Herald node of a listed producer; empty for an nsqd, and for a node that is down. */
@@ -99,7 +180,7 @@ public final class RegistryView {
   private Set<ProducerId> listed(String topic, Instant now) {
     TopicRows rows = parts.topic(topic);
     Set<ProducerId> listed = new TreeSet<>();
-    rows.producers(TopicRows.TOPIC, this::isPresent)
+    producersOf(topic, TopicRows.TOPIC)
         .forEach(
             (id, registered) -> {
               if (isActive(id, now) && !isTombstoned(rows.tombstone(id, registered), now)) {
@@ -109,37 +190,15 @@ public final class RegistryView {
     return listed;
   }
 
-  private Optional<LookupRegistry.TopicResponse> answer(
-      String topic, Instant now, Set<ProducerId> listed, Set<NodeId> refusing, int wanted) {
+  private Optional<LookupRegistry.TopicResponse> answer(String topic, Set<ProducerId> listed) {
     if (!parts.topic(topic).isShown(TopicRows.TOPIC, this::isPresent)) {
       return Optional.empty();
     }
     NavigableMap<ProducerId, ProducerInfo> found = new TreeMap<>();
     listed.forEach(id -> found.put(id, producer(id)));
-    long accepting =
-        listed.stream().filter(id -> isServingBroker(id) && !refusing.contains(id.owner())).count();
-    if (rules.everyNodeServes() && accepting < wanted) {
-      standby(topic, listed, now).ifPresent(id -> found.put(id, producer(id)));
-    }
+
     List<ProducerInfo> producers = eachOnce(found).values().stream().toList();
     return Optional.of(new LookupRegistry.TopicResponse(channels(topic), producers));
-  }
-
-  /**
-   * Picks a standby node for a topic. All nodes make the same choice: the node that follows the
-   * owner, even if the owner has left. Empty if no Herald node has registered the topic, because a
-   * consumer would create it.
-   */
-  private Optional<ProducerId> standby(String topic, Set<ProducerId> listed, Instant now) {
-    NavigableSet<ProducerId> others =
-        nodes.serving().stream()
-            .map(ProducerId::broker)
-            .filter(id -> isPresent(id) && !listed.contains(id) && !hasTombstone(topic, id, now))
-            .collect(Collectors.toCollection(TreeSet::new));
-    return parts.topic(topic).producers(TopicRows.TOPIC, ProducerId::isBroker).keySet().stream()
-        .max(Comparator.naturalOrder())
-        .filter(owner -> !others.isEmpty())
-        .map(owner -> Objects.requireNonNullElse(others.higher(owner), others.first()));
   }
 
   /**
@@ -164,11 +223,12 @@ public final class RegistryView {
     return index;
   }
 
-  /** Whether this node's broker is registered for a topic. */
+  /** Whether a topic of this node's broker is listed as such. */
   boolean isOwn(TopicName topic) {
-    return parts
-        .topic(topic.value())
-        .isRegistered(new ProducerId(nodes.self(), ProducerId.OWN_BROKER), TopicRows.TOPIC);
+    TopicRows rows = parts.topic(topic.value());
+    return rules.everyNodeServes() && !topic.isEphemeral()
+        ? rows.isStored()
+        : rows.isRegistered(ProducerId.broker(nodes.self()), TopicRows.TOPIC);
   }
 
   /** {@code GET /topics}, sorted. */
@@ -205,8 +265,11 @@ public final class RegistryView {
     if (rules.everyNodeServes()) {
       // The topic is new to all Herald nodes. Their entries belong to a deleted topic whose removal
       // has not been replicated here yet.
-      return !rows.producers(row, ProducerId::isBroker).containsValue(rows.life(row).added())
-          || !rows.producers(row, id -> !id.isBroker() && isPresent(id)).isEmpty();
+      long added = rows.life(row).added();
+      boolean isFromBroker =
+          rows.life(row).stored() == added
+              || rows.producers(row, ProducerId::isBroker).containsValue(added);
+      return !isFromBroker || !rows.producers(row, id -> !id.isBroker() && isPresent(id)).isEmpty();
     }
     boolean isOwn = rows.isRegistered(own, row); // only while the broker is deleting it
     return !isOwn || !rows.producers(row, id -> !id.equals(own) && isPresent(id)).isEmpty();
@@ -238,10 +301,14 @@ public final class RegistryView {
 
   private List<LookupRegistry.NodeResponse> nodes(Instant now, Predicate<ProducerId> isWanted) {
     List<LookupRegistry.NodeResponse> nodes = new ArrayList<>();
+    Map<ProducerId, List<TopicIndex.Produced>> stored = storedTopics(now);
     active(now, isWanted)
         .forEach(
             (id, producer) -> {
-              List<TopicIndex.Produced> topics = index().of(id);
+              List<TopicIndex.Produced> topics = new ArrayList<>(index().of(id));
+              if (topics.addAll(stored.getOrDefault(id, List.of()))) {
+                topics.sort(Comparator.comparing(TopicIndex.Produced::topic));
+              }
               nodes.add(
                   new LookupRegistry.NodeResponse(
                       producer,
@@ -249,6 +316,24 @@ public final class RegistryView {
                       topics.stream().map(topic -> isTombstoned(topic.tombstone(), now)).toList()));
             });
     return nodes;
+  }
+
+  /** The topics of the shared store by leader. A topic whose leaders have left is on a standby. */
+  private Map<ProducerId, List<TopicIndex.Produced>> storedTopics(Instant now) {
+    Map<ProducerId, List<TopicIndex.Produced>> byNode = new HashMap<>();
+    for (String topic : rules.everyNodeServes() ? topics() : List.<String>of()) {
+      TopicRows rows = parts.topic(topic);
+      if (rows.isStored()) {
+        List<ProducerId> led = leadersOf(topic);
+        long removed = rows.life(TopicRows.TOPIC).removed();
+        for (ProducerId id : led.isEmpty() ? brokers(topic, now, Set.of(), 1) : led) {
+          byNode
+              .computeIfAbsent(id, any -> new ArrayList<>())
+              .add(new TopicIndex.Produced(topic, rows.tombstone(id, removed)));
+        }
+      }
+    }
+    return byNode;
   }
 
   /** {@code GET /debug}: each row that has producers, as {@code category:key:subkey}. */
@@ -272,7 +357,7 @@ public final class RegistryView {
     TopicRows topic = parts.topic(name);
     String key = row.isEmpty() ? "topic:" + name + ":" : "channel:" + name + ":" + row;
     List<LookupRegistry.DebugResponse> answers = new ArrayList<>();
-    new TreeMap<>(topic.producers(row, this::isPresent))
+    new TreeMap<>(producersOf(name, row))
         .forEach(
             (id, registered) -> {
               TopicRows.Tombstone tombstone =
@@ -398,7 +483,8 @@ public final class RegistryView {
                 slot.producers(TopicRows.TOPIC)
                     .forEach(
                         (serial, stamp) -> {
-                          if (stamp > removed) {
+                          if (stamp > removed
+                              && !(serial == ProducerId.OWN_BROKER && rows.isStored())) {
                             TopicRows.Tombstone tombstone =
                                 rows.tombstones().isEmpty()
                                     ? null

@@ -153,6 +153,30 @@ final class Replica {
   }
 
   /**
+   * Like {@link #restoreRows}, for a shared store. Only a topic's leader is sure to have seen its
+   * deletions.
+   *
+   * @param isLed whether this node leads a topic
+   */
+  void restoreStored(int index, RegistryPart before, Predicate<String> isLed, Instant now) {
+    if (parts.part(index).horizon() == 0) {
+      return;
+    }
+    writeAll(
+        index,
+        before.topics().keySet(),
+        now,
+        (topic, change) -> {
+          for (var row : before.topic(topic).rows().entrySet()) {
+            boolean isDropped = !parts.topic(topic).rows().containsKey(row.getKey());
+            if (isDropped && row.getValue().isStored() && isLed.test(topic)) {
+              change.storeRow(row.getKey(), row.getValue().layout());
+            }
+          }
+        });
+  }
+
+  /**
    * Removes this node's registrations in deleted rows, and ephemeral rows that have been empty
    * since before {@code upTo}. Such rows remain when the last two producers leave on different
    * nodes at the same time.
@@ -243,6 +267,13 @@ final class Replica {
       return create(create.registration(), now);
     } else if (change instanceof RegistryChange.Purge purge) {
       return purge(purge.registration(), now);
+    } else if (change instanceof RegistryChange.Store store) {
+      return store(store.registration(), store.layout(), now);
+    } else if (change instanceof RegistryChange.Found found) {
+      return found(found.topic(), now);
+    } else if (change instanceof RegistryChange.Absent absent) {
+      return parts.topic(absent.topic()).isStored()
+          && purge(new Registration(absent.topic(), TopicRows.TOPIC), now);
     } else if (change instanceof RegistryChange.DeleteTopic delete) {
       return deleteTopic(delete.topic(), now);
     } else if (change instanceof RegistryChange.DeleteChannel delete) {
@@ -286,12 +317,10 @@ final class Replica {
     if (!isOwn && (parts.producer(id(serial)) == null || isFullFor(serial, registration))) {
       return false;
     }
-    boolean isEphemeral =
-        TopicRows.isEphemeral(registration.topic(), TopicRows.TOPIC)
-            || TopicRows.isEphemeral(registration.topic(), registration.channel());
+
     // Clients can create and delete names faster than their markers expire. Durable ones have twice
     // the room, so that churn of other names does not hide them.
-    if (isBlockedByMarkers(registration, isEphemeral ? 1 : 2)) {
+    if (isBlockedByMarkers(registration, registration.isEphemeral() ? 1 : 2)) {
       return false;
     }
     TopicChange change = change(registration.topic(), now);
@@ -301,6 +330,26 @@ final class Replica {
     }
     write(registration.topic(), change);
     return true;
+  }
+
+  private boolean store(Registration registration, TopicLayout layout, Instant now) {
+    if (isBlockedByMarkers(registration, 2)) {
+      return false;
+    }
+    TopicChange change = change(registration.topic(), now);
+    change.storeRow(TopicRows.TOPIC, layout);
+    if (registration.isChannel()) {
+      change.storeRow(registration.channel(), TopicLayout.UNKNOWN);
+    }
+    write(registration.topic(), change);
+    return true;
+  }
+
+  private boolean found(String topic, Instant now) {
+    TopicRows.RowLife life = parts.topic(topic).life(TopicRows.TOPIC);
+    return life.stored() == 0
+        && life.removed() == 0
+        && store(new Registration(topic, TopicRows.TOPIC), TopicLayout.UNKNOWN, now);
   }
 
   private boolean unregister(long serial, Registration registration, Instant now) {
@@ -456,9 +505,13 @@ final class Replica {
     String topic = registration.topic();
     TopicChange change = change(topic, now);
     for (String row : parts.topic(topic).rows().keySet()) {
-      if ((!registration.isChannel() || row.equals(registration.channel()))
-          && producersOf(topic, row).keySet().stream().allMatch(ProducerId::isBroker)) {
+      if (registration.isChannel() && !row.equals(registration.channel())) {
+        continue;
+      }
+      if (producersOf(topic, row).keySet().stream().allMatch(ProducerId::isBroker)) {
         change.removeRow(row);
+      } else if (parts.topic(topic).life(row).isStored()) {
+        change.retireRow(row);
       }
     }
     write(topic, change);

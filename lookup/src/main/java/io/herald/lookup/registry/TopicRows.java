@@ -3,6 +3,7 @@ package io.herald.lookup.registry;
 import io.herald.cluster.node.NodeId;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -63,6 +64,15 @@ record TopicRows(
    */
   boolean isShown(String row, Predicate<ProducerId> present) {
     return isListed(row) && !(life(row).isRetired() && producers(row, present).isEmpty());
+  }
+
+  /** Whether the topic is in the shared store. */
+  boolean isStored() {
+    return life(TOPIC).isStored();
+  }
+
+  TopicLayout layout() {
+    return life(TOPIC).layout();
   }
 
   OwnerSlot slot(NodeId owner) {
@@ -163,9 +173,25 @@ record TopicRows(
    * @param added stamp, 0 if never
    * @param removed stamp, 0 if never; registrations up to it were removed with the row
    * @param retired stamp of the last deletion that applied to one broker only, 0 if never
+   * @param stored stamp at which a broker last found it in the shared store, 0 if never
+   * @param defined stamp of the layout, which outlives a removal; 0 if never
+   * @param layout unknown except for a topic in the shared store
    */
-  record RowLife(long added, long removed, long retired) {
-    static final RowLife NONE = new RowLife(0, 0, 0);
+  record RowLife(
+      long added, long removed, long retired, long stored, long defined, TopicLayout layout) {
+    static final RowLife NONE = new RowLife(0, 0, 0, 0, 0, TopicLayout.UNKNOWN);
+
+    private static final Comparator<RowLife> BY_LAYOUT =
+        Comparator.comparingLong(RowLife::defined)
+            .thenComparing(RowLife::layout, TopicLayout.ORDER);
+
+    boolean isStored() {
+      return stored > Math.max(removed, retired);
+    }
+
+    RowLife with(long addedAt, long removedAt, long retiredAt) {
+      return new RowLife(addedAt, removedAt, retiredAt, stored, defined, layout);
+    }
 
     /** Whether a broker has deleted the row's topic or channel since the row was last added. */
     boolean isRetired() {
@@ -184,7 +210,10 @@ record TopicRows(
       return new RowLife(
           Math.max(added, other.added),
           Math.max(removed, other.removed),
-          Math.max(retired, other.retired));
+          Math.max(retired, other.retired),
+          Math.max(stored, other.stored),
+          Math.max(defined, other.defined),
+          BY_LAYOUT.compare(this, other) >= 0 ? layout : other.layout);
     }
   }
 
@@ -251,14 +280,24 @@ record TopicRows(
 
     /** Lists a row. An existing row gets a new stamp, to override a concurrent removal. */
     void addRow(String row) {
-      rows.put(row, new RowLife(stamp, before.life(row).removed(), before.life(row).retired()));
+      RowLife life = before.life(row);
+      rows.put(row, life.with(stamp, life.removed(), life.retired()));
+    }
+
+    /** Lists a row as stored. Writes nothing if it already is, unless the layout is a new one. */
+    void storeRow(String row, TopicLayout layout) {
+      RowLife life = before.life(row);
+      if (!life.isStored() || (layout.isKnown() && !layout.equals(life.layout()))) {
+        rows.put(
+            row, life.join(new RowLife(stamp, 0, 0, stamp, layout.isKnown() ? stamp : 0, layout)));
+      }
     }
 
     /** Removes a row with all its known registrations. */
     void removeRow(String row) {
       RowLife life = before.life(row);
       if (life.isLive()) {
-        rows.put(row, new RowLife(life.added(), stamp, life.retired()));
+        rows.put(row, life.with(life.added(), stamp, life.retired()));
       }
     }
 
@@ -266,7 +305,7 @@ record TopicRows(
     void retireRow(String row) {
       RowLife life = before.life(row);
       if (life.isLive()) {
-        rows.put(row, new RowLife(life.added(), life.removed(), stamp));
+        rows.put(row, life.with(life.added(), life.removed(), stamp));
       }
     }
 

@@ -27,6 +27,7 @@ class PartSerializerTest {
               + "0000000000000010"
               + "0000000000000003"
               + "0000000000000005") // the topic's own
+          + ("0000000000000007" + "0000000000000006" + "00000004" + "00000002" + "0100") // stored
           + ("00000001" + "00000000" + "00016e" + "0000000000000005") // one slot, of a new node
           + ("0000000000000011" + "00000001") // version, one row
           + ("0000" + "00000001" + "0000000000000009" + "0000000000000010")
@@ -43,7 +44,7 @@ class PartSerializerTest {
   void theFormatIsUnchanged() throws NotSerializableException {
     assertThat(HexFormat.of().formatHex(serializer.toBinary(example()))).isEqualTo(GOLDEN);
     byte[] golden = HexFormat.of().parseHex(GOLDEN);
-    assertThat(serializer.fromBinary(golden, "P1")).isEqualTo(example());
+    assertThat(serializer.fromBinary(golden, "P2")).isEqualTo(example());
   }
 
   @Test
@@ -51,7 +52,7 @@ class PartSerializerTest {
     Replica replica = busyReplica();
     for (RegistryPart part : replica.parts().all()) {
       byte[] bytes = serializer.toBinary(ReplicatedPart.of(part));
-      Object read = serializer.fromBinary(bytes, "P1");
+      Object read = serializer.fromBinary(bytes, "P2");
       assertThat(read).isEqualTo(ReplicatedPart.of(part));
       assertThat(serializer.toBinary(read)).isEqualTo(bytes);
     }
@@ -63,7 +64,7 @@ class PartSerializerTest {
     byte[] whole = HexFormat.of().parseHex(GOLDEN);
     for (int length = 0; length < whole.length; length++) {
       byte[] cut = Arrays.copyOf(whole, length);
-      assertThatThrownBy(() -> serializer.fromBinary(cut, "P1"))
+      assertThatThrownBy(() -> serializer.fromBinary(cut, "P2"))
           .isInstanceOf(NotSerializableException.class);
     }
     int refusedCount = 0;
@@ -71,13 +72,13 @@ class PartSerializerTest {
       byte[] mutated = whole.clone();
       mutated[random.nextInt(mutated.length)] = (byte) random.nextInt(256);
       try {
-        assertThat(serializer.fromBinary(mutated, "P1")).isInstanceOf(ReplicatedPart.class);
+        assertThat(serializer.fromBinary(mutated, "P2")).isInstanceOf(ReplicatedPart.class);
       } catch (NotSerializableException refused) {
         refusedCount++;
       }
     }
     assertThat(refusedCount).isBetween(100, 1_999);
-    assertThatThrownBy(() -> serializer.fromBinary(whole, "P2"))
+    assertThatThrownBy(() -> serializer.fromBinary(whole, "P0"))
         .isInstanceOf(NotSerializableException.class);
   }
 
@@ -85,7 +86,7 @@ class PartSerializerTest {
     ProducerInfo producer = new ProducerInfo("r", "h", "b", 4150, 4151, "v", "z", "g");
     TopicRows topic =
         new TopicRows(
-            Map.of("", new TopicRows.RowLife(16, 3, 5)),
+            Map.of("", new TopicRows.RowLife(16, 3, 5, 7, 6, new TopicLayout(4, 2, true, false))),
             Map.of(NODE, new TopicRows.OwnerSlot(17, Map.of("", Map.of(9L, 16L)))),
             Map.of(new ProducerId(NODE, 9), new TopicRows.Tombstone(18, 100)));
     ProducerSlot producers =

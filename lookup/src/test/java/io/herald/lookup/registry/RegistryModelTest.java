@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -123,7 +124,8 @@ class RegistryModelTest {
             replica.parts(),
             RegistryMembers.Nodes.only(SELF),
             Map.copyOf(heard),
-            RegistryRules.DEFAULT);
+            RegistryRules.DEFAULT,
+            key -> Optional.empty());
     assertThat(view.topics()).as(what).isEqualTo(plain.topics());
     for (String topic : TOPICS) {
       assertThat(view.channels(topic)).as(what).isEqualTo(plain.channels(topic));

@@ -173,6 +173,8 @@ class RegistryNetworkPartitionTest {
   private static List<String> publishHosts(LookupNode node, String topic) {
     return node.lookup()
         .whereToPublish(topic)
+        .toCompletableFuture()
+        .join()
         .map(RegistryNetworkPartitionTest::hosts)
         .orElse(List.of());
   }

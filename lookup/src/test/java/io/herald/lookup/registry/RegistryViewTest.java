@@ -9,6 +9,7 @@ import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,6 +28,7 @@ class RegistryViewTest {
   private final Replica here = new Replica(HERE, 8);
   private final Replica there = new Replica(THERE, 8);
   private final Map<Long, Instant> heard = new HashMap<>();
+  private final Map<Integer, NodeId> leaders = new HashMap<>(); // by partition
   private Set<NodeId> members = Set.of(HERE, THERE);
   private Set<NodeId> serving = members;
   private RegistryRules rules = RULES;
@@ -105,22 +107,113 @@ class RegistryViewTest {
         .containsExactly("b:1");
   }
 
-  @Test
-  void withASharedStoreAnotherNodeIsListedOnlyWhileTheOwnerIsUnavailable() {
+  /** The nodes "one" (here) and "two" (there) share the topic t, which "two" leads. */
+  private void shareStore() {
     rules = RULES.withSharedStore();
-    here.members(members);
-    connect(here, ProducerId.OWN_BROKER, "one", "other");
-    connect(there, ProducerId.OWN_BROKER, "two", "t");
+    apply(here, new RegistryChange.Connect(ProducerId.OWN_BROKER, producer("a:0", "one")));
+    apply(there, new RegistryChange.Connect(ProducerId.OWN_BROKER, producer("b:0", "two")));
+    store(there, "", layout(1));
+    leaders.put(0, THERE);
     exchange();
+  }
+
+  private static TopicLayout layout(int partitions) {
+    return new TopicLayout(partitions, partitions, false, false);
+  }
+
+  private static void store(Replica replica, String channel, TopicLayout layout) {
+    apply(replica, new RegistryChange.Store(new Registration("t", channel), layout));
+  }
+
+  private List<List<String>> topicsByNode() {
+    return view().nodes(START).stream().map(LookupRegistry.NodeResponse::topics).toList();
+  }
+
+  @Test
+  void aStoredTopicAlwaysHasANode() {
+    shareStore();
     assertThat(forConsumers(Set.of(), 1)).containsExactly("two");
     assertThat(forConsumers(Set.of(), 2)).as("standby=true").containsExactly("one", "two");
-    assertThat(forConsumers(Set.of(THERE), 1)).as("not probed").containsExactly("one", "two");
+    assertThat(forConsumers(Set.of(HERE), 2)).as("the standby is stopping").containsExactly("two");
+    assertThat(forConsumers(Set.of(THERE), 1)).as("paused").containsExactly("one");
+    assertThat(forConsumers(members, 1)).as("all seem to refuse").containsExactly("one", "two");
     serving = Set.of(HERE);
-    assertThat(forConsumers(Set.of(), 1)).as("unreachable").containsExactly("one", "two");
+    assertThat(forConsumers(Set.of(), 1)).as("unreachable").containsExactly("one");
     members = serving;
+    here.members(members);
+    here.settle(Long.MAX_VALUE);
     assertThat(forConsumers(Set.of(), 1)).as("removed").containsExactly("one");
-    rules = RULES;
-    assertThat(forConsumers(Set.of(), 1)).as("own disks").isEmpty();
+    leaders.clear();
+    assertThat(publishHosts("t")).as("no leader").containsExactly("one");
+    assertThat(topicsByNode()).isEqualTo(List.of(List.of("t")));
+  }
+
+  @Test
+  void aLeadershipChangeWritesNothing() {
+    shareStore();
+    store(there, "c", TopicLayout.UNKNOWN);
+    apply(
+        there,
+        new RegistryChange.Register(ProducerId.OWN_BROKER, new Registration("t", "e#ephemeral")));
+    exchange();
+    leaders.put(0, HERE);
+    assertThat(forConsumers(Set.of(), 1)).containsExactly("one");
+    assertThat(topicsByNode()).isEqualTo(List.of(List.of("t"), List.of()));
+    apply(here, new RegistryChange.Found("t"));
+    store(here, "", layout(1));
+    store(here, "c", TopicLayout.UNKNOWN);
+    assertThat(here.takeWritten()).isEmpty();
+  }
+
+  @Test
+  void theLeadersOfAddedPartitionsAreListed() {
+    shareStore();
+    leaders.put(1, HERE);
+    store(there, "", layout(2));
+    exchange();
+    assertThat(forConsumers(Set.of(), 1)).containsExactly("one", "two");
+    assertThat(view().partitions("t", HERE))
+        .contains(new PartitionMap.Partitions(2, 2, false, List.of(1)));
+  }
+
+  @Test
+  void aDeletedTopicIsListedOnlyAtAnNsqdThatHasIt() {
+    shareStore();
+    connect(here, 1, "nsqd", "t");
+    apply(here, new RegistryChange.Absent("t"));
+    apply(here, new RegistryChange.Found("t")); // from a listing before the deletion
+    assertThat(forConsumers(Set.of(), 2)).containsExactly("nsqd");
+  }
+
+  @Test
+  void onlyTheLeaderRestoresATopicThatACutOffNodeHasNeverSeen() {
+    shareStore();
+    int index = RegistryParts.index("t");
+    RegistryPart before = here.parts().part(index);
+    here.merge(index, new RegistryPart(START.plusSeconds(1).toEpochMilli(), Map.of(), Map.of()));
+    here.restoreStored(index, before, topic -> false, START);
+    assertThat(view().topics()).isEmpty();
+    here.restoreStored(index, before, topic -> true, START);
+    assertThat(view().partitions("t", THERE)).isPresent();
+  }
+
+  @Test
+  void aFormerLeaderStaysInExternalLookupsUntilTheNextOneCanHaveRegistered() {
+    shareStore();
+    Set<Integer> shards = new HashSet<>();
+    Set<Registration> external = new HashSet<>();
+    LedTopics led = new LedTopics(HERE, here::parts, () -> shards, key -> key.partition());
+    led.update(0, external::add, external::remove);
+    assertThat(external).isEmpty();
+    shards.add(0);
+    led.update(0, external::add, external::remove);
+    assertThat(external).containsExactly(new Registration("t", ""));
+    shards.clear();
+    store(here, "c", TopicLayout.UNKNOWN);
+    led.update(LedTopics.OVERLAP.toNanos(), external::add, external::remove);
+    assertThat(external).hasSize(2);
+    led.update(LedTopics.OVERLAP.toNanos() + 1, external::add, external::remove);
+    assertThat(external).isEmpty();
   }
 
   @Test
@@ -129,8 +222,8 @@ class RegistryViewTest {
     here.members(members);
     there.members(members);
     Registration topic = new Registration("t", "");
-    connect(there, ProducerId.OWN_BROKER, "two", "t");
-    apply(there, new RegistryChange.Register(ProducerId.OWN_BROKER, new Registration("t", "old")));
+    shareStore();
+    store(there, "old", TopicLayout.UNKNOWN);
     exchange();
     apply(there, new RegistryChange.Unregister(ProducerId.OWN_BROKER, topic));
     apply(there, new RegistryChange.Purge(topic));
@@ -196,11 +289,11 @@ class RegistryViewTest {
     assertThat(hosts("t", START)).as("consumers may still find it").containsExactly("one", "two");
     apply(here, new RegistryChange.TombstoneTopic("t", "one:4151"));
     assertThat(publishHosts("t")).isEmpty();
-    assertThat(view().whereToPublish("unknown", START)).isEmpty();
+    assertThat(view().whereToPublish("unknown", START, Set.of())).isEmpty();
   }
 
   private List<String> publishHosts(String topic) {
-    return view().whereToPublish(topic, START).orElseThrow().producers().stream()
+    return view().whereToPublish(topic, START, Set.of()).orElseThrow().producers().stream()
         .map(ProducerInfo::broadcastAddress)
         .toList();
   }
@@ -324,7 +417,11 @@ class RegistryViewTest {
 
   private RegistryView view() {
     return new RegistryView(
-        here.parts(), new RegistryMembers.Nodes(HERE, members, serving), Map.copyOf(heard), rules);
+        here.parts(),
+        new RegistryMembers.Nodes(HERE, members, serving),
+        Map.copyOf(heard),
+        rules,
+        key -> Optional.ofNullable(leaders.get(key.partition())).map(NodeId::address));
   }
 
   private void connect(Replica replica, long serial, String host, String topic) {

@@ -7,6 +7,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -166,6 +167,7 @@ class ReplicaSimulationTest {
         replicas.get(at).parts(),
         new RegistryMembers.Nodes(nodes.get(at), Set.copyOf(nodes), Set.copyOf(nodes)),
         Map.of(),
-        RegistryRules.DEFAULT);
+        RegistryRules.DEFAULT,
+        key -> Optional.empty());
   }
 }

@@ -15,7 +15,9 @@ import org.junit.jupiter.api.Test;
 /** What lookup must return before gossip and the failure detector have caught up. */
 class SharedStoreLookupTest {
   private static final RegistryRules RULES = RegistryRules.DEFAULT.withSharedStore();
-  private static final TopicName TOPIC = new TopicName("t");
+
+  /** An ephemeral topic has an owner without an election. */
+  private static final TopicName TOPIC = new TopicName("t#ephemeral");
 
   private LookupNode asked;
   private LookupNode owner;
@@ -50,7 +52,10 @@ class SharedStoreLookupTest {
   @Test
   void theFirstLookupAfterTheOwnerFailsReturnsALiveNode() {
     asked.cutOff(owner);
-    assertThat(producers()).contains("asked");
+    assertThat(producers()).containsExactly("asked");
+    Await.until(
+        "lookups no longer wait",
+        () -> asked.lookup().whereToPublish(TOPIC.value()).toCompletableFuture().isDone());
     asked.reconnect(owner);
   }
 
