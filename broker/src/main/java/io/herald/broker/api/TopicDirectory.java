@@ -1,7 +1,6 @@
 package io.herald.broker.api;
 
 import akka.actor.typed.ActorRef;
-import akka.pattern.StatusReply;
 import io.herald.broker.request.BrokerException;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
@@ -21,7 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * an actor. A topic is removed from the directory before it is deleted.
  */
 public final class TopicDirectory {
-  private final Map<TopicName, OpenTopic> topics = new ConcurrentHashMap<>();
+  private final Map<TopicName, Entry> topics = new ConcurrentHashMap<>();
   private final Set<ActorRef<PartitionProtocol.Command>> running = ConcurrentHashMap.newKeySet();
   private volatile ActorRef<TopicsProtocol.Command> opener;
   private volatile boolean isDraining;
@@ -105,22 +104,35 @@ public final class TopicDirectory {
     }
   }
 
-  /** The topic, or null if it is not open. */
+  private record Entry(OpenTopic topic, Runnable onUse) {}
+
+  /** The topic, or null if it is not open. This counts as a use, which keeps its routes. */
   public OpenTopic find(TopicName name) {
-    return topics.get(name);
+    Entry entry = topics.get(name);
+    if (entry == null) {
+      return null;
+    }
+    entry.onUse().run();
+    return entry.topic();
+  }
+
+  /** Like {@link #find}, but a topic that is not open is opened for later calls, if it exists. */
+  public OpenTopic findOrOpen(TopicName name) {
+    OpenTopic topic = find(name);
+    if (topic == null && opener != null) {
+      opener.tell(new TopicsProtocol.Prefetch(name));
+    }
+    return topic;
   }
 
   /**
    * The overflow partition of a topic, or null if it is not available now. A topic that this node
    * does not use yet is opened, but never created.
-   *
-   * @param whenOpen receives the outcome of opening it
    */
-  public ActorRef<PartitionProtocol.Command> overflowOf(
-      TopicName name, ActorRef<StatusReply<TopicSpec>> whenOpen) {
-    OpenTopic topic = find(name);
+  public ActorRef<PartitionProtocol.Command> overflowOf(TopicName name) {
+    OpenTopic topic = findOrOpen(name);
     if (topic == null) {
-      opener.tell(new TopicsProtocol.FindSpec(name, whenOpen));
+
       return null;
     }
     PartitionRef overflow = topic.partition(MessageId.OVERFLOW_PARTITION, 0);
@@ -147,7 +159,7 @@ public final class TopicDirectory {
 
   /** The number of available partitions of all topics. */
   public int partitions() {
-    return topics.values().stream().mapToInt(topic -> topic.partitions().size()).sum();
+    return topics.values().stream().mapToInt(entry -> entry.topic().partitions().size()).sum();
   }
 
   /**
@@ -180,7 +192,14 @@ public final class TopicDirectory {
   }
 
   public void add(OpenTopic topic) {
-    topics.put(topic.name(), topic);
+    add(topic, () -> {});
+  }
+
+  /**
+   * Adds a topic. {@code onUse} runs in each {@link #find}, so it must be cheap and thread-safe.
+   */
+  public void add(OpenTopic topic, Runnable onUse) {
+    topics.put(topic.name(), new Entry(topic, onUse));
   }
 
   public void remove(TopicName name) {

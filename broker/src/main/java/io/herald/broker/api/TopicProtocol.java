@@ -77,6 +77,19 @@ public final class TopicProtocol {
     INSTANCE
   }
 
+  /** Makes a gateway resolve the routes that it lacks. */
+  public enum Demand implements Command {
+    /** A publish or request is waiting. */
+    WAITING,
+    /** Consumers are subscribed, which is less urgent. */
+    SUBSCRIBED
+  }
+
+  /** Stops a gateway that no client needs, once its appends have replies. */
+  public enum Release implements Command {
+    INSTANCE
+  }
+
   /** Messages to the nodes that use the topic. */
   public sealed interface Notice extends NodeMessage {}
 

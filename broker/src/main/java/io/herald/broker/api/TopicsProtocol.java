@@ -86,6 +86,9 @@ public final class TopicsProtocol {
   public record FindSpec(TopicName topic, ActorRef<StatusReply<TopicSpec>> replyTo)
       implements Command {}
 
+  /** Opens an existing topic for a caller that polls the {@link TopicDirectory}. */
+  public record Prefetch(TopicName topic) implements Command {}
+
   /** Resubscribes a connection to one partition after its channel in that partition has stopped. */
   public record Resubscribe(
       TopicName topic, ChannelName channel, int partition, Subscriber consumer)
@@ -146,6 +149,13 @@ public final class TopicsProtocol {
 
   /** A topic is temporarily unavailable. */
   public record Unavailable(TopicName topic) implements Command {}
+
+  /** Like {@link Unavailable}, and the gateway no longer learns of the topic's changes. */
+  public record Detached(TopicName topic) implements Command {}
+
+  /** A gateway's report, which is ignored if that gateway has been released. */
+  public record FromGateway(TopicName topic, ActorRef<TopicProtocol.Command> gateway, Command event)
+      implements Command {}
 
   /** A topic could not be opened. */
   public record OpenRefused(TopicName topic, String reason) implements Command {}

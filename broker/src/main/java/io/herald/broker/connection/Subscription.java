@@ -23,6 +23,8 @@ import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
@@ -49,14 +51,17 @@ public final class Subscription {
   /** Maximum number of retries by {@link #startAgain}. */
   private static final int RESTARTS_MAX = 5;
 
-  /** Ticks to wait before retrying a rejected subscription. */
-  private static final int RETRY_TICKS = 10;
+  private static final Duration TICK = Duration.ofMillis(100);
+
+  /** The delay before retrying a rejected subscription. */
+  private static final Backoff RETRY = new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(4));
 
   /** Number of immediate retries, because most moves take less than a second. */
   private static final int QUICK_RETRIES = 10;
 
-  /** Ticks after which an unconfirmed subscription is considered lost and retried. */
-  private static final int TIMEOUT_TICKS = 100;
+  /** The time after which an unconfirmed subscription is considered lost and retried. */
+  private static final Backoff TIMEOUT =
+      new Backoff(Duration.ofSeconds(10), Duration.ofSeconds(40));
 
   /** Estimated memory of an empty settlement in a channel's mailbox. */
   private static final int SETTLEMENT_BYTES = 256;
@@ -87,6 +92,7 @@ public final class Subscription {
   private int unsubscribed; // links without a channel
   private int retryInTicks; // 0 = nothing to retry
   private int quickRetries; // remaining since the last partition move
+  private int slowRetries; // since all partitions were last subscribed
   private int restarts;
   private boolean isStopped;
   private int nextReadyCount = NO_READY_COUNT; // the last RDY of the current chunk
@@ -154,6 +160,7 @@ public final class Subscription {
       shares.leave(partition); // its new channel has no ready count yet
     }
     retryInTicks = unsubscribed > 0 ? retryInTicks : 0;
+    slowRetries = unsubscribed > 0 ? slowRetries : 0;
     link(partition, subscribed.channel());
     if (isRemote(subscribed.channel())) {
       watch.accept(subscribed.channel());
@@ -299,7 +306,7 @@ public final class Subscription {
     shares.leave(partition);
     if (!isStopped) {
       resubscribe(partition);
-      retryInTicks = retryInTicks > 0 ? retryInTicks : TIMEOUT_TICKS;
+      retryInTicks = retryInTicks > 0 ? retryInTicks : ticks(TIMEOUT);
       quickRetries = QUICK_RETRIES;
     }
   }
@@ -355,9 +362,14 @@ public final class Subscription {
       unsubscribed++;
     }
     if (unsubscribed > 0 && !isStopped) {
-      retryInTicks = quickRetries > 0 ? 1 : RETRY_TICKS;
+      retryInTicks = quickRetries > 0 ? 1 : ticks(RETRY);
+      slowRetries = quickRetries > 0 ? 0 : slowRetries;
       quickRetries = Math.max(0, quickRetries - 1);
     }
+  }
+
+  private int ticks(Backoff backoff) {
+    return (int) backoff.exactDelay(slowRetries).dividedBy(TICK);
   }
 
   boolean consumes(TopicName topic) {
@@ -371,7 +383,7 @@ public final class Subscription {
         link(partition, null);
         unsubscribed++;
         resubscribe(partition);
-        retryInTicks = retryInTicks > 0 ? retryInTicks : TIMEOUT_TICKS;
+        retryInTicks = retryInTicks > 0 ? retryInTicks : ticks(TIMEOUT);
       }
     }
   }
@@ -485,7 +497,8 @@ public final class Subscription {
           resubscribe(link.partition);
         }
       }
-      retryInTicks = unsubscribed > 0 ? TIMEOUT_TICKS : 0;
+      slowRetries++;
+      retryInTicks = unsubscribed > 0 ? ticks(TIMEOUT) : 0;
     }
   }
 

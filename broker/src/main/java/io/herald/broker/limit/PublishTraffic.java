@@ -26,6 +26,9 @@ public final class PublishTraffic implements PublishUsage.Exchange {
   /** Other nodes are not told about groups that use less than this part of their limit. */
   private static final double WEIGHT_MIN = 0.01;
 
+  /** How long a limit and its counters outlive the route, without which a deletion goes unseen. */
+  static final long RELEASED_MILLIS = 3_600_000;
+
   private record Report(List<PublishUsage> usages, long receivedMillis) {}
 
   private record Weighted(PublishUsage usage, double weight) {}
@@ -37,6 +40,7 @@ public final class PublishTraffic implements PublishUsage.Exchange {
 
   // Guarded by this.
   private final Map<String, Report> reports = new HashMap<>();
+  private final Map<TopicName, Long> releasedMillis = new HashMap<>();
   private List<PublishUsage> ownUsage = List.of();
   private long ownUsageMillis;
 
@@ -56,16 +60,25 @@ public final class PublishTraffic implements PublishUsage.Exchange {
     return topics.get(topic);
   }
 
-  /** Registers a topic, or applies its changed settings. Call it from one thread at a time. */
-  public void opened(TopicName name, TopicSettings settings) {
+  /** Registers a topic, or applies its changed settings. */
+  public synchronized void opened(TopicName name, TopicSettings settings) {
+    releasedMillis.remove(name);
     TopicTraffic topic =
         topics.computeIfAbsent(name, key -> new TopicTraffic(key, budget.of(key), millis));
     topic.configure(settings);
     var unused = topic.hasLimit() ? limited.add(topic) : limited.remove(topic);
   }
 
+  /** Notes that this node has dropped its route to a topic. The last known limit still applies. */
+  public synchronized void released(TopicName name) {
+    if (topics.containsKey(name)) {
+      releasedMillis.put(name, millis.getAsLong());
+    }
+  }
+
   /** Forgets a deleted topic. */
-  public void closed(TopicName name) {
+  public synchronized void closed(TopicName name) {
+    releasedMillis.remove(name);
     TopicTraffic topic = topics.remove(name);
     if (topic != null) {
       limited.remove(topic);
@@ -84,6 +97,17 @@ public final class PublishTraffic implements PublishUsage.Exchange {
   /** Releases the memory of publishers that have stopped. Call it every few seconds. */
   public void sweep() {
     topics.values().forEach(TopicTraffic::sweep);
+    topics.values().forEach(this::closeIfUnused);
+  }
+
+  private synchronized void closeIfUnused(TopicTraffic topic) {
+    Long since = releasedMillis.get(topic.name());
+    if (since != null
+        && (topic.hasCounts()
+            ? millis.getAsLong() - since >= RELEASED_MILLIS
+            : topic.loudest().isEmpty())) {
+      closed(topic.name());
+    }
   }
 
   @Override

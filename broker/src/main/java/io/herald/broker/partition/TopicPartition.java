@@ -677,7 +677,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
     @Override
     public ActorRef<Command> overflow() {
-      return directory.overflowOf(id.topic(), getContext().getSystem().ignoreRef());
+      return directory.overflowOf(id.topic());
     }
 
     @Override

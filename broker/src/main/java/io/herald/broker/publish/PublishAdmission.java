@@ -77,6 +77,10 @@ public final class PublishAdmission {
       unlimited = name;
       return null;
     }
+    if (topic != null) {
+      // Even if all publishes are rejected, this node must learn of a changed limit.
+      var unused = directory.findOrOpen(name);
+    }
     return topic;
   }
 

@@ -137,9 +137,18 @@ public final class Publisher {
     if (verdict.kind() == Verdict.Kind.REFUSE) {
       return CompletableFuture.failedFuture(new PublishLimitException(verdict));
     }
-    admission.sent(topic, messages.metadata().headers(), messages.count(), messages.bodyBytes());
     boolean isLow = verdict.kind() == Verdict.Kind.OVERFLOW;
-    return send(topic, key, partition, isLow ? messages.forOverflow() : messages, cancellation);
+    Runnable count =
+        () ->
+            admission.sent(
+                topic, messages.metadata().headers(), messages.count(), messages.bodyBytes());
+    FramedMessages sent = isLow ? messages.forOverflow() : messages;
+    if (traffic.find(topic) == null) { // it is registered when the topic opens
+      return send(topic, key, partition, sent, cancellation)
+          .whenComplete((published, failure) -> count.run());
+    }
+    count.run();
+    return send(topic, key, partition, sent, cancellation);
   }
 
   private CompletionStage<Published> send(

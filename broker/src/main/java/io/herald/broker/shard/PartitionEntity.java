@@ -27,6 +27,7 @@ import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -87,7 +88,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     REMOVING
   }
 
-  private static final Duration ASK_AGAIN = Duration.ofSeconds(1);
+  private static final Backoff ASK_AGAIN =
+      new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(4));
 
   /** Maximum number of stashed commands. Any more are dropped, and their senders retry. */
   private static final int STASH_MAX = 10_000;
@@ -104,6 +106,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private ActorRef<PartitionProtocol.Command> partition;
   private TopicState described; // null while ASKING
   private Phase phase = Phase.ASKING;
+  private int retries;
 
   private PartitionEntity(
       ActorContext<Command> context,
@@ -241,7 +244,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   private void describe() {
     shards.tell(topic, new TopicProtocol.Describe(index, descriptions));
-    getContext().scheduleOnce(ASK_AGAIN, getContext().getSelf(), AskAgain.INSTANCE);
+    getContext()
+        .scheduleOnce(ASK_AGAIN.delay(retries++), getContext().getSelf(), AskAgain.INSTANCE);
   }
 
   private void start(TopicState answer) {

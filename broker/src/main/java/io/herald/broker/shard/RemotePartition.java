@@ -44,9 +44,12 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
   /** Unless a single append is larger; far below the frame size of the transport. */
   private static final int BATCH_BYTES_MAX = 256 << 10;
 
-  /** The partition has stopped, has been replaced, or cannot be reached. */
-  enum Gone implements PartitionProtocol.Command {
-    INSTANCE
+  /** Why the proxy must stop once its appends have replies. */
+  enum End implements PartitionProtocol.Command {
+    /** The partition has stopped or is no longer used, and its node replies to every append. */
+    ORDERLY,
+    /** The partition has been replaced, or cannot be reached. Its node may be dead. */
+    LOST
   }
 
   private record Answered(AppendReply reply) implements PartitionProtocol.Command {}
@@ -133,8 +136,9 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
               DispatcherSelector.sameAsParent());
     } else if (command == AppendTick.INSTANCE) {
       onTick();
-    } else if (command == Gone.INSTANCE) {
-      return onPartitionGone();
+      return isGone && appends.isEmpty() ? Behaviors.stopped() : this;
+    } else if (command instanceof End how) {
+      return onEnd(how);
     } else if (command == LateRepliesExpired.INSTANCE) {
       return Behaviors.stopped();
     } else {
@@ -188,15 +192,16 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
    * that reach the other node after the partition has stopped, and those replies may arrive after
    * the termination notice.
    */
-  private Behavior<PartitionProtocol.Command> onPartitionGone() {
+  private Behavior<PartitionProtocol.Command> onEnd(End how) {
     isGone = true;
-    timers.cancel(AppendTick.INSTANCE);
     endSubscriptions();
     appends.returnWaiting();
     if (appends.isEmpty()) {
       return Behaviors.stopped();
     }
-    timers.startSingleTimer(LateRepliesExpired.INSTANCE, settings.lateAnswers());
+    if (how == End.LOST) {
+      timers.startSingleTimer(LateRepliesExpired.INSTANCE, settings.lateAnswers());
+    }
     return this;
   }
 

@@ -7,7 +7,7 @@ import java.time.Duration;
  * Limits for communicating with partitions on other nodes; see reference.conf.
  *
  * @param appendDeadline maximum time to wait for the reply to an append
- * @param lateAnswers time to wait for late replies after the partition has stopped
+ * @param lateAnswers time to wait for late replies from a node that may be dead
  * @param windowBytes maximum total size of in-flight appends per partition
  * @param windowCount maximum number of in-flight appends per partition
  * @param checkInterval interval between checks for lost messages

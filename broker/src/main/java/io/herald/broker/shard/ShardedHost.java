@@ -10,17 +10,22 @@ import io.herald.broker.topic.Topic.Host;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
 
 /** Runs the partitions of a topic on any node of the cluster. */
 final class ShardedHost implements Host {
+  /** A node uses one gateway at a time, but a request of an earlier one can arrive late. */
+  private static final int GATEWAYS_PER_NODE = 3;
+
   private final ActorContext<TopicProtocol.Command> context;
   private final TopicName name;
   private final Shards shards;
 
-  /** The latest gateway of each node that has used the topic. */
-  private final Map<Address, ActorRef<TopicProtocol.Notice>> users = new HashMap<>();
+  /** The latest gateways of each node that has used the topic. */
+  private final Map<Address, Deque<ActorRef<TopicProtocol.Notice>>> users = new HashMap<>();
 
   private long incarnation;
 
@@ -53,7 +58,12 @@ final class ShardedHost implements Host {
 
   @Override
   public void attached(ActorRef<TopicProtocol.Notice> user, TopicState state) {
-    users.put(user.path().address(), user);
+    var ofNode =
+        users.computeIfAbsent(user.path().address(), node -> new ArrayDeque<>(GATEWAYS_PER_NODE));
+    if (!ofNode.remove(user) && ofNode.size() == GATEWAYS_PER_NODE) {
+      ofNode.remove();
+    }
+    ofNode.add(user);
     if (state.isLive()) {
       user.tell(attachedTo(state));
     }
@@ -62,7 +72,11 @@ final class ShardedHost implements Host {
   @Override
   public void opened(TopicState state) {
     shards.listener().topicDefined(name, state.spec());
-    users.values().forEach(user -> user.tell(attachedTo(state)));
+    tellUsers(attachedTo(state));
+  }
+
+  private void tellUsers(TopicProtocol.Notice notice) {
+    users.values().forEach(ofNode -> ofNode.forEach(user -> user.tell(notice)));
   }
 
   private TopicProtocol.Attached attachedTo(TopicState state) {
@@ -77,12 +91,12 @@ final class ShardedHost implements Host {
 
   @Override
   public void refused(String reason) {
-    users.values().forEach(user -> user.tell(new TopicProtocol.Refused(reason)));
+    tellUsers(new TopicProtocol.Refused(reason));
   }
 
   @Override
   public void notCreated(String reason) {
-    users.values().forEach(user -> user.tell(new TopicProtocol.NotCreated(reason)));
+    tellUsers(new TopicProtocol.NotCreated(reason));
   }
 
   /** Does nothing, because gateways detect that the topic is unresponsive. */
@@ -99,6 +113,6 @@ final class ShardedHost implements Host {
   public void closed(TopicState state) {
     shards.listener().topicAbsent(name);
     shards.passivate(TopicOrPartition.of(name));
-    users.values().forEach(user -> user.tell(TopicProtocol.Gone.INSTANCE));
+    tellUsers(TopicProtocol.Gone.INSTANCE);
   }
 }

@@ -23,6 +23,7 @@ import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
+import io.herald.cluster.routing.Locator;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.config.Endpoint;
@@ -54,6 +55,7 @@ public final class Shards implements Topics.Router {
   private final Leadership leadership;
   private final Supplier<Optional<String>> storeTrouble;
   private final ActorRef<ShardHost.Command> host;
+  private final ActorRef<Locator.Command> locator;
   private final AtomicInteger running = new AtomicInteger(); // partitions
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
@@ -76,6 +78,8 @@ public final class Shards implements Topics.Router {
     this.storeTrouble = storeTrouble;
     Behavior<ShardHost.Command> behavior = ShardHost.create(leadership, new Factory());
     this.host = NodeActors.start(system, behavior, ShardHost.NAME, Props.empty());
+    this.locator =
+        NodeActors.start(system, Locator.create(leadership, host), "herald-locator", Props.empty());
   }
 
   /** Whether topics and partitions can run on other nodes. */
@@ -121,6 +125,7 @@ public final class Shards implements Topics.Router {
           @Override
           public void leaderChanged(int shard) {
             host.tell(new ShardHost.LeaderChanged(shard));
+            locator.tell(new Locator.LeaderChanged(shard));
             var changed = new TopicGateway.LeaderChanged(shard);
             gateways.getOrDefault(shard, Set.of()).forEach(gateway -> gateway.tell(changed));
           }
@@ -218,6 +223,10 @@ public final class Shards implements Topics.Router {
     host.tell(new ShardHost.Passivate(key));
   }
 
+  void locate(Locator.Update update) {
+    locator.tell(update);
+  }
+
   /** Sends {@link TopicGateway.LeaderChanged} for the key's shard until {@link #unfollow}. */
   void follow(TopicOrPartition key, ActorRef<Object> gateway) {
     gateways.computeIfAbsent(shardOf(key), shard -> ConcurrentHashMap.newKeySet()).add(gateway);
@@ -239,8 +248,8 @@ public final class Shards implements Topics.Router {
         && !NodeActors.address(system.address(), leader.get()).equals(actor.path().address());
   }
 
-  /** Why this node cannot use the store; empty if it can. */
-  Optional<String> storeTrouble() {
+  @Override
+  public Optional<String> storeTrouble() {
     return storeTrouble.get();
   }
 

@@ -9,25 +9,23 @@ import akka.actor.typed.Signal;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.actor.typed.javadsl.StashBuffer;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.TopicProtocol.Demand;
 import io.herald.broker.api.TopicsProtocol;
-import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.shard.RemotePartition.End;
 import io.herald.broker.topic.Topics;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
+import io.herald.cluster.routing.Locator;
 import io.herald.cluster.routing.RemoteWatch;
+import io.herald.cluster.routing.ShardHost.Request;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.Backoff;
-import io.herald.protocol.retry.LogLimit;
-import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -35,23 +33,18 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 
 /**
- * Represents a topic on one node of a cluster with a shared store. It locates the topic's
- * partitions and follows them when they move. {@link Topics}, its parent, uses it like the topic
- * itself; administrative commands are forwarded to the topic.
+ * Represents a topic on a node that uses it, in a cluster with a shared store. It holds the routes
+ * to the topic and its partitions. {@link Topics}, its parent, uses it like the topic itself, and
+ * releases it when no client needs it. Nothing is durable.
  *
- * <p>A partition is dropped when its shard has a new leader, its actor stops, or its node stops
- * responding. Until it has been located again, publishers use the topic's other partitions.
- *
- * <pre>
- * ATTACHING ──► SHUT ──► OPEN ──► (deleted)
- *                ▲         │ all partitions lost
- *                └─────────┘
- * </pre>
+ * <p>A route is dropped when its shard has a new leader, its actor stops, or its node stops
+ * responding. Publishers then use the topic's other partitions. The gateway has no timers: it tells
+ * the {@link Locator} what is missing, and only while a client needs it.
  */
 final class TopicGateway extends AbstractOnMessageBehavior<Object> {
-
   /** The location of a ready partition; the reply to {@link PartitionEntity.Locate}. */
   record Located(int index, ActorRef<PartitionProtocol.Command> partition) implements NodeMessage {}
 
@@ -60,10 +53,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   private record TopicEnded(ActorRef<TopicProtocol.Command> topic) {}
 
-  private record PartitionEnded(int index, ActorRef<PartitionProtocol.Command> partition) {}
+  private record PartitionEnded(
+      int index, ActorRef<PartitionProtocol.Command> partition, End how) {}
 
-  /** Repeats requests sooner than {@link Check}, because an actor that is stopping loses them. */
-  private record Retry(int retries) {}
+  private enum ProxyEnded {
+    INSTANCE
+  }
 
   /**
    * A located partition.
@@ -73,85 +68,38 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
    */
   private record Route(ActorRef<PartitionProtocol.Command> actor, PartitionRef local) {}
 
-  private enum Check {
-    INSTANCE
-  }
-
-  private enum Phase {
-    /** The topic has not responded yet. */
-    ATTACHING,
-    /** No partition is reachable. */
-    SHUT,
-    /** At least one partition is reachable. */
-    OPEN
-  }
-
-  /** Retry interval for pending requests, which can be lost while an actor moves. */
-  private static final Duration CHECK = Duration.ofSeconds(1);
-
-  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), CHECK);
-
-  /** The number of retries that fit before the first check. */
-  private static final int RETRIES_MAX = 3;
-
-  /**
-   * Number of checks after which waiting clients are rejected. This outlasts a failover but is
-   * shorter than the HTTP request timeout, so that HTTP callers receive the reason.
-   */
-  private static final int SHUT_CHECKS_MAX = 25;
-
-  /** The limit while the store is unavailable to this node, in which case no topic can start. */
-  private static final int SHUT_CHECKS_MAX_WITHOUT_STORE = 3;
-
-  /** Number of checks after which the node logs that clients are waiting. */
-  private static final int SHUT_CHECKS_QUIET = 10;
-
-  /**
-   * Rate-limits the log, because thousands of topics may be waiting at the same time after a
-   * restart.
-   */
-  private static final LogLimit SHUT_LOG = new LogLimit(Duration.ofSeconds(10));
-
-  /** Maximum number of commands waiting for the topic. Any more are rejected. */
-  private static final int STASH_MAX = 10_000;
-
   private final TopicName name;
   private final Shards shards;
   private final ActorRef<TopicsProtocol.Command> topics;
   private final TopicSpec newSpec;
-  private final StashBuffer<Object> early;
+  private final Map<Integer, Route> partitions = new TreeMap<>(); // by index; null = not located
   private final Set<TopicProtocol.Subscribe> unlocated = new LinkedHashSet<>();
   private final AtomicBoolean isDeleted = new AtomicBoolean(); // read by the proxies
-  private Phase phase = Phase.ATTACHING;
-  private boolean mayCreate; // if false, a missing topic is treated as deleted
-  private boolean isDeleting;
-  private boolean isChecking;
-  private int shutChecks;
-  private long incarnation;
   private ActorRef<TopicProtocol.Command> topic; // null while no topic actor is watched
   private TopicProtocol.Attached latest; // null until the topic has responded
-  private final Map<Integer, Route> partitions = new TreeMap<>(); // by index; null = not located
-  private boolean isRetrying;
+  private Demand demand = Demand.WAITING; // null once nothing is missing
+  private Set<Request> requested = Set.of();
+  private boolean areRequestsUrgent;
+  private boolean mayCreate; // if false, a missing topic is treated as deleted
+  private boolean isDeleting;
+  private boolean isReleased; // only waits for its proxies
+  private int proxies;
 
   private TopicGateway(
       ActorContext<Object> context,
-      StashBuffer<Object> early,
       TopicName name,
       boolean mayCreate,
       TopicSpec newSpec,
       Shards shards,
       ActorRef<TopicsProtocol.Command> topics) {
     super(context);
-    context.setLoggerName(TopicGateway.class);
-    this.early = early;
     this.name = name;
     this.mayCreate = mayCreate;
     this.newSpec = newSpec;
     this.shards = shards;
     this.topics = topics;
     shards.follow(TopicOrPartition.of(name), context.getSelf());
-    check();
-    retrySoon(0);
+    requestMissing();
   }
 
   static Behavior<TopicProtocol.Command> create(
@@ -161,195 +109,182 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       Shards shards,
       ActorRef<TopicsProtocol.Command> topics) {
     return Behaviors.<Object>setup(
-            context ->
-                Behaviors.withStash(
-                    STASH_MAX,
-                    early ->
-                        new TopicGateway(context, early, name, mayCreate, newSpec, shards, topics)))
+            context -> new TopicGateway(context, name, mayCreate, newSpec, shards, topics))
         .narrow();
   }
 
   @Override
   public Behavior<Object> onMessage(Object message) {
+    if (message == TopicProtocol.Gone.INSTANCE || isRecreation(message)) {
+      isDeleted.set(true);
+      report(new TopicsProtocol.Closed(name));
+      return Behaviors.stopped();
+    } else if (message instanceof TopicProtocol.NotCreated refused && latest == null) {
+      report(new TopicsProtocol.NotCreated(name, refused.reason()));
+      return Behaviors.stopped();
+    } else if (message instanceof TopicProtocol.Drain drain) {
+      drain.replyTo().tell(Done.getInstance()); // this node no longer uses the topic
+      return Behaviors.stopped();
+    } else if (message instanceof TopicProtocol.Ask ask) {
+      shards.tell(name, ask);
+      return this;
+    }
+    update(message);
+    requestMissing();
+    return isReleased && proxies == 0 ? Behaviors.stopped() : this;
+  }
+
+  private boolean isRecreation(Object message) {
+    return message instanceof TopicProtocol.Attached attached
+        && latest != null
+        && attached.incarnation() != latest.incarnation();
+  }
+
+  private void update(Object message) {
     if (message instanceof TopicProtocol.Attached attached) {
-      return onAttached(attached);
+      onAttached(attached);
     } else if (message instanceof TopicProtocol.Refused refused) {
       mayCreate = false; // the client that wanted to create it was rejected
-      topics.tell(new TopicsProtocol.OpenRefused(name, refused.reason()));
+      report(new TopicsProtocol.OpenRefused(name, refused.reason()));
     } else if (message instanceof TopicProtocol.NotCreated refused) {
-      topics.tell(new TopicsProtocol.NotCreated(name, refused.reason()));
-      return Behaviors.stopped();
-    } else if (message == TopicProtocol.Gone.INSTANCE) {
-      return closed();
+      report(new TopicsProtocol.OpenRefused(name, refused.reason())); // consumers keep waiting
     } else if (message instanceof Located located) {
       onLocated(located);
     } else if (message instanceof TopicEnded ended) {
       onTopicEnded(ended.topic());
     } else if (message instanceof PartitionEnded ended) {
-      onPartitionEnded(ended.index(), ended.partition());
+      onPartitionEnded(ended);
     } else if (message instanceof LeaderChanged changed) {
       onLeaderChanged(changed.shard());
-    } else if (message instanceof Retry retry) {
-      isRetrying = false;
-      request();
-      retrySoon(retry.retries() + 1);
-    } else if (message == Check.INSTANCE) {
-      isChecking = false;
-      check();
-    } else if (message instanceof TopicProtocol.Command command) {
-      return onCommand(command);
+    } else if (message instanceof Demand more) {
+      demand = demand == Demand.WAITING ? demand : more;
+    } else if (message instanceof TopicProtocol.Subscribe subscribe) {
+      subscribe(subscribe);
+    } else if (message instanceof TopicProtocol.Delete) {
+      isDeleting = true;
+      demand = Demand.WAITING;
+    } else if (message == TopicProtocol.Release.INSTANCE) {
+      isReleased = true;
+      routes().forEach(route -> end(route, End.ORDERLY));
+    } else if (message == ProxyEnded.INSTANCE) {
+      proxies--;
     } else {
       throw new AssertionError("unhandled " + message);
     }
-    return this;
   }
 
-  private Behavior<Object> closed() {
-    isDeleted.set(true);
-    topics.tell(new TopicsProtocol.Closed(name));
-    return Behaviors.stopped();
-  }
-
-  /** Rejects the waiting commands. */
+  /** Withdraws the requests and watches, and rejects the waiting subscriptions. */
   @Override
   public Behavior<Object> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
       shards.unfollow(getContext().getSelf());
+      request(Set.of(), false);
+      if (topic != null) {
+        RemoteWatch.unwatch(getContext(), topic);
+      }
+      routes().forEach(route -> RemoteWatch.unwatch(getContext(), route.actor()));
       for (TopicProtocol.Subscribe each : unlocated) {
         each.consumer()
             .connection()
             .tell(new SubscribeFailed(each.partition(), "to deleted topic/channel", true));
       }
-      early.forEach(
-          command -> {
-            if (command instanceof TopicProtocol.Ask asked) {
-              asked.refuse(BrokerException.noTopic());
-            }
-          });
     }
     return Behaviors.unhandled();
   }
 
-  /** Retries pending requests. */
-  private void check() {
-    request();
-    if (topic != null && isDeleting) {
-      topic.tell(new TopicProtocol.Delete(incarnation));
-    }
-    shutChecks = phase == Phase.OPEN ? 0 : shutChecks + 1;
-    if (shutChecks == SHUT_CHECKS_QUIET) {
-      logShut();
-    }
-    if (shutChecks >= SHUT_CHECKS_MAX) {
-      shutChecks = 0;
-      topics.tell(new TopicsProtocol.OpenRefused(name, "no partition of the topic is reachable"));
-    } else if (shutChecks >= SHUT_CHECKS_MAX_WITHOUT_STORE) {
-      shards
-          .storeTrouble()
-          .ifPresent(reason -> topics.tell(new TopicsProtocol.OpenRefused(name, reason)));
-    }
-    if (isDeleting || isIncomplete()) {
-      scheduleCheck();
-    }
+  private void requestMissing() {
+    Set<Request> missing = missing();
+    demand = missing.isEmpty() ? null : demand;
+    boolean isNeeded = demand != null || !unlocated.isEmpty() || isUsable();
+    request(isNeeded && !isReleased ? missing : Set.of(), demand == Demand.WAITING);
   }
 
-  private void logShut() {
-    String ending = SHUT_LOG.suffix(System.nanoTime());
-    if (ending != null) {
-      getContext()
-          .getLog()
-          .warn(
-              "topic {}: {} for {} s; its clients wait while this node retries{}",
-              name,
-              phase == Phase.ATTACHING
-                  ? "no response from the topic"
-                  : "no response from its partitions",
-              CHECK.multipliedBy(SHUT_CHECKS_QUIET).toSeconds(),
-              ending);
-    }
-  }
-
-  private void scheduleCheck() {
-    if (!isChecking) {
-      isChecking = true;
-      getContext().scheduleOnce(CHECK, getContext().getSelf(), Check.INSTANCE);
-    }
-  }
-
-  private boolean isIncomplete() {
-    return topic == null || partitions.containsValue(null);
-  }
-
-  private void retrySoon(int retries) {
-    if (!isRetrying && isIncomplete() && retries < RETRIES_MAX) {
-      isRetrying = true;
-      getContext().scheduleOnce(BACKOFF.delay(retries), getContext().getSelf(), new Retry(retries));
-    }
-  }
-
-  /** Asks for the topic and the partitions whose location is unknown. */
-  private void request() {
+  private Set<Request> missing() {
+    Set<Request> missing = new LinkedHashSet<>();
+    ActorRef<Object> self = getContext().getSelf();
     if (topic == null) {
-      attach();
+      missing.add(
+          new Request(
+              TopicOrPartition.of(name),
+              new TopicProtocol.Attach(mayCreate, newSpec, self.narrow())));
+    } else if (isDeleting) {
+      missing.add(
+          new Request(TopicOrPartition.of(name), new TopicProtocol.Delete(latest.incarnation())));
     }
-    for (int index : partitions.keySet()) {
-      if (partitions.get(index) == null) {
-        locate(index);
-      }
-    }
+    partitions.forEach(
+        (index, route) -> {
+          if (route == null && !isDeleting && !awaitsTopic(index)) {
+            missing.add(
+                new Request(
+                    TopicOrPartition.of(name, index),
+                    new PartitionEntity.Locate(latest.incarnation(), self.narrow())));
+          }
+        });
+    return missing;
   }
 
-  private void attach() {
-    shards.tell(
-        name, new TopicProtocol.Attach(mayCreate, newSpec, getContext().getSelf().narrow()));
-  }
-
-  private void locate(int index) {
-    shards.tell(
-        name, index, new PartitionEntity.Locate(incarnation, getContext().getSelf().narrow()));
-  }
-
-  private Behavior<Object> onAttached(TopicProtocol.Attached attached) {
-    if (phase != Phase.ATTACHING && attached.incarnation() != incarnation) {
-      return closed(); // it was deleted and re-created
+  private void request(Set<Request> wanted, boolean isUrgent) {
+    boolean isRaised = isUrgent && !areRequestsUrgent;
+    List<Request> withdrawn = requested.stream().filter(each -> !wanted.contains(each)).toList();
+    List<Request> added =
+        wanted.stream().filter(each -> isRaised || !requested.contains(each)).toList();
+    if (!withdrawn.isEmpty() || !added.isEmpty()) {
+      shards.locate(new Locator.Update(withdrawn, added, isUrgent));
     }
-    incarnation = attached.incarnation();
+    requested = wanted;
+    areRequestsUrgent = isUrgent;
+  }
+
+  /**
+   * Without the topic, this node would miss its changes. That is acceptable only for partitions in
+   * other shards, which must stay available while the topic's shard fails over.
+   */
+  private boolean awaitsTopic(int index) {
+    return topic == null
+        && shards.shardOf(TopicOrPartition.of(name, index))
+            == shards.shardOf(TopicOrPartition.of(name));
+  }
+
+  private boolean isUsable() {
+    return routes()
+        .map(Route::local)
+        .anyMatch(each -> !each.isOverflow() && !awaitsTopic(each.index()));
+  }
+
+  private Stream<Route> routes() {
+    return partitions.values().stream().filter(Objects::nonNull);
+  }
+
+  private void onAttached(TopicProtocol.Attached attached) {
     mayCreate = false; // it exists now
     if (!attached.topic().equals(topic)) {
       topic = attached.topic();
       RemoteWatch.watchWith(getContext(), topic, new TopicEnded(topic));
     }
-    return begin(attached);
-  }
-
-  private Behavior<Object> begin(TopicProtocol.Attached attached) {
-    if (attached.spec().indexes().length > partitions.size()) {
+    if (latest == null
+        || attached.revision() > latest.revision()
+        || attached.spec().indexes().length > partitions.size()) {
       latest = attached;
       for (int index : attached.spec().indexes()) {
         partitions.putIfAbsent(index, null);
         shards.follow(TopicOrPartition.of(name, index), getContext().getSelf());
       }
-    } else if (attached.revision() > latest.revision()) { // otherwise it is stale
-      latest = attached;
-      publish();
     }
-    request();
-    scheduleCheck();
-    if (phase != Phase.ATTACHING) {
-      return this;
-    }
-    phase = Phase.SHUT;
-    return early.unstashAll(this);
+    publish();
   }
 
   private void onLocated(Located located) {
     int index = located.index();
-    if (!partitions.containsKey(index) || partitions.get(index) != null) {
+    if (isReleased || !partitions.containsKey(index) || partitions.get(index) != null) {
       return;
     }
     ActorRef<PartitionProtocol.Command> actor = located.partition();
     partitions.put(index, new Route(actor, reference(index, actor)));
-    RemoteWatch.watchWith(getContext(), actor, new PartitionEnded(index, actor));
+    RemoteWatch.watchWith(
+        getContext(),
+        actor,
+        new PartitionEnded(index, actor, End.ORDERLY),
+        new PartitionEnded(index, actor, End.LOST));
     publish();
     for (TopicProtocol.Subscribe waiting : List.copyOf(unlocated)) {
       if (waiting.partition() == index) {
@@ -368,101 +303,68 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
             .spawnAnonymous(
                 RemotePartition.create(index, actor, isDeleted::get),
                 DispatcherSelector.sameAsParent());
+    getContext().watchWith(proxy, ProxyEnded.INSTANCE);
+    proxies++;
     return new PartitionRef(index, proxy, false);
   }
 
-  /** Does not wait for the former leader, which may be dead, and repeats what it may have lost. */
+  /** Does not wait for the former leader, which may be dead. */
   private void onLeaderChanged(int shard) {
-    if (shards.shardOf(TopicOrPartition.of(name)) == shard) {
-      if (topic == null) {
-        attach();
-      } else if (shards.isDeposed(shard, topic)) {
-        onTopicEnded(topic);
+    for (Route route : routes().toList()) {
+      int index = route.local().index();
+      if (shards.shardOf(TopicOrPartition.of(name, index)) == shard
+          && shards.isDeposed(shard, route.actor())) {
+        onPartitionEnded(new PartitionEnded(index, route.actor(), End.LOST));
       }
     }
-    for (int index : partitions.keySet()) {
-      if (shards.shardOf(TopicOrPartition.of(name, index)) == shard) {
-        if (partitions.get(index) == null) {
-          locate(index);
-        } else if (shards.isDeposed(shard, partitions.get(index).actor())) {
-          onPartitionEnded(index, partitions.get(index).actor());
-        }
-      }
+    if (topic != null
+        && shards.shardOf(TopicOrPartition.of(name)) == shard
+        && shards.isDeposed(shard, topic)) {
+      onTopicEnded(topic);
     }
   }
 
   private void onTopicEnded(ActorRef<TopicProtocol.Command> ended) {
     if (ended.equals(topic)) {
       topic = null;
-      attach();
-      retrySoon(0);
-      scheduleCheck();
+      publish();
     }
   }
 
-  private void onPartitionEnded(int index, ActorRef<PartitionProtocol.Command> ended) {
-    Route route = partitions.get(index);
-    if (route != null && route.actor().equals(ended)) {
-      partitions.put(index, null);
+  private void onPartitionEnded(PartitionEnded ended) {
+    Route route = partitions.get(ended.index());
+    if (route != null && route.actor().equals(ended.partition())) {
+      partitions.put(ended.index(), null);
       publish();
-      if (!RemoteWatch.isLocal(ended)) {
-        route.local().actor().tell(RemotePartition.Gone.INSTANCE);
-      }
-      locate(index);
-      retrySoon(0);
-      scheduleCheck();
+      end(route, ended.how());
+    }
+  }
+
+  private static void end(Route route, End how) {
+    if (!route.local().isLocal()) {
+      route.local().actor().tell(how);
     }
   }
 
   /** Notifies the topic's users of which partitions are reachable. */
   private void publish() {
-    List<PartitionRef> known =
-        partitions.values().stream().filter(Objects::nonNull).map(Route::local).toList();
-    if (known.stream().anyMatch(each -> !each.isOverflow())) {
-      phase = Phase.OPEN;
-      topics.tell(
-          new TopicsProtocol.Opened(
-              new OpenTopic(
-                  name,
-                  latest.spec(),
-                  latest.ordersByKey(),
-                  TopicSettings.of(latest.settings().byName()),
-                  known),
-              getContext().getSelf().narrow()));
-    } else if (phase == Phase.OPEN) {
-      phase = Phase.SHUT;
-      topics.tell(new TopicsProtocol.Unavailable(name));
-    }
-  }
-
-  private Behavior<Object> onCommand(TopicProtocol.Command command) {
-    if (command instanceof TopicProtocol.Drain drain) {
-      drain.replyTo().tell(Done.getInstance()); // this node no longer uses the topic
-      return Behaviors.stopped();
-    }
-    if (command instanceof TopicProtocol.Delete) {
-      isDeleting = true;
-      scheduleCheck();
-    }
-    if (phase == Phase.ATTACHING) {
-      stash(command);
-    } else if (command instanceof TopicProtocol.Subscribe subscribe) {
-      subscribe(subscribe);
-    } else if (command instanceof TopicProtocol.Delete) {
-      shards.tell(name, new TopicProtocol.Delete(incarnation));
+    if (isUsable()) {
+      var open =
+          new OpenTopic(
+              name,
+              latest.spec(),
+              latest.ordersByKey(),
+              TopicSettings.of(latest.settings().byName()),
+              routes().map(Route::local).toList());
+      report(new TopicsProtocol.Opened(open, getContext().getSelf().narrow()));
     } else {
-      shards.tell(name, command);
+      report(
+          topic == null ? new TopicsProtocol.Detached(name) : new TopicsProtocol.Unavailable(name));
     }
-    return this;
   }
 
-  private void stash(TopicProtocol.Command command) {
-    if (!early.isFull()) {
-      early.stash(command);
-    } else if (command instanceof TopicProtocol.Ask asked) {
-      asked.refuse(
-          new BrokerException(Reason.NOT_AVAILABLE, "topic " + name + " has not responded yet"));
-    }
+  private void report(TopicsProtocol.Command event) {
+    topics.tell(new TopicsProtocol.FromGateway(name, getContext().getSelf().narrow(), event));
   }
 
   /** Subscribes a connection now, or as soon as the partition is located. */

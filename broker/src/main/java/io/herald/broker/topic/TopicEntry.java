@@ -33,6 +33,12 @@ final class TopicEntry {
   /** Why the topic currently cannot be opened, or null. */
   private String unreadable;
 
+  private int consumers;
+  private int idleTicks;
+  private int shutTicks; // since the topic was last open
+  private int waitingTicks; // of the oldest waiting caller
+  private volatile boolean isUsed; // since the last tick
+
   TopicEntry(ActorRef<TopicProtocol.Command> actor) {
     this.actor = actor;
   }
@@ -49,12 +55,50 @@ final class TopicEntry {
     return phase == Phase.CLOSING;
   }
 
+  /** Notes a use. Thread-safe, and writes only once per tick. */
+  void used() {
+    if (!isUsed) {
+      isUsed = true;
+    }
+  }
+
+  void addConsumers(int count) {
+    consumers += count;
+  }
+
+  /** Whether a caller is waiting or a consumer is subscribed. */
+  boolean hasClients() {
+    return consumers > 0 || !waiting.isEmpty();
+  }
+
+  void tick() {
+    idleTicks = isUsed || hasClients() ? 0 : idleTicks + 1;
+    isUsed = false;
+    if (phase == Phase.OPENING) {
+      shutTicks++;
+      waitingTicks += waiting.isEmpty() ? 0 : 1;
+    }
+  }
+
+  int idleTicks() {
+    return idleTicks;
+  }
+
+  int shutTicks() {
+    return shutTicks;
+  }
+
+  int waitingTicks() {
+    return waitingTicks;
+  }
+
   void tell(TopicProtocol.Command command) {
     actor.tell(command);
   }
 
   /** Runs exactly one of the actions: when the topic is open, cannot be opened, or is gone. */
   void whenOpen(Runnable onOpen, Consumer<String> onRefused, Runnable onClosed) {
+    used();
     if (phase == Phase.OPEN) {
       onOpen.run();
     } else if (phase == Phase.OPENING && unreadable != null) {
@@ -73,6 +117,7 @@ final class TopicEntry {
     if (phase == Phase.OPENING) {
       phase = Phase.OPEN;
       unreadable = null;
+      shutTicks = 0;
       takeWaiting().forEach(each -> whenOpen(each.onOpen(), each.onRefused(), each.onClosed()));
     }
   }
@@ -137,6 +182,7 @@ final class TopicEntry {
   }
 
   private List<Waiting> takeWaiting() {
+    waitingTicks = 0;
     List<Waiting> taken = waiting;
     waiting = new ArrayList<>();
     return taken;

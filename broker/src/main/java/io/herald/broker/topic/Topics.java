@@ -12,22 +12,27 @@ import io.herald.broker.api.ConnectionMessage.OpenFailed;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.ConnectionMessage.TopicOpened;
 import io.herald.broker.api.Countdown;
+import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.api.TopicProtocol.Demand;
 import io.herald.broker.api.TopicsProtocol.Ask;
 import io.herald.broker.api.TopicsProtocol.Closed;
 import io.herald.broker.api.TopicsProtocol.Command;
 import io.herald.broker.api.TopicsProtocol.CreateTopic;
 import io.herald.broker.api.TopicsProtocol.DeleteTopic;
+import io.herald.broker.api.TopicsProtocol.Detached;
 import io.herald.broker.api.TopicsProtocol.Drain;
 import io.herald.broker.api.TopicsProtocol.Failed;
 import io.herald.broker.api.TopicsProtocol.FindSpec;
+import io.herald.broker.api.TopicsProtocol.FromGateway;
 import io.herald.broker.api.TopicsProtocol.Load;
 import io.herald.broker.api.TopicsProtocol.NotCreated;
 import io.herald.broker.api.TopicsProtocol.Open;
 import io.herald.broker.api.TopicsProtocol.OpenRefused;
 import io.herald.broker.api.TopicsProtocol.Opened;
+import io.herald.broker.api.TopicsProtocol.Prefetch;
 import io.herald.broker.api.TopicsProtocol.Publish;
 import io.herald.broker.api.TopicsProtocol.Resubscribe;
 import io.herald.broker.api.TopicsProtocol.Stored;
@@ -53,6 +58,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -63,6 +69,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -71,6 +78,9 @@ import java.util.function.Supplier;
  * Requests topics from a {@link Router} when they are first used on this node. While a topic is
  * being deleted, commands for its name wait until the name is available again. Publishes to an open
  * topic do not pass through this actor; see {@link TopicDirectory}.
+ *
+ * <p>With a shared store, a topic has a gateway only while this node uses it. One without waiting
+ * callers and consumers is released when it loses its topic, or after half of the idle timeout.
  */
 public final class Topics extends AbstractOnMessageBehavior<Command> {
 
@@ -86,6 +96,12 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private record GatewayEnded(TopicName topic, ActorRef<TopicProtocol.Command> actor)
       implements Command {}
 
+  private record ConsumerLeft(ActorRef<ConnectionMessage> connection) implements Command {}
+
+  private enum Tick implements Command {
+    INSTANCE
+  }
+
   /** Connects this node to topics, which are started and stopped by the leader of their shard. */
   @FunctionalInterface
   public interface Router {
@@ -99,6 +115,11 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
      */
     Optional<Behavior<TopicProtocol.Command>> open(
         TopicName name, boolean mayCreate, TopicSpec newSpec, ActorRef<Command> topics);
+
+    /** Why this node cannot use the store; empty if it can. */
+    default Optional<String> storeTrouble() {
+      return Optional.empty();
+    }
   }
 
   /** Timeout for replies from partitions, which may be moving. Callers wait a little longer. */
@@ -126,6 +147,21 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private static final Duration CHANNEL_FAST_RETRY_DELAY = Duration.ofMillis(100);
   private static final Duration CHANNEL_RETRY_DELAY = Duration.ofSeconds(1);
 
+  /** The interval at which all gateways are checked. */
+  private static final Duration TICK = Duration.ofSeconds(1);
+
+  /**
+   * Ticks after which waiting clients are rejected. This outlasts a failover but is shorter than
+   * the HTTP request timeout, so that HTTP callers receive the reason.
+   */
+  private static final int WAITING_TICKS_MAX = 25;
+
+  /** The limit while the store is unavailable to this node, in which case no topic can start. */
+  private static final int SHUT_TICKS_MAX_WITHOUT_STORE = 3;
+
+  /** Ticks after which the node logs that clients are waiting. */
+  private static final int WAITING_TICKS_QUIET = 10;
+
   private final TopicContext shared;
   private final Router router;
   private final boolean isShared; // the topics can run on any node
@@ -139,6 +175,14 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** The number of publishes without an NSQ connection. */
   private long publishes;
 
+  /** The connections that keep a gateway, because they have subscribed through it. */
+  private final Map<ActorRef<ConnectionMessage>, TopicEntry> consumers = new HashMap<>();
+
+  /** The requests that wait for their topic. Their retries are dropped. */
+  private final Set<TopicProtocol.Ask> waitingRequests = new HashSet<>();
+
+  private final LogLimit waitingLog = new LogLimit(Duration.ofSeconds(10));
+  private boolean isTicking;
   private boolean isDraining;
 
   private Topics(
@@ -200,14 +244,34 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       onClosed(closed.topic());
     } else if (command instanceof Failed failed) {
       onFailed(failed.topic());
-    } else if (command instanceof GatewayEnded ended) {
-      onGatewayEnded(ended);
+
     } else if (command instanceof Drain drain) {
       onDrain(drain);
     } else {
-      onAdministration(command);
+      onRouting(command);
     }
     return this;
+  }
+
+  private void onRouting(Command command) {
+    if (command instanceof FromGateway from) {
+      TopicEntry entry = entries.get(from.topic());
+      if (entry != null && entry.isRunBy(from.gateway())) {
+        onMessage(from.event());
+      }
+    } else if (command instanceof Detached detached) {
+      onDetached(detached.topic());
+    } else if (command instanceof Prefetch prefetch) {
+      onPrefetch(prefetch.topic());
+    } else if (command instanceof ConsumerLeft left) {
+      consumers.remove(left.connection()).addConsumers(-1);
+    } else if (command instanceof GatewayEnded ended) {
+      onGatewayEnded(ended);
+    } else if (command == Tick.INSTANCE) {
+      onTick();
+    } else {
+      onAdministration(command);
+    }
   }
 
   private void onAdministration(Command command) {
@@ -278,7 +342,12 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
           if (entry == null || entry.isClosing()) {
             onClosed.run();
           } else {
-            whenOpen(name, entry, () -> onOpen.accept(entry), onRefused, onClosed);
+            // A gateway that has been open before also closes if the topic was re-created.
+            Runnable closed =
+                isShared && entry.partitions() > 0
+                    ? () -> useExisting(name, onOpen, onRefused, onClosed)
+                    : onClosed;
+            whenOpen(name, entry, () -> onOpen.accept(entry), onRefused, closed);
           }
         });
   }
@@ -289,10 +358,17 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       Runnable onOpen,
       Consumer<String> onRefused,
       Runnable onClosed) {
+    demand(entry);
     entry.whenOpen(
         () -> attempt(name, onRefused, onOpen),
         onRefused,
         () -> attempt(name, onRefused, onClosed));
+  }
+
+  private void demand(TopicEntry entry) {
+    if (isShared && !entry.isOpen()) {
+      entry.tell(Demand.WAITING);
+    }
   }
 
   /** Runs a step for one caller. If it fails, only that caller is rejected. */
@@ -329,6 +405,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     ActorRef<TopicProtocol.Command> actor =
         getContext().spawnAnonymous(gateway, shared.propsOf(name));
     getContext().watchWith(actor, new GatewayEnded(name, actor));
+    tickLater();
     return actor;
   }
 
@@ -512,6 +589,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     } else if (entry == null || entry.partitions() == 0) { // deleted in the meantime
       subscribe(subscribe, opened.attemptsLeft());
     } else if (hasPartition(subscribe) && hasMemory(subscribe)) {
+      keepFor(subscribe.consumer().connection(), entry);
       for (int index : entry.spec().consumedWith(subscribe.partition())) {
         entry.tell(new TopicProtocol.Subscribe(subscribe.channel(), index, subscribe.consumer()));
       }
@@ -524,12 +602,17 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       again.consumer().connection().tell(ConnectionMessage.Disconnect.INSTANCE);
       return;
     }
+    var subscribe =
+        new TopicProtocol.Subscribe(again.channel(), again.partition(), again.consumer());
+    if (isShared && !entry.isClosing()) {
+      keepFor(again.consumer().connection(), entry);
+      entry.tell(subscribe); // waits in the gateway, behind publishers and without its duplicates
+      return;
+    }
     whenOpen(
         again.topic(),
         entry,
-        () ->
-            entry.tell(
-                new TopicProtocol.Subscribe(again.channel(), again.partition(), again.consumer())),
+        () -> entry.tell(subscribe),
         reason ->
             again.consumer().connection().tell(new SubscribeFailed(again.partition(), reason)),
         () -> onResubscribe(again));
@@ -586,7 +669,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       return;
     }
     shared.stats().traffic().opened(topic.name(), topic.settings()); // before anyone can publish
-    shared.directory().add(topic);
+    shared.directory().add(topic, onUse(entry, topic, actor));
     if (entry.hasGrownTo(topic.spec())) {
       connections.accept(new ConnectionMessage.TopicExpanded(topic.name(), topic.spec()));
     }
@@ -642,8 +725,105 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
               ended.topic());
       shared.directory().remove(ended.topic());
       entries.remove(ended.topic());
+      shared.stats().traffic().released(ended.topic());
     }
     entry.failed(isDraining ? EXITING : FAILED);
+  }
+
+  /** Publishers poll the directory for a missing partition, so the first use makes it urgent. */
+  private static Runnable onUse(
+      TopicEntry entry, OpenTopic topic, ActorRef<TopicProtocol.Command> gateway) {
+    if (topic.partitions().size() >= topic.spec().indexes().length) {
+      return entry::used;
+    }
+    AtomicBoolean isDemanded = new AtomicBoolean();
+    return () -> {
+      entry.used();
+      if (!isDemanded.get() && !isDemanded.getAndSet(true)) {
+        gateway.tell(Demand.WAITING);
+      }
+    };
+  }
+
+  private void keepFor(ActorRef<ConnectionMessage> connection, TopicEntry entry) {
+    if (isShared) {
+      entry.addConsumers(1);
+      TopicEntry before = consumers.put(connection, entry);
+      if (before == null) {
+        getContext().watchWith(connection, new ConsumerLeft(connection));
+      } else {
+        before.addConsumers(-1);
+      }
+    }
+  }
+
+  private void onPrefetch(TopicName name) {
+    TopicEntry entry = isDraining ? null : existing(name);
+    if (entry != null) {
+      entry.used();
+      demand(entry);
+    }
+  }
+
+  private void onDetached(TopicName name) {
+    onUnavailable(name);
+    TopicEntry entry = entries.get(name);
+    if (entry.hasClients()) {
+      entry.tell(Demand.SUBSCRIBED); // waiting callers have made their own demand
+    } else {
+      release(name);
+    }
+  }
+
+  private void release(TopicName name) {
+    shared.directory().remove(name);
+    shared.stats().traffic().released(name);
+    entries.remove(name).tell(TopicProtocol.Release.INSTANCE);
+  }
+
+  private void tickLater() {
+    if (!isTicking) {
+      isTicking = true;
+      getContext().scheduleOnce(TICK, getContext().getSelf(), Tick.INSTANCE);
+    }
+  }
+
+  private void onTick() {
+    isTicking = false;
+    if (entries.isEmpty() || isDraining) {
+      return;
+    }
+    tickLater();
+    long idleTicksMax = Math.max(1, IdleTimeout.of(getContext().getSystem()).dividedBy(TICK) / 2);
+    for (TopicName name : List.copyOf(entries.keySet())) {
+      TopicEntry entry = entries.get(name);
+      entry.tick();
+      if (entry.idleTicks() >= idleTicksMax) {
+        release(name);
+      } else if (entry.waitingTicks() > 0) {
+        limitWait(name, entry);
+      }
+    }
+  }
+
+  private void limitWait(TopicName name, TopicEntry entry) {
+    String ending =
+        entry.waitingTicks() == WAITING_TICKS_QUIET ? waitingLog.suffix(System.nanoTime()) : null;
+    if (ending != null) {
+      getContext()
+          .getLog()
+          .warn(
+              "topic {}: no response from the topic or its partitions for {} s; its clients wait"
+                  + " while this node retries{}",
+              name,
+              TICK.multipliedBy(WAITING_TICKS_QUIET).toSeconds(),
+              ending);
+    }
+    if (entry.waitingTicks() >= WAITING_TICKS_MAX) {
+      entry.refuse("no partition of the topic is reachable");
+    } else if (entry.shutTicks() >= SHUT_TICKS_MAX_WITHOUT_STORE) {
+      router.storeTrouble().ifPresent(entry::refuse);
+    }
   }
 
   private ActorRef<PartitionReply> collector(Ask ask) {
@@ -674,11 +854,19 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private void toTopic(TopicName name, TopicProtocol.Ask command) {
+    if (!waitingRequests.add(command)) {
+      return;
+    }
+    Supplier<TopicProtocol.Ask> take =
+        () -> {
+          waitingRequests.remove(command);
+          return command;
+        };
     useExisting(
         name,
-        entry -> entry.tell(command),
-        reason -> command.refuse(BrokerException.notStored(reason)),
-        () -> command.refuse(BrokerException.noTopic()));
+        entry -> entry.tell(take.get()),
+        reason -> take.get().refuse(BrokerException.notStored(reason)),
+        () -> take.get().refuse(BrokerException.noTopic()));
   }
 
   private <T> StatusReply<T> notOpen(String reason) {

@@ -23,6 +23,7 @@ import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -325,8 +326,12 @@ class SubscriptionTest {
     subscribe(1);
     client.session.received(new ChannelMoved(0, channels.get(0).ref()));
     client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
-    turns(100);
-    client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
+    for (int ticks : new int[] {100, 200, 400, 400}) {
+      turns(ticks - 1);
+      client.topics.expectNoMessage(Duration.ZERO);
+      turns(1);
+      client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
+    }
     client.session.received(new Subscribed(0, channels.get(0).ref()));
     assertThat(client.session.needsTick()).isFalse();
   }
@@ -350,7 +355,7 @@ class SubscriptionTest {
     turns(10);
     client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     client.session.received(new ChannelMoved(0, moving.ref())); // still there
-    turns(10);
+    turns(20);
     client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     client.session.received(
         new Subscribed(0, kit.<ChannelProtocol.Command>createTestProbe().ref()));

@@ -87,6 +87,30 @@ class PublishTrafficTest {
     return on.find(LOGS);
   }
 
+  @Test
+  void aLimitOutlivesItsRouteForALimitedTime() {
+    TopicTraffic topic = limit(node, "publish-limit=10/s");
+    node.released(LOGS);
+    now += PublishTraffic.RELEASED_MILLIS - 1;
+    node.sweep();
+    assertThat(node.find(LOGS)).isSameAs(topic);
+    now++;
+    node.sweep();
+    assertThat(node.find(LOGS)).isNull();
+  }
+
+  @Test
+  void aTopicWithoutALimitIsForgottenUnlessItsRouteReturns() {
+    TopicTraffic topic = limit(node);
+    node.released(LOGS);
+    limit(node);
+    node.sweep();
+    assertThat(node.find(LOGS)).isSameAs(topic);
+    node.released(LOGS);
+    node.sweep();
+    assertThat(node.find(LOGS)).isNull();
+  }
+
   private static Demand demand(String publisher, int messages, Headers headers) {
     return new Demand(
         publisher,

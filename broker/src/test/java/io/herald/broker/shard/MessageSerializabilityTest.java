@@ -40,7 +40,9 @@ class MessageSerializabilityTest {
   /** Sent by an actor's parent, its children, or other actors that are always on the same node. */
   private static final Set<String> NODE_LOCAL =
       Set.of(
-          "RemotePartition$Gone",
+          "RemotePartition$End",
+          "TopicProtocol$Demand",
+          "TopicProtocol$Release",
           "ChannelProtocol$Ask",
           "ChannelProtocol$Close",
           "ChannelProtocol$CloseIfUnused",

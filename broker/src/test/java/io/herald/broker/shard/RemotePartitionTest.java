@@ -231,7 +231,7 @@ class RemotePartitionTest {
     TestConsumer consumer = consumer();
     world.cutOffOwner();
     append(77, List.of("x".getBytes(US_ASCII)));
-    remote.tell(RemotePartition.Gone.INSTANCE);
+    remote.tell(RemotePartition.End.LOST);
     assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(77);
     ChannelMoved moved = consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     assertThat(moved.partition()).isZero();

@@ -276,6 +276,26 @@ class ShardedTopicsTest {
   }
 
   @Test
+  void afterALeaderChangeOnlyTopicsWithClientsAreRequested() {
+    for (int n = 0; n < 5; n++) {
+      var name = new TopicName("unused" + n);
+      expectDone(replyTo -> new TopicsProtocol.CreateTopic(name, TopicSpec.of(1), replyTo));
+    }
+    // Requests for the other topics would occupy the only batch, which nobody accepts.
+    TestProbe<DeadLetter> sent = followAnotherNode(5);
+    topics.tell(new TopicsProtocol.Open(ORDERS, kit.system().ignoreRef()));
+
+    Object command;
+    do {
+      command = nextEnvelope(sent).command();
+    } while (!(command instanceof ShardHost.Batch));
+
+    assertThat(((ShardHost.Batch) command).requests())
+        .extracting(ShardHost.Request::key)
+        .containsExactly(TopicOrPartition.of(ORDERS));
+  }
+
+  @Test
   void retriesDoNotFillTheQueueOfAShardWithoutALeader() {
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);

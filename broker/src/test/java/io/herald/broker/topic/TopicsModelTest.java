@@ -141,6 +141,34 @@ class TopicsModelTest {
     }
   }
 
+  @Test
+  void aGatewayIsReleasedOnceItHasNeitherPublishersNorConsumers() {
+    TopicName name = NAMES.get(0);
+    isShared = true;
+    directory = new TopicDirectory();
+    Topics.Router router = (topic, mayCreate, spec, user) -> start(topic, mayCreate);
+    topics = kit.spawn(Topics.create(context(), router, true, 1, message -> {}));
+    topics.tell(new TopicsProtocol.Open(name, kit.system().ignoreRef()));
+    SimulatedTopic gateway = running.get(0);
+    gateway.act(true);
+    for (int n = 0; n < 6; n++) {
+      ManualScheduler.pass(10_000);
+      assertThat(directory.find(name)).isNotNull();
+    }
+
+    ActorRef<ConnectionMessage> connection = kit.spawn(Behaviors.ignore());
+    topics.tell(
+        new TopicsProtocol.Resubscribe(name, new ChannelName("c"), 0, subscriber(connection)));
+    ManualScheduler.pass(60_000);
+    assertThat(gateway.isReleased).isFalse();
+
+    kit.stop(connection);
+    ManualScheduler.pass(16_000);
+    assertThat(gateway.isReleased).isTrue();
+    assertThat(directory.find(name)).isNull();
+    kit.stop(topics);
+  }
+
   private void run(long seed) {
     random =
         new Random(
@@ -188,7 +216,8 @@ class TopicsModelTest {
     assertThat(unanswered).as("callers without an answer").isEmpty();
     assertThat(answered).allMatch(call -> !call.answers().hasMessages(), "answered twice");
     for (TopicName name : NAMES) {
-      List<SimulatedTopic> all = running.stream().filter(each -> each.name.equals(name)).toList();
+      List<SimulatedTopic> all =
+          running.stream().filter(each -> each.name.equals(name) && !each.isReleased).toList();
       assertThat(all).as("actors of topic %s", name).hasSizeLessThan(2);
       if (!isDraining) {
         assertThat(directory.find(name) != null)
@@ -217,7 +246,8 @@ class TopicsModelTest {
             "subscribe",
             name,
             to ->
-                new TopicsProtocol.Subscribe(name, channel, subscriber(to.narrow()), any -> true));
+                new TopicsProtocol.Subscribe(
+                    name, channel, subscriber(watchable(to).narrow()), any -> true));
       }
       default -> {
         if (random.nextBoolean()) {
@@ -235,6 +265,16 @@ class TopicsModelTest {
     TestInbox<Object> answers = TestInbox.create();
     unanswered.add(new PendingCall(kind, name, answers));
     topics.tell(call.apply(answers.getRef()));
+  }
+
+  /** A connection that closes after its first message. */
+  private static ActorRef<Object> watchable(ActorRef<Object> inbox) {
+    return kit.spawn(
+        Behaviors.receiveMessage(
+            message -> {
+              inbox.tell(message);
+              return Behaviors.stopped();
+            }));
   }
 
   private static Subscriber subscriber(ActorRef<ConnectionMessage> connection) {
@@ -303,6 +343,7 @@ class TopicsModelTest {
     private Behavior<TopicProtocol.Command> behavior; // null for a gateway, and once it is spawned
     boolean isOpen;
     boolean isDeleting;
+    boolean isReleased;
 
     SimulatedTopic(TopicName name, boolean mayCreate) {
       this.name = name;
@@ -316,7 +357,11 @@ class TopicsModelTest {
             if (command.equals(END)) {
               return Behaviors.stopped();
             }
-            commands.add(command);
+            if (command == TopicProtocol.Release.INSTANCE) {
+              isReleased = true;
+            } else if (!(command instanceof TopicProtocol.Demand)) {
+              commands.add(command);
+            }
             return Behaviors.same();
           });
     }
@@ -328,7 +373,12 @@ class TopicsModelTest {
       }
       int dice = isWell ? 99 : random.nextInt(100);
       Stored stored = store.getOrDefault(name, Stored.NO);
-      if (dice < 4) {
+      if (isReleased) {
+        commands.forEach(this::handle);
+        commands.clear();
+        tell("reports late", new TopicsProtocol.Closed(name));
+        end("is released");
+      } else if (dice < 4) {
         end("fails");
         if (!isShared) {
           topics.tell(new TopicsProtocol.Failed(name));
@@ -342,7 +392,9 @@ class TopicsModelTest {
         open(dice);
       } else if (isShared && dice < 8) {
         isOpen = false;
-        tell("is away", new TopicsProtocol.Unavailable(name));
+        tell(
+            "is away",
+            dice < 6 ? new TopicsProtocol.Unavailable(name) : new TopicsProtocol.Detached(name));
       } else if (isShared && dice < 10) {
         close();
       } else if (!commands.isEmpty()) {
@@ -400,7 +452,7 @@ class TopicsModelTest {
 
     private void tell(String what, TopicsProtocol.Command event) {
       steps.append(' ').append(name).append(' ').append(what).append(',');
-      topics.tell(event);
+      topics.tell(isShared ? new TopicsProtocol.FromGateway(name, actor.narrow(), event) : event);
     }
 
     private void end(String how) {

@@ -15,7 +15,7 @@ public final class AkkaStartupLog {
 
   /**
    * Loggers for events that Herald reports more concisely: connections and members ({@link Peers}),
-   * unavailable topics ({@code TopicGateway}), and slow shutdowns.
+   * unavailable topics ({@code Topics}), and slow shutdowns.
    */
   private static final List<String> REPORTED_BY_HERALD =
       List.of(

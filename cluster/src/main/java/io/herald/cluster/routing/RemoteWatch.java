@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Function;
 
 /**
  * Death watch for actors on other nodes. Akka death watch would quarantine an unresponsive node,
@@ -40,7 +41,16 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
 
   interface Command {}
 
-  private record Add(ActorRef<?> target, ActorRef<?> watcher, Runnable notice) implements Command {}
+  private record Add(ActorRef<?> target, ActorRef<?> watcher, Notice notice) implements Command {}
+
+  private record Remove(ActorRef<?> target, ActorRef<?> watcher) implements Command {}
+
+  private record Notice(Runnable stopped, Runnable silent) {}
+
+  /** Follows the commands that were in the mailbox, so that their paths share messages. */
+  private enum Flush implements Command {
+    INSTANCE
+  }
 
   private record LocalStop(String path) implements Command {}
 
@@ -53,7 +63,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   private record Watch(String node, long session, List<String> paths)
       implements Command, NodeMessage {}
 
-  private record Stopped(String node, long session, String path) implements Command, NodeMessage {}
+  private record Stopped(String node, long session, List<String> paths)
+      implements Command, NodeMessage {}
 
   private record Ping(String node, long session, long watches) implements Command, NodeMessage {}
 
@@ -62,7 +73,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
 
   /** This node's watches of actors on one other node. */
   private static final class Outgoing {
-    final Map<String, Map<ActorRef<?>, Runnable>> noticesByPath = new HashMap<>();
+    final Map<String, Map<ActorRef<?>, Notice>> noticesByPath = new HashMap<>();
+    final List<String> unsent = new ArrayList<>();
     long session = ThreadLocalRandom.current().nextLong();
     long watches;
     long stops;
@@ -72,6 +84,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   /** Another node's watches of actors on this node. */
   private static final class Incoming {
     final Set<String> paths = new HashSet<>();
+    final List<String> unsent = new ArrayList<>(); // have stopped
     long session;
     long watches;
     long stops;
@@ -83,6 +96,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   private final String self;
   private final Map<String, Outgoing> outgoing = new HashMap<>();
   private final Map<String, Incoming> incoming = new HashMap<>();
+  private boolean isFlushing;
 
   private RemoteWatch(
       ActorContext<Command> context, TimerScheduler<Command> timers, Duration timeout) {
@@ -108,15 +122,35 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
 
   /**
    * Like {@link ActorContext#watchWith}, for an actor on any node. If it is on another node, the
-   * notice is also sent when that node stops responding, and the watch cannot be canceled.
+   * notice is also sent when that node stops responding.
    */
   public static <T> void watchWith(ActorContext<T> context, ActorRef<?> target, T notice) {
+    watchWith(context, target, notice, notice);
+  }
+
+  /** Watches an actor, with a separate notice for the case that its node stops responding. */
+  public static <T> void watchWith(
+      ActorContext<T> context, ActorRef<?> target, T stopped, T silent) {
     ActorRef<T> watcher = context.getSelf();
     if (isLocal(target)) {
-      context.watchWith(target, notice);
+      context.watchWith(target, stopped);
     } else {
       on(context.getSystem(), context.getSystem().address().toString())
-          .tell(new Add(target, watcher, () -> watcher.tell(notice)));
+          .tell(
+              new Add(
+                  target,
+                  watcher,
+                  new Notice(() -> watcher.tell(stopped), () -> watcher.tell(silent))));
+    }
+  }
+
+  /** Ends a watch. The notice for an actor on another node may already be on its way. */
+  public static void unwatch(ActorContext<?> context, ActorRef<?> target) {
+    if (isLocal(target)) {
+      context.unwatch(target);
+    } else {
+      on(context.getSystem(), context.getSystem().address().toString())
+          .tell(new Remove(target, context.getSelf()));
     }
   }
 
@@ -137,6 +171,10 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   public Behavior<Command> onMessage(Command command) {
     if (command instanceof Add add) {
       onAdd(add);
+    } else if (command instanceof Remove remove) {
+      onRemove(remove);
+    } else if (command == Flush.INSTANCE) {
+      flush();
     } else if (command instanceof Stopped stopped) {
       onStopped(stopped);
     } else if (command instanceof Pong pong) {
@@ -156,6 +194,36 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     return this;
   }
 
+  private void flushSoon() {
+    if (!isFlushing) {
+      isFlushing = true;
+      getContext().getSelf().tell(Flush.INSTANCE);
+    }
+  }
+
+  private void flush() {
+    isFlushing = false;
+    outgoing.forEach(
+        (node, to) ->
+            to.watches += sendAll(node, to.unsent, paths -> new Watch(self, to.session, paths)));
+    incoming.forEach(
+        (node, from) ->
+            from.stops +=
+                sendAll(node, from.unsent, paths -> new Stopped(self, from.session, paths)));
+  }
+
+  /** Sends and removes the paths, and returns the number of messages. */
+  private int sendAll(String node, List<String> paths, Function<List<String>, Command> message) {
+    int count = 0;
+    for (int from = 0; from < paths.size(); from += PATHS_PER_MESSAGE) {
+      List<String> some = paths.subList(from, Math.min(paths.size(), from + PATHS_PER_MESSAGE));
+      send(node, message.apply(List.copyOf(some)));
+      count++;
+    }
+    paths.clear();
+    return count;
+  }
+
   // ---- the watcher's node
 
   private void onAdd(Add add) {
@@ -163,17 +231,23 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     String path = refs.toSerializationFormat(add.target());
     Outgoing to = outgoing.computeIfAbsent(address.toString(), node -> new Outgoing());
     to.noticesByPath.computeIfAbsent(path, key -> new HashMap<>()).put(add.watcher(), add.notice());
-    sendWatches(address.toString(), to, List.of(path));
+    to.unsent.add(path);
+    flushSoon();
     if (!timers.isTimerActive(Tick.INSTANCE)) {
       timers.startTimerWithFixedDelay(Tick.INSTANCE, pingInterval);
     }
   }
 
-  private void sendWatches(String node, Outgoing to, List<String> paths) {
-    for (int from = 0; from < paths.size(); from += PATHS_PER_MESSAGE) {
-      List<String> some = paths.subList(from, Math.min(paths.size(), from + PATHS_PER_MESSAGE));
-      to.watches++;
-      send(node, new Watch(self, to.session, List.copyOf(some)));
+  /** The other node is not told, because it keeps only one path per running actor. */
+  private void onRemove(Remove remove) {
+    Outgoing to = outgoing.get(remove.target().path().address().toString());
+    if (to != null) {
+      to.noticesByPath.computeIfPresent(
+          refs.toSerializationFormat(remove.target()),
+          (path, notices) -> {
+            notices.remove(remove.watcher());
+            return notices.isEmpty() ? null : notices;
+          });
     }
   }
 
@@ -185,9 +259,11 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     if (to.session == stopped.session()) {
       to.stops++;
     }
-    Map<ActorRef<?>, Runnable> notices = to.noticesByPath.remove(stopped.path());
-    if (notices != null) {
-      notices.values().forEach(Runnable::run);
+    for (String path : stopped.paths()) {
+      Map<ActorRef<?>, Notice> notices = to.noticesByPath.remove(path);
+      if (notices != null) {
+        notices.values().forEach(notice -> notice.stopped().run());
+      }
     }
   }
 
@@ -201,14 +277,17 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
       to.session++;
       to.watches = 0;
       to.stops = 0;
-      sendWatches(pong.node(), to, new ArrayList<>(to.noticesByPath.keySet()));
+      to.unsent.addAll(to.noticesByPath.keySet());
+      flushSoon();
     }
   }
 
   private void onTick() {
     for (Outgoing to : outgoing.values()) {
       if (to.unansweredPings++ >= PINGS_PER_TIMEOUT) {
-        to.noticesByPath.values().forEach(notices -> notices.values().forEach(Runnable::run));
+        to.noticesByPath
+            .values()
+            .forEach(notices -> notices.values().forEach(notice -> notice.silent().run()));
         to.noticesByPath.clear();
       }
     }
@@ -249,8 +328,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     incoming.forEach(
         (node, from) -> {
           if (from.paths.remove(path)) {
-            from.stops++;
-            send(node, new Stopped(self, from.session, path));
+            from.unsent.add(path);
+            flushSoon();
           }
         });
   }

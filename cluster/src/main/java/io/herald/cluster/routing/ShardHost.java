@@ -108,6 +108,16 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   public record Envelope(TopicOrPartition key, NodeMessage command, long epoch)
       implements Command, NodeMessage {}
 
+  /** A command for an entity, as part of a {@link Batch}. */
+  public record Request(TopicOrPartition key, NodeMessage command) {}
+
+  /** Requests for one shard in one {@link Envelope}. The leader sends {@code reply} on arrival. */
+  public record Batch(List<Request> requests, Accepted reply, ActorRef<Accepted> replyTo)
+      implements NodeMessage {}
+
+  /** A {@link Batch} has reached a leader that runs its shard. */
+  public record Accepted(int shard, long number) implements NodeMessage {}
+
   public record Elected(int shard, Ownership ownership) implements Command {}
 
   public record Resigned(int shard, CompletableFuture<Done> stopped) implements Command {}
@@ -264,6 +274,13 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   }
 
   private void deliver(Shard shard, Waiting command) {
+    if (command.envelope().command() instanceof Batch batch) {
+      batch.replyTo().tell(batch.reply());
+      for (Request each : batch.requests()) {
+        route(new Waiting(new Envelope(each.key(), each.command(), 0), System.nanoTime()));
+      }
+      return;
+    }
     TopicOrPartition key = command.envelope().key();
     Entity entity = shard.entities.get(key);
     if (entity == null) {

@@ -1,0 +1,113 @@
+package io.herald.cluster.routing;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.routing.ShardHost.Request;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Sends this node's requests for topics and partitions to their shards, and repeats them until they
+ * are withdrawn. A {@link LocatorQueue} per shard sets the pace. Answers go directly to whoever
+ * asked. Nothing is durable.
+ */
+public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
+  public sealed interface Command {}
+
+  /**
+   * Withdraws requests and adds others, which must be safe to repeat.
+   *
+   * @param isUrgent whether a client is waiting; also raises the priority of a known request
+   */
+  public record Update(List<Request> withdrawn, List<Request> wanted, boolean isUrgent)
+      implements Command {}
+
+  /** What was sent to the shard may have been lost with its former leader. */
+  public record LeaderChanged(int shard) implements Command {}
+
+  private record Accepted(ShardHost.Accepted batch) implements Command {}
+
+  private enum Tick implements Command {
+    INSTANCE
+  }
+
+  /** The slots for background requests, which the shards divide among them. */
+  private static final int SLOTS = 48;
+
+  private static final int SLOTS_PER_SHARD_MIN = 2;
+
+  private final TimerScheduler<Command> timers;
+  private final Leadership leadership;
+  private final ActorRef<ShardHost.Command> host;
+  private final ActorRef<ShardHost.Accepted> replies;
+  private final Map<Integer, LocatorQueue> queues = new HashMap<>(); // by shard
+
+  private Locator(
+      ActorContext<Command> context,
+      TimerScheduler<Command> timers,
+      Leadership leadership,
+      ActorRef<ShardHost.Command> host) {
+    super(context);
+    this.timers = timers;
+    this.leadership = leadership;
+    this.host = host;
+    this.replies = context.messageAdapter(ShardHost.Accepted.class, Accepted::new);
+  }
+
+  /** Creates the actor; {@code host} is this node's. */
+  public static Behavior<Command> create(Leadership leadership, ActorRef<ShardHost.Command> host) {
+    return Behaviors.setup(
+        context -> Behaviors.withTimers(timers -> new Locator(context, timers, leadership, host)));
+  }
+
+  @Override
+  public Behavior<Command> onMessage(Command command) {
+    if (command instanceof Update update) {
+      update.withdrawn().forEach(request -> queueOf(request).remove(request));
+      update.wanted().forEach(request -> queueOf(request).add(request, update.isUrgent()));
+    } else if (command instanceof Accepted accepted) {
+      queue(accepted.batch().shard()).accepted(accepted.batch().number());
+    } else if (command instanceof LeaderChanged changed) {
+      queue(changed.shard())
+          .clear()
+          .forEach((request, isUrgent) -> queueOf(request).add(request, isUrgent));
+    } else if (command == Tick.INSTANCE) {
+      queues.values().forEach(LocatorQueue::tick);
+    } else {
+      throw new AssertionError("unhandled " + command);
+    }
+    queues.forEach(this::send);
+    return this;
+  }
+
+  private LocatorQueue queueOf(Request request) {
+    return queue(leadership.shardOf(request.key()));
+  }
+
+  private LocatorQueue queue(int shard) {
+    return queues.computeIfAbsent(
+        shard, any -> new LocatorQueue(Math.max(SLOTS_PER_SHARD_MIN, SLOTS / leadership.shards())));
+  }
+
+  private void send(int shard, LocatorQueue queue) {
+    if (queue.isEmpty()) {
+      return;
+    }
+    List<Request> requests = queue.poll();
+    if (!requests.isEmpty()) {
+      var batch =
+          new ShardHost.Batch(
+              requests, new ShardHost.Accepted(shard, queue.batchNumber()), replies);
+      host.tell(new ShardHost.Envelope(requests.get(0).key(), batch, 0));
+    }
+    if (!timers.isTimerActive(Tick.INSTANCE)) {
+      timers.startSingleTimer(Tick.INSTANCE, LocatorQueue.TICK);
+    }
+  }
+}

@@ -1,0 +1,192 @@
+package io.herald.cluster.routing;
+
+import io.herald.cluster.routing.ShardHost.Request;
+import io.herald.protocol.retry.Backoff;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * Decides which requests the {@link Locator} sends to one shard, and when. Not thread-safe.
+ *
+ * <pre>
+ * queued ──free slot──► in the batch ──leader accepts it──► awaited ──answer──► (removed)
+ *                            ▲                                 │
+ *                            └─────────────backoff─────────────┘
+ * </pre>
+ *
+ * <p>Only one batch is outstanding, so a silent leader gets no new work. A request holds a slot
+ * until it is answered, so a busy leader gets new work as it completes the old. Each priority has
+ * its own slots. Time is counted in ticks, so a pause of this node causes no retries.
+ */
+final class LocatorQueue {
+  static final Duration TICK = Duration.ofMillis(100);
+
+  /** An accepted request loses its slot after this time, so that it cannot block its shard. */
+  static final int SLOT_TICKS = 10;
+
+  /** Urgent requests have this many times as many slots as the others. */
+  static final int URGENT_FACTOR = 4;
+
+  private static final Backoff BATCH_BACKOFF =
+      new Backoff(Duration.ofMillis(500), Duration.ofSeconds(2));
+
+  /** Starts early, because an actor that is stopping loses its requests. */
+  private static final Backoff URGENT_BACKOFF =
+      new Backoff(TICK.multipliedBy(2), Duration.ofSeconds(2));
+
+  private static final Backoff BACKGROUND_BACKOFF =
+      new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(5));
+
+  private static final class Entry {
+    final Request request;
+    final long number;
+    final Lane lane;
+    int retries;
+    long dueTick;
+    long slotEndTick;
+
+    Entry(Request request, long number, Lane lane) {
+      this.lane = lane;
+      this.request = request;
+      this.number = number;
+    }
+  }
+
+  /** The requests of one priority. */
+  private static final class Lane {
+    final int slots;
+    final Backoff backoff;
+    final Set<Entry> holding = new HashSet<>();
+
+    /** Partitions come first, which completes the topics that have begun. */
+    final NavigableSet<Entry> queued =
+        new TreeSet<>(
+            Comparator.comparing((Entry entry) -> entry.request.key().isTopic())
+                .thenComparingLong(entry -> entry.number));
+
+    final NavigableSet<Entry> awaited =
+        new TreeSet<>(
+            Comparator.comparingLong((Entry entry) -> entry.dueTick)
+                .thenComparingLong(entry -> entry.number));
+
+    Lane(int slots, Backoff backoff) {
+      this.slots = slots;
+      this.backoff = backoff;
+    }
+  }
+
+  private final Lane urgent;
+  private final Lane background;
+  private final Map<Request, Entry> entries = new LinkedHashMap<>();
+  private final Set<Entry> batch = new LinkedHashSet<>();
+  private long lastEntry;
+  private long now;
+  private long batchNumber;
+  private long batchDueTick;
+  private int batchRetries;
+
+  /** Creates a queue with this many slots for background requests; at least 1. */
+  LocatorQueue(int slots) {
+    this.urgent = new Lane(URGENT_FACTOR * slots, URGENT_BACKOFF);
+    this.background = new Lane(slots, BACKGROUND_BACKOFF);
+  }
+
+  /** Adds a request, or raises its priority. */
+  void add(Request request, boolean isUrgent) {
+    Entry entry = entries.get(request);
+    if (entry == null || (isUrgent && entry.lane == background)) {
+      boolean isInBatch = batch.contains(entry);
+      remove(request);
+      entry = new Entry(request, ++lastEntry, isUrgent ? urgent : background);
+      entries.put(request, entry);
+      (isInBatch ? batch : entry.lane.queued).add(entry);
+    }
+  }
+
+  /** Removes a request that was answered or is no longer needed, if it is here. */
+  void remove(Request request) {
+    Entry entry = entries.remove(request);
+    if (entry != null) {
+      batch.remove(entry);
+      entry.lane.queued.remove(entry);
+      entry.lane.awaited.remove(entry);
+      entry.lane.holding.remove(entry);
+    }
+  }
+
+  /** Removes all requests, and returns for each, oldest first, whether it was urgent. */
+  Map<Request, Boolean> clear() {
+    Map<Request, Boolean> all = new LinkedHashMap<>();
+    entries.forEach((request, entry) -> all.put(request, entry.lane == urgent));
+    all.keySet().forEach(this::remove);
+    return all;
+  }
+
+  boolean isEmpty() {
+    return entries.isEmpty();
+  }
+
+  /** The number of the latest batch. A repetition has the same number. */
+  long batchNumber() {
+    return batchNumber;
+  }
+
+  /** Notes that the leader has accepted a batch. */
+  void accepted(long number) {
+    if (number == batchNumber) {
+      for (Entry entry : batch) {
+        entry.slotEndTick = Math.min(entry.slotEndTick, now + SLOT_TICKS);
+        entry.dueTick = after(entry.lane.backoff, entry.retries++);
+        entry.lane.awaited.add(entry);
+      }
+      batch.clear();
+    }
+  }
+
+  void tick() {
+    now++;
+  }
+
+  /** Returns the requests to send now as one batch; usually none. */
+  List<Request> poll() {
+    if (batch.isEmpty()) {
+      batchNumber++;
+      batchRetries = 0;
+      fill(urgent);
+      fill(background);
+    } else if (now < batchDueTick) {
+      return List.of();
+    }
+    batchDueTick = after(BATCH_BACKOFF, batchRetries++);
+    return batch.stream().map(entry -> entry.request).toList();
+  }
+
+  /** Retries need no slot, because they start nothing that has already started. */
+  private void fill(Lane lane) {
+    lane.holding.removeIf(entry -> entry.slotEndTick <= now);
+    while (lane.holding.size() < lane.slots && !lane.queued.isEmpty()) {
+      Entry next = lane.queued.pollFirst();
+      next.slotEndTick = Long.MAX_VALUE;
+      lane.holding.add(next);
+      batch.add(next);
+    }
+    for (int n = 0;
+        n < lane.slots && !lane.awaited.isEmpty() && lane.awaited.first().dueTick <= now;
+        n++) {
+      batch.add(lane.awaited.pollFirst());
+    }
+  }
+
+  /** Has no jitter, so that requests that were sent together are retried in one batch. */
+  private long after(Backoff backoff, int retries) {
+    return now + backoff.exactDelay(retries).toMillis() / TICK.toMillis();
+  }
+}

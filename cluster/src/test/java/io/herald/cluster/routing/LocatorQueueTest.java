@@ -1,0 +1,140 @@
+package io.herald.cluster.routing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.node.NodeMessage;
+import io.herald.cluster.routing.ShardHost.Request;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+
+class LocatorQueueTest {
+  private static final int SLOTS = 2;
+  private static final int ALL_SLOTS = SLOTS * (1 + LocatorQueue.URGENT_FACTOR);
+
+  private enum Command implements NodeMessage {
+    FIND
+  }
+
+  private final LocatorQueue queue = new LocatorQueue(SLOTS);
+
+  private static Request topic(int n) {
+    return new Request(new TopicOrPartition("t" + n, TopicOrPartition.NONE), Command.FIND);
+  }
+
+  private void addBackground(int count) {
+    for (int n = 0; n < count; n++) {
+      queue.add(topic(n), false);
+    }
+  }
+
+  private List<Request> exchange() {
+    List<Request> sent = queue.poll();
+    queue.accepted(queue.batchNumber());
+    return sent;
+  }
+
+  @Test
+  void aSilentLeaderGetsOnlyRepetitionsOfOneBatch() {
+    addBackground(5000);
+    List<Integer> sentAt = new ArrayList<>();
+    for (int tick = 0; tick < 60; tick++) {
+      List<Request> sent = queue.poll();
+      if (!sent.isEmpty()) {
+        assertThat(sent).containsExactly(topic(0), topic(1));
+        sentAt.add(tick);
+      }
+      queue.tick();
+    }
+    assertThat(sentAt).containsExactly(0, 5, 15, 35, 55);
+  }
+
+  @Test
+  void eachAnswerMakesRoomForOneRequestAndPartitionsComeFirst() {
+    addBackground(5000);
+    assertThat(exchange()).hasSize(SLOTS);
+    assertThat(exchange()).isEmpty();
+    var partition = new Request(new TopicOrPartition("t1", 0), Command.FIND);
+    queue.remove(topic(1));
+    queue.add(partition, false);
+    assertThat(exchange()).containsExactly(partition);
+    queue.remove(partition);
+    assertThat(exchange()).containsExactly(topic(2));
+  }
+
+  @Test
+  void aWaitingClientOvertakesThousandsOfConsumers() {
+    addBackground(5000);
+    assertThat(exchange()).hasSize(SLOTS);
+    queue.add(topic(4999), true);
+    assertThat(exchange()).containsExactly(topic(4999));
+  }
+
+  @Test
+  void topicsThatNeverAnswerLoseTheirSlots() {
+    addBackground(3);
+    assertThat(exchange()).doesNotContain(topic(2));
+    for (int tick = 0; tick < LocatorQueue.SLOT_TICKS; tick++) {
+      queue.tick();
+    }
+    assertThat(exchange()).contains(topic(2));
+  }
+
+  @Test
+  void batchesAreBoundedAndNoRequestIsForgotten() {
+    long first = Long.getLong("herald.model.seed", System.nanoTime());
+    for (int run = 0; run < 500; run++) {
+      long seed = first + run;
+      assertThatCode(() -> run(new SplittableRandom(seed)))
+          .as("-Dherald.model.seed=%d", seed)
+          .doesNotThrowAnyException();
+    }
+  }
+
+  private static void run(SplittableRandom random) {
+    var tested = new LocatorQueue(SLOTS);
+    Set<Request> wanted = new HashSet<>();
+    Set<Request> outstanding = new HashSet<>();
+    for (int step = 0; step < 300; step++) {
+      Request any = topic(random.nextInt(60));
+      int dice = random.nextInt(100);
+      if (dice < 35) {
+        tested.add(any, random.nextBoolean());
+        wanted.add(any);
+      } else if (dice < 50) {
+        tested.remove(any);
+        wanted.remove(any);
+        outstanding.remove(any);
+      } else if (dice < 60) {
+        tested.accepted(tested.batchNumber());
+        outstanding.clear();
+      } else if (dice < 65) {
+        tested.accepted(tested.batchNumber() - 1);
+      } else if (dice < 67) {
+        tested.clear().forEach(tested::add);
+        outstanding.clear();
+      } else {
+        tested.tick();
+      }
+      List<Request> sent = tested.poll();
+      if (!sent.isEmpty()) {
+        assertThat(sent)
+            .hasSizeLessThanOrEqualTo(2 * ALL_SLOTS)
+            .doesNotHaveDuplicates()
+            .isSubsetOf(outstanding.isEmpty() ? wanted : outstanding);
+        outstanding.addAll(sent);
+      }
+    }
+    for (int tick = 0; tick < 1000 && !wanted.isEmpty(); tick++) { // nothing is ever answered
+      tested.accepted(tested.batchNumber());
+      tested.tick();
+      tested.poll().forEach(wanted::remove);
+    }
+    assertThat(wanted).isEmpty();
+  }
+}
