@@ -26,7 +26,7 @@ groups:
 
       - alert: HeraldChannelLag
         # Dead letters wait in channels named redrive until an operator redrives them.
-        expr: herald_channel_lag_seconds{channel!="redrive"} > 300 unless herald_channel_paused == 1
+        expr: herald_channel_lag_seconds{channel!="redrive"} > 300 unless herald_channel_paused{channel!=""} == 1
         for: 5m
         labels: { severity: warning }
         annotations:

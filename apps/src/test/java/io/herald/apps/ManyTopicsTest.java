@@ -3,6 +3,7 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -31,8 +32,23 @@ class ManyTopicsTest {
     try (NsqConnection consumer = node.consumer("t50", "c", 1)) {
       assertThat(NodeUnderTest.next(consumer).body()).asString().isEqualTo("message 50");
     }
-    JsonNode topics = node.get("/stats?format=json").path("topics");
-    assertThat(topics).hasSize(TOPICS - 1);
+    assertThat(node.get("/stats?format=json&topic=t97").at("/topics/0/channels/0/depth").asInt())
+        .isOne();
+    JsonNode topics =
+        Await.until(
+                "all topics have loaded",
+                () -> node.get("/stats?format=json"),
+                stats -> {
+                  assertThat(stats.path("topics"))
+                      .as("no false zero")
+                      .allMatch(
+                          topic ->
+                              topic.path("topic_name").asText().equals("t50")
+                                  || topic.at("/channels/0/depth").asInt() > 0);
+                  return !stats.has("loading") && stats.path("topics").size() == TOPICS - 1;
+                })
+            .path("topics");
+
     for (JsonNode topic : topics) {
       assertThat(topic.path("channels").path(0).path("message_count").isNumber()).isTrue();
       assertThat(topic.path("channels")).as(topic.toString()).hasSize(1);

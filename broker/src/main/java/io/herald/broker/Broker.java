@@ -140,10 +140,13 @@ public interface Broker {
   CompletionStage<Done> recovered();
 
   /**
-   * Completes when {@link #stats} includes all {@link #recovered} topics and every operation that
-   * was acknowledged before this call.
+   * Completes when {@link #stats} includes every operation that was acknowledged before this call.
+   * Never fails, and does not wait for a node that is {@linkplain BrokerStats#isLoading loading}
+   * many topics.
+   *
+   * @param topic the only topic of interest, which is loaded ahead of the others
    */
-  CompletionStage<Done> counted();
+  CompletionStage<Done> counted(Optional<TopicName> topic);
 
   /**
    * The topics available to {@link #ask}: this node's topics or, with a shared store, those of the

@@ -41,6 +41,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.request.OrderingRules.Expanded;
+import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.ExpandTopic;
@@ -107,7 +108,12 @@ public final class LocalBroker implements Broker {
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(55);
 
   /** How long statistics wait for a store that is slow to load a cursor. */
-  private static final long LOADING_LIMIT_MILLIS = 1_000;
+  private static final Duration LOADING_LIMIT = Duration.ofSeconds(1);
+
+  /** This many topics load in a moment, so statistics wait for them instead of being incomplete. */
+  private static final int AWAITED_TOPICS_MAX = 32;
+
+  private static final Duration AWAITED_TOPICS_LIMIT = Duration.ofSeconds(10);
 
   /** A sweep for deleted partitions lists all persistence IDs, so it runs less often. */
   private static final int CHECKS_PER_SWEEP = 10;
@@ -130,6 +136,7 @@ public final class LocalBroker implements Broker {
   private final TopicRequests topicRequests;
   private final Publisher publisher;
   private final Publisher loopPublisher;
+  private volatile int storedAtStart; // topics; 0 with a shared store
   private volatile CompletionStage<Done> recovered =
       CompletableFuture.completedFuture(Done.getInstance());
 
@@ -310,6 +317,8 @@ public final class LocalBroker implements Broker {
    * all of them have been opened.
    */
   public CompletionStage<Done> findStoredTopics() {
+    stats.loadsWhile(
+        () -> shards.isShared() ? shards.isLoading() : !recovered.toCompletableFuture().isDone());
     if (shards.isShared()) {
       var unused = shards.start(store.query(CurrentPersistenceIdsQuery.class));
       return recovered;
@@ -321,6 +330,7 @@ public final class LocalBroker implements Broker {
               List<String> stored = ids.stream().filter(TopicState::isTopic).toList();
               topics.tell(
                   new TopicsProtocol.Stored(stored.stream().map(TopicState::topicName).toList()));
+              storedAtStart = stored.size();
               recovered = shards.start(() -> Source.from(stored));
               return Done.getInstance();
             });
@@ -358,19 +368,38 @@ public final class LocalBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Done> counted() {
-    return recovered.thenCompose(
-        done ->
-            loops
-                .caughtUp()
-                .thenCompose(
-                    ran ->
-                        stats
-                            .channelsLoaded()
-                            .completeOnTimeout(null, LOADING_LIMIT_MILLIS, TimeUnit.MILLISECONDS))
-                .thenCompose(
-                    ran -> NodeActors.of(system).checkHealth()) // refreshes the health status
-                .thenApply(asked -> Done.getInstance()));
+  public CompletionStage<Done> counted(Optional<TopicName> topic) {
+    if (topic.isPresent()) {
+      return loaded(topic.get()).thenCompose(done -> caughtUp());
+    }
+    if (stats.isLoading() && Math.max(storedAtStart, stats.topics().size()) > AWAITED_TOPICS_MAX) {
+      return CompletableFuture.completedFuture(Done.getInstance());
+    }
+    return within(AWAITED_TOPICS_LIMIT, recovered).thenCompose(done -> caughtUp());
+  }
+
+  private CompletionStage<Done> loaded(TopicName topic) {
+    TopicStats known = stats.topics().get(topic);
+    boolean isMissing = known == null ? stats.isLoading() : known.isLoading();
+    return isMissing
+        ? within(shards.isShared() ? LOADING_LIMIT : ASK_TIMEOUT, ask(topic, new AwaitChannels()))
+        : CompletableFuture.completedFuture(Done.getInstance());
+  }
+
+  private CompletionStage<Done> caughtUp() {
+    return loops
+        .caughtUp()
+        .thenCompose(ran -> within(LOADING_LIMIT, stats.channelsLoaded()))
+        .thenCompose(ran -> NodeActors.of(system).checkHealth()) // refreshes the health status
+        .thenApply(asked -> Done.getInstance());
+  }
+
+  /** Completes when a stage has completed or failed, or after the limit. */
+  private static CompletionStage<Done> within(Duration limit, CompletionStage<?> stage) {
+    return stage
+        .toCompletableFuture()
+        .handle((result, failure) -> Done.getInstance())
+        .completeOnTimeout(Done.getInstance(), limit.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /**

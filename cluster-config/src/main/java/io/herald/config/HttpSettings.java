@@ -3,7 +3,6 @@ package io.herald.config;
 import static io.herald.config.ValueType.COUNT;
 import static io.herald.config.ValueType.ENDPOINT_OR_NONE;
 import static io.herald.config.ValueType.ENDPOINT_OR_PATH;
-import static io.herald.config.ValueType.SWITCH;
 import static io.herald.config.ValueType.TEXT;
 
 import java.util.List;
@@ -14,7 +13,7 @@ public record HttpSettings(
     Endpoint httpAddress,
     Optional<Endpoint> httpsAddress,
     int httpMaxConnections,
-    boolean metricsPerTopic,
+    MetricsDetail metricsDetail,
     Auth httpAuth,
     String httpAuthFile,
     List<String> allowedHost) {
@@ -61,9 +60,17 @@ public record HttpSettings(
               "Maximum number of concurrent connections per HTTP address. At the limit, a"
                   + " new connection replaces the one that has been idle longest, or waits.");
 
-  static final Setting<Boolean> METRICS_PER_TOPIC =
-      Setting.of("metrics-per-topic", SWITCH, true)
-          .describedAs("Whether /metrics has series for each topic and channel, or only totals.");
+  static final Setting<MetricsDetail> METRICS_DETAIL =
+      Setting.of("metrics-detail", ValueType.words(MetricsDetail.class), MetricsDetail.CHANNELS)
+          .describedAs(
+              "Whether /metrics has series for each channel, for each topic, or only totals.");
+
+  /** The finest level at which /metrics has series. */
+  public enum MetricsDetail {
+    CHANNELS,
+    TOPICS,
+    TOTALS
+  }
 
   /** How HTTP callers authenticate. */
   public enum Auth {

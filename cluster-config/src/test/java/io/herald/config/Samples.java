@@ -60,7 +60,7 @@ final class Samples {
       http-auth           token
       http-auth-file      /etc/herald/http-auth.conf
       allowed-host        nsq.example
-      metrics-per-topic   false
+      metrics-detail   topics
       cluster-tls-path    /etc/herald/cluster
       max-connections     1000
       max-connections-per-address 100

@@ -153,7 +153,7 @@ final class CounterPoller {
   private CompletionStage<Moment> ask(Node node, ConsoleUser user) {
     if (node.isSelf()) {
       Broker own = broker.orElseThrow();
-      return own.counted().thenApplyAsync(done -> own(own), nodes.account(user));
+      return own.counted(Optional.empty()).thenApplyAsync(done -> own(own), nodes.account(user));
     }
     return nodes
         .ask(node, user, "GET", "/stats?format=json&include_clients=false", Nodes.SHORT_TIMEOUT)

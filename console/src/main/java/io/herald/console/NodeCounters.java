@@ -133,7 +133,7 @@ record NodeCounters(
         HeraldVersion.NSQ_VERSION,
         health,
         stats.startedAt().getEpochSecond(),
-        stats.topics().values().stream().map(TopicCounters::of).toList(),
+        stats.loadedTopics().stream().map(TopicCounters::of).toList(),
         new Connections(stats.connectionCounters().open()),
         new Disk(disk.freeBytes(), disk.minFreeBytes()),
         stats.archive().error().orElse(""));

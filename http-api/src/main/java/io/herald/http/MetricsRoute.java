@@ -11,6 +11,7 @@ import io.herald.broker.Broker;
 import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.stats.TopicStats;
+import io.herald.config.HttpSettings.MetricsDetail;
 import io.herald.http.access.Caller;
 import io.herald.http.metrics.MetricsPage;
 import io.herald.http.metrics.MetricsPage.Detail;
@@ -21,6 +22,7 @@ import io.herald.http.route.QueryParameters;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.RegexSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -32,12 +34,11 @@ import java.util.function.Predicate;
  * <ul>
  *   <li>{@code topic}, {@code channel}: filters, as for /stats
  *   <li>{@code topics}: only topics whose whole names match this regular expression
- *   <li>{@code per_topic}: {@code false} for totals instead of per-topic series; defaults to {@code
- *       --metrics-per-topic}
+ *   <li>{@code detail}: a {@link MetricsDetail}; defaults to {@code --metrics-detail}
  *   <li>{@code format=nsq_exporter}: use the metric names of nsq_exporter
  * </ul>
  */
-record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
+record MetricsRoute(Broker broker, NodeMetrics node, MetricsDetail defaultDetail) {
 
   /**
    * The size up to which a page does not wait for memory, so that a scrape can still report a
@@ -45,21 +46,20 @@ record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
    */
   private static final long SMALL_PAGE_BYTES = 256 << 10;
 
-  /**
-   * Serves the metrics. Waits for all topics to load, as /stats does; otherwise a topic would look
-   * deleted after startup.
-   */
   CompletionStage<HttpResponse> metrics(Exchange exchange) {
     if (exchange.caller().filter(Caller::isLimited).isEmpty()) { // no tenant can use this minimum
       exchange.chargeTo(exchange.runtime().memory().of("/metrics"));
     }
-    return broker.counted().thenComposeAsync(done -> reserved(exchange), exchange.account());
+    StatsView view =
+        StatsView.of(broker.stats(), exchange.query(), exchange.caller().orElse(Caller.ANONYMOUS));
+    return broker
+        .counted(view.named())
+        .thenComposeAsync(done -> reserved(exchange, view), exchange.account());
   }
 
-  private CompletionStage<HttpResponse> reserved(Exchange exchange) {
+  private CompletionStage<HttpResponse> reserved(Exchange exchange, StatsView view) {
     QueryParameters query = exchange.query();
-    StatsView view =
-        StatsView.of(broker.stats(), query, exchange.caller().orElse(Caller.ANONYMOUS));
+    boolean isPartial = view.topic().isEmpty() && broker.stats().isLoading();
     Detail detail = detail(query);
     Predicate<TopicName> isWanted = filter(query);
     List<TopicStats> topics =
@@ -72,6 +72,9 @@ record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
         bytes > SMALL_PAGE_BYTES ? bytes : 0,
         () -> {
           MetricsPage page = new MetricsPage(accept, detail, topics, view.channel(), node);
+          if (isPartial && detail == Detail.TOTALS) {
+            page.discard(); // a sum over some of the topics would look like a drained backlog
+          }
           page.addLimits(limited);
           if (exchange.isRestricted()) {
             page.omitNode();
@@ -96,8 +99,14 @@ record MetricsRoute(Broker broker, NodeMetrics node, boolean isPerTopic) {
     if (format.isPresent() && !format.get().equals("nsq_exporter")) {
       throw HttpError.invalid("format: the only valid value is 'nsq_exporter'");
     }
-    boolean isEach = query.flag("per_topic", isPerTopic);
-    return format.isPresent() ? Detail.NSQ_EXPORTER : isEach ? Detail.EACH : Detail.TOTALS;
+    Detail detail =
+        switch (query.find("detail").orElse(defaultDetail.name().toLowerCase(Locale.ROOT))) {
+          case "channels" -> Detail.CHANNELS;
+          case "topics" -> Detail.TOPICS;
+          case "totals" -> Detail.TOTALS;
+          default -> throw HttpError.invalid("detail: must be channels, topics or totals");
+        };
+    return format.isPresent() ? Detail.NSQ_EXPORTER : detail;
   }
 
   private static Predicate<TopicName> filter(QueryParameters query) {

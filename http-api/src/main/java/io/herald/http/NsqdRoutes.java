@@ -133,9 +133,12 @@ public final class NsqdRoutes implements HttpSite {
   private RouteTable routes(
       HttpGate gate, LoadedSettings settings, Nsqlookupds lookupds, NodeStatus status) {
     PublishRoutes publish = new PublishRoutes(runtime, broker, this.settings);
-    boolean isPerTopic = settings.settings().http().metricsPerTopic();
+
     MetricsRoute metrics =
-        new MetricsRoute(broker, new NodeMetrics(broker, status::cluster), isPerTopic);
+        new MetricsRoute(
+            broker,
+            new NodeMetrics(broker, status::cluster),
+            settings.settings().http().metricsDetail());
     ConfigRoutes config = new ConfigRoutes(settings, lookupds, node);
     RouteTable routes =
         new RouteTable(runtime, gate, this::fanOutBytes)
@@ -285,16 +288,12 @@ public final class NsqdRoutes implements HttpSite {
             .put("topology_region", settings.topologyRegion()));
   }
 
-  /**
-   * Serves /stats. After startup, waits for all topics to load, because a missing topic would look
-   * deleted.
-   */
   private CompletionStage<HttpResponse> stats(Exchange exchange) {
     Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
     StatsView view = StatsView.of(broker.stats(), exchange.query(), caller);
     boolean isJson = exchange.query().find("format").orElse("").equals("json");
     return broker
-        .counted()
+        .counted(view.named())
         .thenApplyAsync(
             done ->
                 isJson

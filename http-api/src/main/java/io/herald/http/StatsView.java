@@ -79,11 +79,21 @@ record StatsView(
     if (topic.isEmpty()) {
       return Optional.of(withChannel(visible()));
     }
-    return find(topic).map(found -> withChannel(List.of(found)));
+    return named()
+        .map(stats.topics()::get)
+        .filter(found -> !found.isLoading())
+        .map(found -> withChannel(List.of(found)));
+  }
+
+  /** The requested topic, if the caller may see it. */
+  Optional<TopicName> named() {
+    return Optional.of(topic)
+        .filter(name -> TopicName.isValid(name) && caller.mayUse(name))
+        .map(TopicName::new);
   }
 
   private Collection<TopicStats> visible() {
-    Collection<TopicStats> all = stats.topics().values();
+    Collection<TopicStats> all = stats.loadedTopics();
     return caller.isLimited()
         ? all.stream().filter(each -> caller.mayUse(each.name().value())).toList()
         : all;
@@ -126,12 +136,6 @@ record StatsView(
         .toList();
   }
 
-  private Optional<TopicStats> find(String name) {
-    return TopicName.isValid(name) && caller.mayUse(name)
-        ? Optional.ofNullable(stats.topics().get(new TopicName(name)))
-        : Optional.empty();
-  }
-
   private Collection<TopicStats> withChannel(Collection<TopicStats> all) {
     if (channel.isEmpty()) {
       return all;
@@ -154,6 +158,9 @@ record StatsView(
       json.writeStringField("version", HeraldVersion.NSQ_VERSION);
       json.writeStringField("health", health);
       json.writeNumberField("start_time", view.stats().startedAt().getEpochSecond());
+      if (view.stats().isLoading()) {
+        json.writeBooleanField("loading", true);
+      }
       writeArray("topics", view.topics(), this::writeTopic);
       if (view.includeMemory()) {
         json.writeObjectField("memory", MemoryStats.read());
@@ -397,6 +404,9 @@ record StatsView(
       line("start_time %s", start.truncatedTo(ChronoUnit.SECONDS));
       line("uptime %s", goText(Duration.between(start, now)));
       line("\nHealth: %s", health);
+      if (view.stats().isLoading()) {
+        line("\nLoading: some stored topics are not listed yet");
+      }
       if (view.includeMemory()) {
         line("\nMemory:");
         MemoryStats.read().forEach((name, value) -> line("   %-25s\t%d", name, value));

@@ -196,7 +196,7 @@ final class MemoryBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Done> counted() {
+  public CompletionStage<Done> counted(Optional<TopicName> topic) {
     return recovered();
   }
 

@@ -114,7 +114,7 @@ class MetricsTest {
 
   @Test
   void totalsHaveTheSameNames() {
-    assertThat(get("?per_topic=false"))
+    assertThat(get("?detail=totals"))
         .contains("\nherald_topic_published_messages_total 126\n", "\nherald_channel_depth 21\n")
         .containsPattern("\nherald_channel_lag_seconds 6\\d\\.?\\d*\n")
         .doesNotContain("{topic=");

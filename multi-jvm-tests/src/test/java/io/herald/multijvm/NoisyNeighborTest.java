@@ -391,7 +391,7 @@ class NoisyNeighborTest {
 
   /** The part of a budget that is in use. The metrics must be served at any time. */
   private static double used(String budget) throws Exception {
-    String page = ok(http.get("/metrics?per_topic=false")).text();
+    String page = ok(http.get("/metrics?detail=totals")).text();
     return gauge(page, "bytes", budget) / gauge(page, "max_bytes", budget);
   }
 

@@ -86,7 +86,7 @@ class SmallHeapTest {
     return Await.until(
             "metrics are served",
             TIMEOUT,
-            () -> BROKER.http().get("/metrics?per_topic=false"),
+            () -> BROKER.http().get("/metrics?detail=totals"),
             page -> page.status() == 200)
         .text()
         .lines()

@@ -97,6 +97,10 @@ public final class StatusCommand implements Callable<Integer> {
         .responses()
         .byNode()
         .forEach((name, stats) -> archiveWarning(name, stats).ifPresent(warnings::add));
+    traffic
+        .responses()
+        .byNode()
+        .forEach((name, stats) -> loadingWarning(name, stats).ifPresent(warnings::add));
     warnings.addAll(warnings(traffic));
     List<Channel> channels = traffic.channels();
     long deadLetters = total(channels, each -> holdsDeadLetters(each) ? each.depth() : 0);
@@ -126,6 +130,12 @@ public final class StatusCommand implements Callable<Integer> {
   private static Optional<String> archiveWarning(String node, JsonNode stats) {
     return Optional.ofNullable(stats.path("archive_error").textValue())
         .map(error -> "Node %s has an archive error: %s.".formatted(node, error));
+  }
+
+  private static Optional<String> loadingWarning(String node, JsonNode stats) {
+    return stats.path("loading").asBoolean()
+        ? Optional.of("Node %s is still loading topics, which are not counted yet.".formatted(node))
+        : Optional.empty();
   }
 
   private static boolean holdsDeadLetters(Channel channel) {

@@ -243,7 +243,10 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
       this.spec = parts.spec();
       this.config = config;
       ChannelServices shared = parts.shared();
-      this.counted = shared.stats().channelIsLoading();
+      this.counted =
+          shared
+              .stats()
+              .channelIsLoading(spec.partition().topic(), spec.name(), spec.partition().index());
       this.cursor =
           new ChannelCursor(
               parts.actor(),

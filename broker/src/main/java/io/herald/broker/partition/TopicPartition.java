@@ -212,7 +212,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     this.directory = shared.directory();
     this.topic = topic;
     this.reserve = shared.reserve();
-    this.stats = shared.stats().partition(id.topic(), id.index());
+    this.stats = shared.stats().startingPartition(id.topic(), id.index());
     this.times = shared.stats().times();
     DedupWindow keys =
         new DedupWindow(
@@ -506,7 +506,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         stats.set(INHERITED, stats.total(MESSAGES) - stats.value(MESSAGES));
       }
       directory.runs(getContext().getSelf(), phase != Phase.DELETING);
-      channels.start(() -> topic.tell(new TopicProtocol.PartitionReady(id.index())));
+      channels.start(
+          () -> {
+            log.shared.stats().topic(id.topic()).partitionLoaded(id.index());
+            topic.tell(new TopicProtocol.PartitionReady(id.index()));
+          });
       if (phase == Phase.ACTIVE) {
         lifecycle.start();
       }

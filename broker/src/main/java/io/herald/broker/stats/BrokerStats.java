@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -36,6 +37,7 @@ public final class BrokerStats {
   private final MessageTimes times = new MessageTimes();
 
   private final int memQueueSize;
+  private volatile BooleanSupplier isLoading = () -> false;
   private volatile Supplier<Optional<LeaseMetrics>> leases = Optional::empty;
   private volatile Optional<MetricsHistory> metricsHistory = Optional.empty();
 
@@ -65,6 +67,20 @@ public final class BrokerStats {
     return topics;
   }
 
+  /** The topics to report, by name: those whose counters are set. */
+  public List<TopicStats> loadedTopics() {
+    return topics.values().stream().filter(topic -> !topic.isLoading()).toList();
+  }
+
+  /** Whether stored topics may be missing, because the node has just started or been elected. */
+  public boolean isLoading() {
+    return isLoading.getAsBoolean();
+  }
+
+  public void loadsWhile(BooleanSupplier condition) {
+    isLoading = condition;
+  }
+
   /** The topics that have unfinished messages or messages waiting for a channel. */
   public List<TopicName> unfinished() {
     return topics.values().stream()
@@ -78,10 +94,12 @@ public final class BrokerStats {
    *
    * @return must be run when its counters are set, or loading has failed; may be run repeatedly
    */
-  public Runnable channelIsLoading() {
+  public Runnable channelIsLoading(TopicName topic, ChannelName channel, int partition) {
+    TopicStats owner = topic(topic);
     CompletableFuture<Void> loaded = new CompletableFuture<>();
     loading.add(loaded);
     return () -> {
+      owner.channelLoaded(channel, partition);
       loading.remove(loaded);
       loaded.complete(null);
     };
@@ -100,6 +118,19 @@ public final class BrokerStats {
   /** The stats of a partition, created on first use. */
   public synchronized Counts partition(TopicName topic, int index) {
     return topic(topic).partition(index);
+  }
+
+  /**
+   * Like {@link #partition}, but a new topic is not reported until it has {@linkplain
+   * TopicStats#partitionLoaded loaded}.
+   */
+  public synchronized Counts startingPartition(TopicName topic, int index) {
+    return topics
+        .compute(
+            topic,
+            (name, known) ->
+                (known == null ? new TopicStats(name, memQueueSize) : known).partitionStarts(index))
+        .partition(index);
   }
 
   /**

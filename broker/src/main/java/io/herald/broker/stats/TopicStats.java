@@ -2,8 +2,10 @@ package io.herald.broker.stats;
 
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 
@@ -13,10 +15,14 @@ public final class TopicStats extends PartitionedCounts {
   private final int memQueueSize;
   private final ConcurrentNavigableMap<ChannelName, ChannelStats> channels =
       new ConcurrentSkipListMap<>();
+  private Set<Loading> loading = new HashSet<>(); // null once the topic has loaded
   private volatile boolean paused;
   private volatile boolean ordered;
 
   final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
+
+  /** A partition or, if the name is not empty, one of its channels. */
+  private record Loading(int partition, String channel) {}
 
   TopicStats(TopicName name, int memQueueSize) {
     this.name = name;
@@ -60,7 +66,39 @@ public final class TopicStats extends PartitionedCounts {
   @Override
   synchronized void removePartition(int index) {
     super.removePartition(index);
+    partitionLoaded(index);
     List.copyOf(channels.keySet()).forEach(channel -> close(channel, index));
+  }
+
+  /**
+   * Whether the topic has come to this node but has not read its state, so its depths are still 0.
+   */
+  public synchronized boolean isLoading() {
+    return loading != null && !loading.isEmpty();
+  }
+
+  /** Notes that a partition starts. This has no effect once the topic has loaded. */
+  synchronized TopicStats partitionStarts(int index) {
+    if (loading != null) {
+      loading.add(new Loading(index, ""));
+    }
+    return this;
+  }
+
+  /** Notes that a partition has set its counters and {@linkplain #open opened} its channels. */
+  public void partitionLoaded(int index) {
+    loaded(new Loading(index, ""));
+  }
+
+  /** Notes that a channel has set its counters in a partition, or cannot. */
+  public void channelLoaded(ChannelName channel, int partition) {
+    loaded(new Loading(partition, channel.value()));
+  }
+
+  private synchronized void loaded(Loading part) {
+    if (loading != null && loading.remove(part) && loading.isEmpty()) {
+      loading = null;
+    }
   }
 
   public boolean paused() {
@@ -98,6 +136,9 @@ public final class TopicStats extends PartitionedCounts {
   /** Records that a channel now exists in this partition. */
   public synchronized void open(ChannelName channel, int partition) {
     channel(channel).partition(partition);
+    if (isLoading()) {
+      loading.add(new Loading(partition, channel.value()));
+    }
   }
 
   /**
@@ -108,6 +149,7 @@ public final class TopicStats extends PartitionedCounts {
   public synchronized boolean close(ChannelName channel, int partition) {
     ChannelStats known = channel(channel);
     known.removePartition(partition);
+    channelLoaded(channel, partition);
     return known.hasNoPartition() && channels.remove(channel, known);
   }
 }

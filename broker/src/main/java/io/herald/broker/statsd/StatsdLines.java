@@ -46,7 +46,7 @@ final class StatsdLines {
   List<String> next(BrokerStats stats) {
     lines = new ArrayList<>();
     now = new IdentityHashMap<>();
-    for (TopicStats topic : stats.topics().values()) {
+    for (TopicStats topic : stats.loadedTopics()) {
       if (!(excludeEphemeral && topic.name().isEphemeral())) {
         addTopic(topic);
       }

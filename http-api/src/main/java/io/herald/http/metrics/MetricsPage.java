@@ -11,6 +11,7 @@ import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.PartitionedCounts;
 import io.herald.broker.stats.TopicStats;
 import io.herald.config.NodeClock;
+import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.expositionformats.ExpositionFormats;
 import java.util.ArrayDeque;
@@ -34,7 +35,9 @@ public final class MetricsPage implements Iterator<byte[]> {
   /** Selects the metrics of topics and channels. */
   public enum Detail {
     /** A series for each topic and each channel. */
-    EACH,
+    CHANNELS,
+    /** The same metrics without the channel label: sums over the channels of each topic. */
+    TOPICS,
     /** The same metrics without labels: sums over all topics. */
     TOTALS,
     /** The nsq_exporter format, for existing dashboards; has no node metrics. */
@@ -301,7 +304,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   }
 
   /** The topic or channel that a line describes. */
-  private record Line(TopicStats topic, ChannelStats channel, long nowMillis) {
+  private record Line(TopicStats topic, ChannelStats channel, long nowMillis, boolean isSummed) {
     PartitionedCounts counts() {
       return channel == null ? topic : channel;
     }
@@ -311,6 +314,9 @@ public final class MetricsPage implements Iterator<byte[]> {
     }
 
     double lagSeconds() {
+      if (isSummed && (channel.paused() || channel.name().equals(DeadLetterTopic.REDRIVE))) {
+        return 0; // they lag by design, and without the label an alert cannot exclude them
+      }
       long oldest = channel.value(OLDEST);
       return oldest == 0
           ? 0
@@ -337,10 +343,10 @@ public final class MetricsPage implements Iterator<byte[]> {
     List<Line> ofTopics = new ArrayList<>(topics.size());
     List<Line> ofChannels = new ArrayList<>(topics.size());
     for (TopicStats topic : topics) {
-      ofTopics.add(new Line(topic, null, now));
+      ofTopics.add(new Line(topic, null, now, false));
       for (ChannelStats channel : topic.channels().values()) {
         if (onlyChannel.isEmpty() || onlyChannel.equals(channel.name().value())) {
-          ofChannels.add(new Line(topic, channel, now));
+          ofChannels.add(new Line(topic, channel, now, detail != Detail.CHANNELS));
         }
       }
     }
@@ -390,13 +396,27 @@ public final class MetricsPage implements Iterator<byte[]> {
    * Reading metric by metric, in output order, took three times as long with 10,000 topics.
    */
   private void read(Metric[] metrics, List<Line> lines) {
-    List<byte[]> labels =
-        detail == Detail.TOTALS ? List.of() : lines.stream().map(this::labels).toList();
-    double[][] values = new double[metrics.length][lines.size()];
-    for (int at = 0; at < lines.size(); at++) {
-      Line line = lines.get(at);
+    List<byte[]> labels = new ArrayList<>();
+    int series =
+        detail == Detail.TOPICS
+            ? (int) lines.stream().map(Line::topic).distinct().count()
+            : lines.size();
+    double[][] values = new double[metrics.length][series];
+    int at = -1;
+    TopicStats previous = null;
+    for (Line line : lines) {
+      if (detail != Detail.TOPICS || !line.topic.equals(previous)) {
+        at++;
+        if (detail != Detail.TOTALS) {
+          labels.add(labels(line));
+        }
+      }
+      previous = line.topic;
       for (int metric = 0; metric < values.length; metric++) {
-        values[metric][at] = metrics[metric].value.applyAsDouble(line);
+        double value = metrics[metric].value.applyAsDouble(line);
+        double sofar = values[metric][at];
+        values[metric][at] =
+            metrics[metric].kind == Kind.HIGHEST ? Math.max(sofar, value) : sofar + value;
       }
     }
     for (int metric = 0; metric < values.length; metric++) {
@@ -413,7 +433,7 @@ public final class MetricsPage implements Iterator<byte[]> {
     boolean isPaused = line.channel == null ? line.topic.paused() : line.channel.paused();
     String end = detail == Detail.NSQ_EXPORTER ? "\",paused=\"" + isPaused + "\"} " : "\"} ";
     String all =
-        line.channel == null
+        line.channel == null || detail == Detail.TOPICS
             ? "{topic=\"" + topic + end
             : "{topic=\"" + topic + "\",channel=\"" + line.channel.name().value() + end;
     return all.getBytes(ISO_8859_1);
@@ -429,7 +449,10 @@ public final class MetricsPage implements Iterator<byte[]> {
         : FORMATS.getPrometheusTextFormatWriter();
   }
 
-  /** Frees the counters of a page that will not be read. Can be called on any thread. */
+  /**
+   * Drops the counters of topics and channels that have not been written. Can be called on any
+   * thread.
+   */
   public synchronized void discard() {
     sections.clear();
   }

@@ -116,6 +116,10 @@ public final class NodeMetrics {
           StoreErrorLog.count());
       gauge("herald_topics", "Topics on this node.", stats.topics().size());
       gauge(
+          "herald_topics_loading",
+          "1 while stored topics are missing from the metrics after a start or an election.",
+          stats.isLoading() ? 1 : 0);
+      gauge(
           "herald_connections",
           "Open connections to all ports.",
           stats.connectionCounters().open());

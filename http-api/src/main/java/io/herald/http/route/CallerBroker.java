@@ -165,8 +165,8 @@ public final class CallerBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Done> counted() {
-    return broker.counted();
+  public CompletionStage<Done> counted(Optional<TopicName> topic) {
+    return broker.counted(topic);
   }
 
   @Override

@@ -598,7 +598,7 @@ nsqd:
     query:
       <<: *filters
       topics?: string Only topics whose whole name matches this regular expression.
-      per_topic?: boolean With `false`, returns totals instead of series for each topic. Defaults to `--metrics-per-topic`.
+      detail?: enum(channels,topics,totals) Series for each channel, sums for each topic, or sums for the node. Defaults to `--metrics-detail`.
       format?: enum(nsq_exporter) Use the metric names of nsq_exporter.
     returns: {text/plain: string, application/openmetrics-text: string}
   GET /verify:
@@ -1187,6 +1187,7 @@ schemas:
       version: string The NSQ version that the node implements.
       health: string `OK`, or `NOK - REASON`.
       start_time: int64 In seconds since 1970.
+      loading?: boolean Present while stored topics are missing after a start or an election.
       topics: TopicStats[]|null Null if the requested topic is unknown.
       memory?: int64{} nsqd's memory statistics, as far as the JVM has them.
       producers: ClientStats[]|null Connections that have published.
