@@ -113,6 +113,36 @@ class MetricsTest {
   }
 
   @Test
+  void channelsCanBeSummedByTopic() {
+    ChannelStats paused =
+        NODE.broker.stats().topic(new TopicName("orders")).channel(new ChannelName("paused"));
+    paused.paused(true);
+    paused.partition(0).set(DEPTH, 3);
+    paused.partition(0).set(OLDEST, 1);
+    assertThat(get("?detail=topics"))
+        .contains(
+            "\nherald_channel_depth{topic=\"orders\"} 10\n",
+            "\nherald_channel_depth{topic=\"orders.late\"} 7\n")
+        .containsPattern("\nherald_channel_lag_seconds\\{topic=\"orders\"} \\d{2,3}[.\n]")
+        .doesNotContain("channel=\"");
+    assertThat(get("?detail=all")).contains("INVALID_ARG");
+  }
+
+  @Test
+  void aTopicIsOmittedUntilItHasLoadedForTheFirstTime() {
+    TopicName name = new TopicName("stored");
+    ChannelName channel = new ChannelName("c");
+    NODE.broker.stats().startingPartition(name, 0);
+    TopicStats topic = NODE.broker.stats().topic(name);
+    topic.open(channel, 0);
+    topic.partitionLoaded(0);
+    assertThat(get("")).doesNotContain("\"stored\"");
+    topic.channelLoaded(channel, 0);
+    NODE.broker.stats().startingPartition(name, 0);
+    assertThat(get("")).contains("\"stored\"");
+  }
+
+  @Test
   void totalsHaveTheSameNames() {
     assertThat(get("?detail=totals"))
         .contains("\nherald_topic_published_messages_total 126\n", "\nherald_channel_depth 21\n")

@@ -28,6 +28,10 @@
  * immediately; the topics and channels stay listed, as in nsqlookupd. A row that a broker has
  * deleted from its own store is retired: it is hidden unless another producer has it.
  *
+ * <p><b>Shared stores.</b> A durable topic or channel is marked as stored instead of being
+ * registered by a node. Queries compute its nodes from its {@link
+ * io.herald.lookup.registry.TopicLayout} and the current leaders.
+ *
  * <p><b>Restarts.</b> The replicator runs in the node's gossip system, which restarts when clusters
  * merge. The replica outlives it, and writes all of its parts to the next replicator.
  *

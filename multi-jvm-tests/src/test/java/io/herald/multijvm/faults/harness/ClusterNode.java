@@ -256,7 +256,7 @@ public final class ClusterNode implements AutoCloseable {
     return failures;
   }
 
-  String logOfAllLives() {
+  public String logOfAllLives() {
     return lives.stream().map(BrokerProcess::log).collect(Collectors.joining("\n"));
   }
 

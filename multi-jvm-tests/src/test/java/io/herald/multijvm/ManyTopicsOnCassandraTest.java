@@ -1,0 +1,34 @@
+package io.herald.multijvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.multijvm.faults.harness.ClusterShape;
+import io.herald.multijvm.faults.harness.TestCluster;
+import java.util.List;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Many topics on the Cassandra store. */
+@Tag("long")
+@Tag("rotation-2")
+@HeraldOnly("has no such store")
+@Timeout(900)
+@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+class ManyTopicsOnCassandraTest extends ManyTopicsFailoverScenario {
+  @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
+
+  @Override
+  TestCluster start() throws Exception {
+    var shape =
+        new ClusterShape(
+            "three nodes on Cassandra", 3, true, false, true, false, false, false, FLAGS);
+    return TestCluster.start(shape.with(List.of("--rebalance-interval=1h")), CASSANDRA);
+  }
+
+  @Override
+  void expectOnlyPlannedTransfers(String log) {
+    assertThat(log).doesNotContain("to better connected nodes");
+  }
+}

@@ -1,0 +1,36 @@
+package io.herald.multijvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.multijvm.faults.harness.ClusterShape;
+import io.herald.multijvm.faults.harness.TestCluster;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+
+/** Many topics on the replicated store. */
+@Tag("long")
+@Tag("rotation-1")
+@HeraldOnly("has no such store")
+@Timeout(900)
+@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+class ManyTopicsOnReplicatedTest extends ManyTopicsFailoverScenario {
+  private static final Pattern TRANSFER = Pattern.compile("Transferred leadership of Raft group");
+
+  @Override
+  TestCluster start() throws Exception {
+    return TestCluster.start(
+        ClusterShape.THREE_REPLICATED.with(FLAGS).with(List.of("--drain-timeout=30s")));
+  }
+
+  /**
+   * The stopping node does not log its transfer. Its group returns, and the other two may still
+   * have to reach their preferred nodes.
+   */
+  @Override
+  void expectOnlyPlannedTransfers(String log) {
+    assertThat(TRANSFER.matcher(log).results().count()).as(log).isLessThanOrEqualTo(3);
+  }
+}
