@@ -8,6 +8,7 @@ import akka.persistence.query.PersistenceQuery;
 import com.typesafe.config.Config;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ClusterAgreement;
 import io.herald.config.CassandraSettings;
 import io.herald.config.Endpoint;
@@ -127,9 +128,13 @@ final class CassandraNodeStore implements NodeStore {
   }
 
   @Override
-  public CompletionStage<Done> join(
-      ActorSystem<?> system, LocalBroker broker, Supplier<Set<Endpoint>> reachable) {
-    return leases.join(system, broker, reachable);
+  public void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {
+    leases.observe(reachable, damper);
+  }
+
+  @Override
+  public CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
+    return leases.join(system, broker);
   }
 
   private Optional<String> unhealthyBecause() {

@@ -24,6 +24,7 @@ import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Host;
@@ -160,6 +161,9 @@ final class Node {
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
       broker = newBroker(lookup);
+      if (isShared) {
+        RemoteWatch.useHeartbeats(system, () -> cluster.others(system.address()));
+      }
       cluster.exchange(broker.stats().traffic());
       settingsSync =
           TopicSettingsSync.start(system, broker, () -> cluster.others(system.address()));
@@ -250,10 +254,11 @@ final class Node {
 
   /** Starts to lead shards and serve topics. */
   private void runTopics() throws Exception {
+    store.observe(cluster::reachable, cluster.dampTransfers(broker::isLoading));
     await("finding the stored topics", shutdown.unlessEnded(broker.findStoredTopics()));
     awaitOthers(
         "joining the cluster",
-        store.join(system, broker, cluster::reachable),
+        store.join(system, broker),
         START_DEADLINE.plus(settings.cluster().clusterJoinTimeout()));
   }
 

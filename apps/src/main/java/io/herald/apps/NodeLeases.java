@@ -6,6 +6,7 @@ import akka.Done;
 import akka.actor.typed.ActorSystem;
 import io.herald.broker.LocalBroker;
 import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.LeaseLeadership;
 import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
 import io.herald.cluster.lease.LeaseTable;
@@ -47,6 +48,8 @@ final class NodeLeases implements AutoCloseable {
   private final CompletableFuture<Done> joined = new CompletableFuture<>();
   private volatile String obstacle = "waiting for a lease from Cassandra"; // as last logged
   private volatile LeaseLeadership leadership; // null until it is opened
+  private Supplier<Set<Endpoint>> reachable;
+  private TransferDamper damper;
 
   /** Ends the session left by the node's previous run. The data directory must be locked. */
   NodeLeases(LeaseTable table, Settings settings, Path directory) {
@@ -73,12 +76,22 @@ final class NodeLeases implements AutoCloseable {
     return session;
   }
 
+  /** See {@link NodeStore#observe}. */
+  void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {
+    this.reachable = reachable;
+    this.damper = damper;
+  }
+
   /** See {@link NodeStore#join}. */
-  CompletionStage<Done> join(
-      ActorSystem<?> system, LocalBroker broker, Supplier<Set<Endpoint>> reachable) {
+  CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
     broker.stats().leases(() -> Optional.of(leadership.metrics()));
     Duration round = settings.cluster().rebalanceInterval();
-    LoadBalancer.start(system, leadership, broker::shardLoads, leadership::acceptsShards, round);
+    LoadBalancer.start(
+        system,
+        leadership,
+        broker::shardLoads,
+        () -> leadership.acceptsShards() && damper.mayBalance(),
+        round);
     CompletionStage<?> unused =
         formerEnded
             .exceptionally(failure -> false) // the old lease expires instead
@@ -87,7 +100,7 @@ final class NodeLeases implements AutoCloseable {
                   if (isEnded) {
                     LOG.info("Released the partitions that this node's previous run still owned");
                   }
-                  return leadership.start(reachable);
+                  return leadership.start(reachable, damper);
                 })
             .thenAccept(joined::complete);
     Duration timeout = settings.cluster().clusterJoinTimeout();

@@ -7,6 +7,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -58,14 +59,19 @@ interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
   CompletionStage<Done> recover();
 
   /**
+   * Supplies what the store needs to place its leaders. Called just before the node runs topics.
+   *
+   * @param reachable supplies the cluster addresses of the nodes that this one has contact with
+   */
+  default void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {}
+
+  /**
    * Starts to take shards, if the store does not elect their leaders itself. Called once the broker
    * listens for them.
    *
-   * @param reachable supplies the cluster addresses of the nodes that this one has contact with
    * @return fails, with a message for the operator, after {@code --cluster-join-timeout}
    */
-  default CompletionStage<Done> join(
-      ActorSystem<?> system, LocalBroker broker, Supplier<Set<Endpoint>> reachable) {
+  default CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
     return CompletableFuture.completedFuture(Done.getInstance());
   }
 

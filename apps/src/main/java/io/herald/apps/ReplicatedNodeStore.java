@@ -7,7 +7,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.apps.admin.ClusterDetachCommand;
 import io.herald.broker.BrokerStore;
-import io.herald.broker.LocalBroker;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
@@ -34,7 +34,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
@@ -180,10 +179,8 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
-  public CompletionStage<Done> join(
-      ActorSystem<?> system, LocalBroker broker, Supplier<Set<Endpoint>> reachable) {
-    replicas.reachable(reachable);
-    return CompletableFuture.completedFuture(Done.getInstance());
+  public void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {
+    replicas.observe(reachable, damper);
   }
 
   /**

@@ -18,8 +18,10 @@ import akka.remote.testkit.Direction;
 import akka.remote.testkit.SetThrottle;
 import akka.remote.testkit.ThrottleMode;
 import akka.remote.testkit.Unthrottled$;
+import akka.serialization.JSerializer;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.membership.RemovalResult;
@@ -93,6 +95,53 @@ class GossipTest {
     Address bound = BoundAddressesExtension.get(one.gossip()).boundAddresses().head()._2().head();
     expectRejectionWithoutAKey(one, NodeActors.endpoint(bound));
     expectRejectionWithoutAKey(one, one.address);
+    expectHeartbeatsToOvertakeData(one, two);
+  }
+
+  private static void expectHeartbeatsToOvertakeData(TestedNode from, TestedNode to) {
+    var data = new StuckData(new CompletableFuture<>(), new CompletableFuture<>());
+    TransferDamper damper = to.view.dampTransfers(() -> false);
+    assertThat(damper.mayBalance()).isTrue();
+    try {
+      Await.until(
+          "the data is stuck",
+          () -> {
+            NodeActors.on(from.system, to.system.address().toString(), "any").tell(data);
+            return data.stuck().isDone();
+          });
+      var unused = from.view.dampTransfers(() -> true);
+      Await.until("a heartbeat reports the loading", () -> !damper.mayBalance());
+    } finally {
+      data.released().complete(null);
+    }
+  }
+
+  record StuckData(CompletableFuture<Void> stuck, CompletableFuture<Void> released) {}
+
+  /** Blocks the stream that sends {@link StuckData}. */
+  public static final class StuckSerializer extends JSerializer {
+    @Override
+    public int identifier() {
+      return 987_654;
+    }
+
+    @Override
+    public boolean includeManifest() {
+      return false;
+    }
+
+    @Override
+    public byte[] toBinary(Object message) {
+      var data = (StuckData) message;
+      data.stuck().complete(null);
+      data.released().join();
+      return new byte[1];
+    }
+
+    @Override
+    public Object fromBinaryJava(byte[] bytes, Class<?> manifest) {
+      return "data";
+    }
   }
 
   private static void expectRejectionWithoutAKey(TestedNode node, String address) throws Exception {
@@ -269,7 +318,12 @@ class GossipTest {
       Settings settings = Settings.ofFlags(flags.toArray(String[]::new));
       keys = ClusterKeys.of(settings.cluster());
       Config config =
-          ConfigFactory.parseString("akka.remote.artery.advanced.test-mode = on")
+          ConfigFactory.parseString(
+                  """
+                  akka.remote.artery.advanced.test-mode = on
+                  akka.actor.serializers.stuck = "io.herald.apps.GossipTest$StuckSerializer"
+                  akka.actor.serialization-bindings."io.herald.apps.GossipTest$StuckData" = stuck
+                  """)
               .withFallback(ConfigFactory.parseMap(ClusterConfig.of(settings)))
               .withFallback(ConfigFactory.parseResources("herald-node.conf"))
               .withFallback(ConfigFactory.load())

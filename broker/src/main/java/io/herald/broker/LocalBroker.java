@@ -436,6 +436,13 @@ public final class LocalBroker implements Broker {
     return shards.partitions();
   }
 
+  /**
+   * Whether this node is loading topics after an election. An empty cluster has nothing to load.
+   */
+  public boolean isLoading() {
+    return shards.isLoading() && !stats.topics().isEmpty();
+  }
+
   /** The load of this node's partitions in messages per second; see {@link LoadMeter}. */
   public double load() {
     return meter.load();

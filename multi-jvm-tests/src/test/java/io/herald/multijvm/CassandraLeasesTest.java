@@ -7,6 +7,7 @@ import akka.Done;
 import com.datastax.oss.driver.api.core.CqlSession;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.LeaseLeadership;
 import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
 import io.herald.cluster.lease.LeaseThread;
@@ -111,7 +112,7 @@ class CassandraLeasesTest {
 
     void start() {
       leadership.listen(this);
-      var unused = leadership.start(() -> Set.of(FIRST, SECOND));
+      var unused = leadership.start(() -> Set.of(FIRST, SECOND), TransferDamper.detached());
     }
 
     Ownership awaitShard(int shard) throws Exception {

@@ -34,8 +34,10 @@ public final class MetricsBroadcaster {
    * @param node the name of the node's metrics history
    * @param address the node's address, for logging
    * @param sentMillis the sender's clock, in milliseconds since the epoch
+   * @param leadMillis how far the receiver's clock is at least ahead of the sender's
    */
-  record NodeSample(String node, MetricsSample step, String address, long sentMillis)
+  record NodeSample(
+      String node, MetricsSample step, String address, long sentMillis, long leadMillis)
       implements NodeMessage {}
 
   /**
@@ -50,7 +52,7 @@ public final class MetricsBroadcaster {
         NodeActors.supervised(
             Behaviors.<NodeSample>receiveMessage(
                 sample -> {
-                  skew.recordTimestamp(sample.address(), sample.sentMillis());
+                  skew.recordTimestamp(sample.address(), sample.sentMillis(), sample.leadMillis());
                   history.add(sample.node(), sample.step());
                   return Behaviors.same();
                 })),
@@ -58,13 +60,13 @@ public final class MetricsBroadcaster {
         Props.empty().withDispatcherFromConfig(MetricsHistory.DISPATCHER));
     history.sendTo(
         step -> {
-          NodeSample sample =
-              new NodeSample(
-                  history.self(),
-                  step.busiest(NAMES_MAX),
-                  system.address().hostPort(),
-                  NodeClock.millis());
-          others.get().forEach(node -> NodeActors.on(system, node.toString(), NAME).tell(sample));
+          MetricsSample busiest = step.busiest(NAMES_MAX);
+          String self = system.address().hostPort();
+          for (Address node : others.get()) {
+            long lead = skew.leadMillis(node.hostPort());
+            NodeActors.on(system, node.toString(), NAME)
+                .tell(new NodeSample(history.self(), busiest, self, NodeClock.millis(), lead));
+          }
         });
   }
 }

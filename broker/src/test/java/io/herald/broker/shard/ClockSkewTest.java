@@ -25,17 +25,27 @@ class ClockSkewTest {
   }
 
   private void hear(String node, long aheadMillis) {
-    skew.recordTimestamp(node, NodeClock.millis() + aheadMillis);
+    skew.recordTimestamp(node, NodeClock.millis() + aheadMillis, Math.max(0, -aheadMillis));
   }
 
   @Test
   void persistentSkewIsLoggedOnceAndDelayedMessagesAreNot() {
     for (int sample = 0; sample < 20; sample++) {
       hear("ahead", 600_000);
-      hear("delayed", -10_000L * (sample % 6));
+      skew.recordTimestamp("delayed", NodeClock.millis() - 30_000, 0);
       hear("right", 0);
     }
     assertThat(warnings).singleElement().asString().contains("clock of ahead is", "ahead of this");
+  }
+
+  @Test
+  void aClockIsBehindByWhatItsNodeConfirms() {
+    hear("ahead", 600_000);
+    skew.recordTimestamp("late", NodeClock.millis() - 50_000, 20_000);
+
+    assertThat(skew.leadMillis("ahead")).isPositive();
+    assertThat(skew.leadMillis("late")).isZero();
+    assertThat(warnings).last().asString().contains("clock of late is 20s behind");
   }
 
   @Test

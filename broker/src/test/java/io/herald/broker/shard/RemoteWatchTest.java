@@ -1,6 +1,7 @@
 package io.herald.broker.shard;
 
 import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.DeadLetter;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -11,6 +12,8 @@ import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
 import io.herald.cluster.routing.RemoteWatch;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -64,6 +67,18 @@ class RemoteWatchTest {
     ActorRef<String> actor = there.spawn(Behaviors.ignore());
     watch(actor, "silent");
     notices.expectMessage(TIMEOUT, "silent");
+  }
+
+  @Test
+  void aNodeWhoseHeartbeatsArriveIsOnlyBusy() {
+    AtomicInteger ticks = new AtomicInteger();
+    RemoteWatch.start(here.system(), Duration.ofMillis(40));
+    RemoteWatch.useHeartbeats(
+        here.system(),
+        () -> ticks.incrementAndGet() < 20 ? List.of(there.system().address()) : List.of());
+    watch(there.spawn(Behaviors.ignore()), "silent");
+    notices.expectMessage(TIMEOUT, "silent");
+    assertThat(ticks).hasValueGreaterThanOrEqualTo(20);
   }
 
   /** The notice would otherwise never come, because the other node responds to pings. */

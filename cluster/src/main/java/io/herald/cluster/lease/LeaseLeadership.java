@@ -4,9 +4,11 @@ import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.ShardMap.Lease;
 import io.herald.cluster.lease.ShardMap.Status;
 import io.herald.config.Endpoint;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -47,10 +49,14 @@ public final class LeaseLeadership implements Leadership {
   /** How long a shard's topics may take to flush their cursors in a planned transfer. */
   static final Duration RESIGN_DEADLINE = Duration.ofSeconds(5);
 
+  /** How long it can take the other nodes to learn that this one is no longer settled. */
+  private static final Duration HEARTBEAT_DELAY = Duration.ofSeconds(2);
+
   private final LeaseTable table;
   private final LeaseTime time;
   private final Endpoint self;
   private final Sessions sessions;
+  private final Backoff backoff;
   private final Map<Integer, HeldLease> held = new ConcurrentHashMap<>(); // also read for metrics
   private final Set<Integer> stopping = new HashSet<>();
   private final LongAdder lost = new LongAdder();
@@ -64,6 +70,11 @@ public final class LeaseLeadership implements Leadership {
   private Supplier<Set<Endpoint>> reachableNodes; // null until started
   private Set<Endpoint> reachable = Set.of();
   private Listener listener; // null until it is set
+  private TransferDamper damper; // null until started
+  private boolean isBalancingPostponed;
+  private int failures; // since the loop last succeeded
+  private long retryAt;
+  private long lostAt;
   private boolean isPolling;
   private boolean isPollDue;
   private boolean isClosed;
@@ -88,6 +99,8 @@ public final class LeaseLeadership implements Leadership {
     this.table = table;
     this.time = time;
     this.self = node.address();
+    // The loop also checks the other sessions, which must stay on schedule.
+    this.backoff = new Backoff(POLL_INTERVAL, node.lease().dividedBy(Sessions.CHECKS_PER_LEASE));
     this.sessions = new Sessions(table, time, node.lease(), node.name(), sessionIds, this::poll);
   }
 
@@ -97,12 +110,15 @@ public final class LeaseLeadership implements Leadership {
    * reject therefore never leads a shard.
    *
    * @param reachableNodes supplies the cluster addresses of the nodes that respond to this one
+   * @param damper decides when shards may move to a node that has joined or returned
    * @return completes when this node has joined; never fails
    */
-  public CompletionStage<Done> start(Supplier<Set<Endpoint>> reachableNodes) {
+  public CompletionStage<Done> start(
+      Supplier<Set<Endpoint>> reachableNodes, TransferDamper damper) {
     time.execute(
         () -> {
           this.reachableNodes = reachableNodes;
+          this.damper = damper;
           sessions.begin();
           tick();
         });
@@ -224,7 +240,7 @@ public final class LeaseLeadership implements Leadership {
       return;
     }
     isPollDue = isPolling;
-    if (!isPolling) {
+    if (!isPolling && (failures == 0 || time.nanoTime() - retryAt >= 0)) {
       request(table::shards, this::onRead);
     }
   }
@@ -242,6 +258,7 @@ public final class LeaseLeadership implements Leadership {
             next.accept(response);
           } else {
             LOG.debug("Cannot read or change the shard leases; retrying", failure);
+            retryAt = time.nanoTime() + backoff.exactDelay(failures++).toNanos();
             if (status == Status.LEAVING && !sessions.isValid()) {
               left.complete(Done.getInstance()); // the leases expire instead
             }
@@ -261,7 +278,9 @@ public final class LeaseLeadership implements Leadership {
     }
     adopt(stored.get());
     ShardMap proposal = sessions.isValid() ? proposal() : map;
-    if (!proposal.equals(map)) {
+    if (proposal.equals(map)) {
+      failures = 0;
+    } else {
       ShardMap next = proposal.nextVersion();
       request(
           () -> table.replace(next),
@@ -301,6 +320,10 @@ public final class LeaseLeadership implements Leadership {
     if (!joined.isDone() && !others.isEmpty() && others.stream().noneMatch(this::isReachable)) {
       return next;
     }
+    boolean hasJustLost = lost.sum() > 0 && time.nanoTime() - lostAt < HEARTBEAT_DELAY.toNanos();
+    if (hasJustLost && !others.isEmpty() && !others.contains(own) && !damper.isSettled()) {
+      return next; // the others would return its shards at once
+    }
     for (String session : others) {
       if (isPredecessor(session)) {
         next = next.with(session, Status.LEAVING);
@@ -333,6 +356,7 @@ public final class LeaseLeadership implements Leadership {
   private void adopt(ShardMap stored) {
     map = stored;
     updateStatus();
+    updateBalancing();
     List<Optional<Leader>> before = leaders;
     leaders = map.leases().stream().map(this::leaderOf).toList();
     for (int shard = 0; shard < ShardMap.SHARDS; shard++) {
@@ -347,6 +371,17 @@ public final class LeaseLeadership implements Leadership {
     if (status == Status.LEAVING && held.values().stream().noneMatch(each -> each.hasResigned)) {
       left.complete(Done.getInstance());
     }
+  }
+
+  /** Decides once for all shards, so that those that a node is to get move together. */
+  private void updateBalancing() {
+    boolean isDue =
+        map.leases().stream().anyMatch(lease -> isOwn(lease.session()) && isWantedElsewhere(lease));
+    boolean mustWait = isDue && !damper.mayBalance();
+    if (isDue && isBalancingPostponed && !mustWait) {
+      LOG.info("All nodes have settled; transferring leadership of shards to balance them");
+    }
+    isBalancingPostponed = mustWait;
   }
 
   private Optional<Leader> leaderOf(Lease lease) {
@@ -383,6 +418,7 @@ public final class LeaseLeadership implements Leadership {
         far.stream().anyMatch(this::servesOutOfReach) ? Status.PARTLY_CONNECTED : Status.ACTIVE;
     status = isCutOff ? Status.CUT_OFF : connected;
     if (before == Status.ACTIVE && status != Status.ACTIVE) {
+      damper.onShardLost();
       LOG.warn(
           "This node cannot reach {}, which still renew their leases; moving its topics and"
               + " partitions to better connected nodes until the network heals",
@@ -409,7 +445,9 @@ public final class LeaseLeadership implements Leadership {
     if (!isOwn || (current != null && current.hasResigned)) {
       return;
     }
-    boolean mustMove = map.hasSuccessor(lease.session(), status) || isWantedElsewhere(lease);
+    boolean mustMove =
+        map.hasSuccessor(lease.session(), status)
+            || (isWantedElsewhere(lease) && (current == null || !isBalancingPostponed));
     if (current != null) {
       if (mustMove) {
         resign(shard, current);
@@ -445,6 +483,8 @@ public final class LeaseLeadership implements Leadership {
     lease.end();
     if (!lease.hasResigned) {
       lost.increment();
+      lostAt = time.nanoTime();
+      damper.onShardLost();
       resign(shard, lease);
     }
   }

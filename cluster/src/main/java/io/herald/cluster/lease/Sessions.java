@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 final class Sessions {
   private static final Logger LOG = LoggerFactory.getLogger(Sessions.class);
   private static final int RENEWALS_PER_LEASE = 4;
-  private static final int CHECKS_PER_LEASE = 8;
+  static final int CHECKS_PER_LEASE = 8;
 
   /** Never matches, so that a request to end a session only confirms that it has ended. */
   private static final long NO_RENEWALS = -1;
@@ -44,6 +44,7 @@ final class Sessions {
   private final Runnable changed;
   private final Map<String, Watch> watches = new HashMap<>();
   private final Set<String> ended = new HashSet<>();
+  private final Set<String> ending = new HashSet<>(); // with a request in flight
   private final LongAdder failedRenewals = new LongAdder();
 
   private volatile Session own; // null until the first session has started
@@ -67,6 +68,7 @@ final class Sessions {
     this.name = name;
     this.ids = ids;
     this.changed = changed;
+    this.checkedAt = time.nanoTime() - lease.toNanos();
   }
 
   static String id(Endpoint node, Duration lease, String unique) {
@@ -245,7 +247,7 @@ final class Sessions {
   void check(Set<String> listed, Predicate<String> isReachable) {
     ended.retainAll(listed);
     long interval = lease.toNanos() / CHECKS_PER_LEASE;
-    if (isChecking || (hasChecked && time.nanoTime() - checkedAt < interval)) {
+    if (isChecking || time.nanoTime() - checkedAt < interval) {
       return;
     }
     isChecking = true;
@@ -253,11 +255,11 @@ final class Sessions {
         table::sessions,
         (all, failure) -> {
           isChecking = false;
+          checkedAt = time.nanoTime();
           if (failure != null) {
             return;
           }
           hasChecked = true;
-          checkedAt = time.nanoTime();
           watches.keySet().retainAll(all.keySet());
           all.forEach((id, renewals) -> watch(id, renewals, isLegacy(id) || isReachable.test(id)));
           listed.stream().filter(id -> !all.containsKey(id)).forEach(id -> end(id, NO_RENEWALS));
@@ -280,9 +282,13 @@ final class Sessions {
   }
 
   private void end(String id, long renewals) {
+    if (!ending.add(id)) {
+      return;
+    }
     time.send(
         () -> table.end(id, renewals),
         (isEnded, failure) -> {
+          ending.remove(id);
           if (failure == null && isEnded) {
             if (watches.remove(id) != null) {
               LOG.warn(

@@ -13,6 +13,7 @@ import akka.actor.typed.javadsl.AskPattern;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.typesafe.config.Config;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeId;
 import io.herald.config.Endpoint;
@@ -27,6 +28,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -49,6 +52,8 @@ public final class ClusterView {
   private final ActorRef<Peers.Command> peers;
   private final CompletableFuture<Done> agreed = new CompletableFuture<>();
   private final CompletableFuture<Done> synced = new CompletableFuture<>();
+  private final AtomicBoolean areOthersSettled = new AtomicBoolean(true);
+  private volatile TransferDamper damper = TransferDamper.detached();
   private volatile Supplier<NodeProfile> profile = () -> NodeProfile.UNKNOWN;
   private volatile Optional<PublishUsage.Exchange> usage = Optional.empty();
   private volatile List<Member> others = List.of();
@@ -73,9 +78,11 @@ public final class ClusterView {
                     () -> usage,
                     agreed,
                     synced,
-                    this::update)),
+                    this::update,
+                    () -> damper.isSettled(),
+                    areOthersSettled)),
             Peers.NAME,
-            Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
+            Props.empty().withDispatcherFromConfig("herald.heartbeat-dispatcher"));
   }
 
   /**
@@ -174,6 +181,16 @@ public final class ClusterView {
    */
   public void exchange(PublishUsage.Exchange limits) {
     usage = isStoreShared ? Optional.of(limits) : Optional.empty();
+  }
+
+  /**
+   * Creates this node's damper, which exchanges its state with the others in heartbeats.
+   *
+   * @param isLoading whether this node is starting topics after an election; must not block
+   */
+  public TransferDamper dampTransfers(BooleanSupplier isLoading) {
+    damper = new TransferDamper(isLoading, areOthersSettled::get, System::nanoTime);
+    return damper;
   }
 
   /** The cluster addresses of the other nodes with which this node has two-way contact. */

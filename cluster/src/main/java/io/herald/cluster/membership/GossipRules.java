@@ -48,6 +48,10 @@ final class GossipRules {
       return !lowest.isEmpty();
     }
 
+    boolean hasSameMembers(Status other) {
+      return hasJoined() == other.hasJoined() && counters.keySet().equals(other.counters.keySet());
+    }
+
     boolean lists(long member) {
       return counters.containsKey(member);
     }

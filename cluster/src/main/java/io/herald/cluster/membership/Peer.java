@@ -20,6 +20,16 @@ final class Peer {
   /** How long a gap between greetings extends the timeout. */
   private static final Duration GAP_MEMORY = Duration.ofSeconds(30);
 
+  private static final Duration PROBE_INTERVAL = Duration.ofSeconds(5);
+
+  /**
+   * After an outage, each greeting triggers a probe for this long, because the first may be lost.
+   */
+  private static final Duration RECONNECTING = Duration.ofSeconds(3);
+
+  /** A connection that delivers no probe for this long is stuck, not busy. */
+  private static final Duration PROBE_TIMEOUT = Duration.ofMinutes(1);
+
   private final ActorRef<Peers.Command> actor;
   private final long timeoutNanos;
   private final boolean isSeed;
@@ -33,6 +43,10 @@ final class Peer {
   private long heardAt;
   private long gapNanos;
   private long gapAt;
+  private boolean isStarting; // either node, at the last greeting
+  private long connectedAt;
+  private long probeSentAt;
+  private long probedAt;
 
   /** The ranges of the registry that have been equal on both nodes at some time. */
   private final BitSet converged = new BitSet();
@@ -89,12 +103,38 @@ final class Peer {
     return now - heardAt > duration.toNanos();
   }
 
-  /**
-   * Whether the peer's greetings arrive. A peer that has recently been slow gets up to four times
-   * the timeout, so that an overloaded machine does not flap.
-   */
+  /** Whether the peer's greetings arrive, and its connection for data is not stuck. */
   boolean isHeard(long now) {
-    return isListed && now - heardAt <= Math.max(timeoutNanos, GAPS_PER_TIMEOUT * gapNanos);
+    return isGreeting(now) && now - probedAt <= PROBE_TIMEOUT.toNanos() + timeoutNanos;
+  }
+
+  /**
+   * A peer gets up to four times the timeout during a startup, and if it has recently been slow, so
+   * that an overloaded machine does not flap.
+   */
+  private boolean isGreeting(long now) {
+    long gap = isStarting ? TIMEOUTS_PER_OUTAGE * timeoutNanos : gapNanos;
+    return isListed && now - heardAt <= Math.max(timeoutNanos, GAPS_PER_TIMEOUT * gap);
+  }
+
+  /** Extends the timeout for the next greeting, because this node is busy starting. */
+  void allowForStartup() {
+    isStarting = true;
+  }
+
+  /** Whether to send a {@link Peers.DataProbe} now; if so, it counts as sent. */
+  boolean takeProbe(long now) {
+    boolean isDue =
+        now - connectedAt < RECONNECTING.toNanos() || now - probeSentAt >= PROBE_INTERVAL.toNanos();
+    if (isDue) {
+      probeSentAt = now;
+    }
+    return isDue;
+  }
+
+  /** Records a {@link Peers.DataProbe} from the peer. */
+  void probed(long now) {
+    probedAt = now;
   }
 
   /** Whether the peer, as of its last greeting, receives those of this incarnation. */
@@ -115,6 +155,11 @@ final class Peer {
    */
   boolean greeted(Peers.Greeting now, long at) {
     boolean isNew = !is(now.from());
+    if (isNew || !isGreeting(at)) {
+      connectedAt = at;
+      probedAt = at;
+    }
+    isStarting = now.isSyncing();
     if (isNew) {
       gapNanos = 0;
     } else {

@@ -3,6 +3,7 @@ package io.herald.cluster.membership;
 import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -29,6 +30,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -43,6 +46,9 @@ import org.slf4j.event.Level;
  *
  * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, and from the previous
  * run ({@link KnownMembers}). The greetings also drive {@link LookupGossip}.
+ *
+ * <p>This actor has its own thread, and messages to it have their own queue and connection, so a
+ * greeting never waits behind data.
  */
 final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
@@ -51,7 +57,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final String REFUSED =
       "Rejected a node that tried to join the cluster because its settings" + " differ: {} there";
 
-  /** How often the gossip rules are applied. */
+  /** How long after a change the gossip rules are applied more often than nodes are greeted. */
+  private static final Duration CHANGING = Duration.ofSeconds(10);
+
+  /** How often the gossip rules are applied during that time. */
   private static final Duration TICK = Duration.ofMillis(100);
 
   private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
@@ -88,6 +97,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param isSyncing whether the sender's startup is waiting for the registry
    * @param checksums those of the sender's registry; empty unless the receiver is syncing
    * @param usage what the sender uses of publish limits; empty unless the store is shared
+   * @param isUnsettled whether the sender asks all nodes to postpone balancing
    */
   record Greeting(
       NodeId from,
@@ -99,8 +109,12 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       GossipRules.Status gossip,
       boolean isSyncing,
       List<Long> checksums,
-      List<PublishUsage> usage)
+      List<PublishUsage> usage,
+      boolean isUnsettled)
       implements Command, NodeMessage {}
+
+  /** Travels with the data, to open that connection early and to reveal if it alone is stuck. */
+  record DataProbe(String address) implements Command, NodeMessage {}
 
   record Leaving(NodeId from) implements Command, NodeMessage {}
 
@@ -131,6 +145,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param agreed see {@link ClusterView#checkSettings}
    * @param synced completes when this node has the registry of the reachable nodes
    * @param publish receives the listed nodes whenever they change, and periodically
+   * @param isSettled whether this node allows balancing
+   * @param areOthersSettled set to whether all nodes that this one hears allow it
    */
   record Setup(
       NodeId self,
@@ -141,9 +157,12 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       Supplier<Optional<PublishUsage.Exchange>> usage,
       CompletableFuture<Done> agreed,
       CompletableFuture<Done> synced,
-      Consumer<List<Member>> publish) {}
+      Consumer<List<Member>> publish,
+      BooleanSupplier isSettled,
+      AtomicBoolean areOthersSettled) {}
 
   private final Setup setup;
+  private final TimerScheduler<Command> timers;
   private final Map<String, String> agreement;
   private final Duration failureAfter;
   private final Duration listedFor;
@@ -155,6 +174,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private final Optional<String> former;
   private Set<NodeId> serving = Set.of();
   private Map<Endpoint, ClusterView.NodeProfile> remembered;
+  private CompletableFuture<?> written = CompletableFuture.completedFuture(null);
+  private long changedAt;
+  private Duration tick = TICK;
   private long greetedAt;
   private long steppedAt = System.nanoTime();
 
@@ -164,6 +186,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private Peers(ActorContext<Command> context, TimerScheduler<Command> timers, Setup setup) {
     super(context);
     this.setup = setup;
+    this.timers = timers;
     this.agreement = ClusterAgreement.values(context.getSystem().settings().config());
     this.failureAfter = setup.settings().cluster().clusterFailureAfter();
     this.listedFor = setup.settings().lookup().inactiveProducerTimeout();
@@ -179,8 +202,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     remembered.forEach((known, profile) -> add(address(known), false, profile));
     awaited.addAll(peers.keySet());
     advanceStartup();
-    boolean isAlone = ClusterConfig.isAlone(setup.settings()); // it never gossips
-    timers.startTimerWithFixedDelay(Tick.INSTANCE, isAlone ? greetingInterval : TICK);
+    timers.startTimerWithFixedDelay(Tick.INSTANCE, tick);
     timers.startSingleTimer(StartIsOver.INSTANCE, START_TIMEOUT);
     greetAll();
   }
@@ -223,6 +245,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     steppedAt = nanos;
     if (command instanceof Greeting greeting) {
       onGreeting(greeting);
+    } else if (command instanceof DataProbe probe) {
+      Optional.ofNullable(peers.get(probe.address())).ifPresent(peer -> peer.probed(now));
     } else if (command instanceof Leaving leaving) {
       onLeaving(leaving.from());
     } else if (command instanceof Forget forget) {
@@ -240,7 +264,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       peers.values().stream()
           .filter(Peer::isListed)
           .forEach(peer -> peer.actor().tell(new Leaving(setup.self())));
-      leave.replyTo().tell(Done.getInstance());
+      var unused = written.thenRun(() -> leave.replyTo().tell(Done.getInstance()));
       return Behaviors.stopped();
     } else {
       throw new AssertionError("unhandled " + command);
@@ -257,7 +281,18 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (!differences.isEmpty()) {
       refuse(peer, greeting, differences);
     } else {
+      if (!wasHeard
+          || greeting.isSyncing()
+          || !greeting.gossip().hasSameMembers(peer.greeting().gossip())) {
+        changedAt = now;
+      }
       boolean isNew = peer.greeted(greeting, now);
+      if (!setup.synced().isDone()) {
+        peer.allowForStartup();
+      }
+      if (peer.takeProbe(now)) {
+        probe(greeting.from().address());
+      }
       greeting.hears().forEach(address -> add(address, false, null));
       setup.usage().get().ifPresent(it -> it.received(greeting.from().address(), greeting.usage()));
       if (isNew) {
@@ -276,6 +311,15 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       greet(peer);
     }
     advanceStartup();
+  }
+
+  /** A selection is addressed to the node's root actor, so it takes the connection for data. */
+  private void probe(String address) {
+    getContext()
+        .getSystem()
+        .classicSystem()
+        .actorSelection(address + "/system/" + NAME)
+        .tell(new DataProbe(setup.self().address()), akka.actor.ActorRef.noSender());
   }
 
   /**
@@ -389,13 +433,22 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   private void onTick() {
-    if (stepGossip() || now - greetedAt >= greetingInterval.toNanos()) {
+    boolean hasChanged = stepGossip();
+    if (hasChanged || !setup.synced().isDone()) {
+      changedAt = now;
+    }
+    if (hasChanged || now - greetedAt >= greetingInterval.minus(tick.dividedBy(2)).toNanos()) {
       dropSilent();
       greetAll();
       leaveFormerAddress();
       publish();
     }
     advanceStartup();
+    Duration next = now - changedAt < CHANGING.toNanos() ? TICK : greetingInterval;
+    if (!next.equals(tick)) {
+      tick = next;
+      timers.startTimerWithFixedDelay(Tick.INSTANCE, tick);
+    }
   }
 
   /** Returns whether the gossip has joined or changed its members, which others may wait for. */
@@ -412,9 +465,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
           }
         });
     setup.gossip().step(contacts, now);
-    GossipRules.Status after = setup.gossip().status();
-    return after.hasJoined() != before.hasJoined()
-        || !after.counters().keySet().equals(before.counters().keySet());
+    return !setup.gossip().status().hasSameMembers(before);
   }
 
   private void dropSilent() {
@@ -468,7 +519,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 isHeard(peer) && peer.greeting().isSyncing()
                     ? setup.lookup().checksums()
                     : List.of(),
-                setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of())));
+                setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of()),
+                !setup.isSettled().getAsBoolean()));
   }
 
   /** The latest greetings of the nodes that this one hears. */
@@ -550,11 +602,15 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
           logReachability(address, peer);
         });
     serving = reachable;
+    setup.areOthersSettled().set(heard().stream().noneMatch(Greeting::isUnsettled));
     setup.lookup().members(present, reachable);
     setup.publish().accept(nodes);
     if (!toRemember.equals(remembered)) {
       remembered = toRemember;
-      KnownMembers.write(directory, toRemember);
+      written = // a stalled disk must not stop the greetings
+          written.thenRunAsync(
+              () -> KnownMembers.write(directory, toRemember),
+              getContext().getSystem().dispatchers().lookup(DispatcherSelector.blocking()));
     }
   }
 

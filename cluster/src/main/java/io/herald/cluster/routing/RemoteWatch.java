@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Death watch for actors on other nodes. Akka death watch would quarantine an unresponsive node,
@@ -51,6 +52,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   private enum Flush implements Command {
     INSTANCE
   }
+
+  private record UseHeartbeats(Supplier<List<Address>> reachable) implements Command {}
 
   private record LocalStop(String path) implements Command {}
 
@@ -97,6 +100,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   private final Map<String, Outgoing> outgoing = new HashMap<>();
   private final Map<String, Incoming> incoming = new HashMap<>();
   private boolean isFlushing;
+  private Supplier<List<Address>> reachable = List::of;
 
   private RemoteWatch(
       ActorContext<Command> context, TimerScheduler<Command> timers, Duration timeout) {
@@ -118,6 +122,15 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
             context -> Behaviors.withTimers(timers -> new RemoteWatch(context, timers, timeout)));
     NodeActors.start(
         system, behavior, NAME, Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
+  }
+
+  /**
+   * Exempts reachable nodes from the timeout; call it after {@link #start}. Pings must stay in
+   * order with the other messages, so they wait behind data, and cannot tell a busy node from a
+   * lost one.
+   */
+  public static void useHeartbeats(ActorSystem<?> system, Supplier<List<Address>> reachable) {
+    on(system, system.address().toString()).tell(new UseHeartbeats(reachable));
   }
 
   /**
@@ -177,6 +190,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
       flush();
     } else if (command instanceof Stopped stopped) {
       onStopped(stopped);
+    } else if (command instanceof UseHeartbeats use) {
+      reachable = use.reachable();
     } else if (command instanceof Pong pong) {
       onPong(pong);
     } else if (command == Tick.INSTANCE) {
@@ -283,8 +298,10 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   }
 
   private void onTick() {
-    for (Outgoing to : outgoing.values()) {
-      if (to.unansweredPings++ >= PINGS_PER_TIMEOUT) {
+    List<String> alive = reachable.get().stream().map(Address::toString).toList();
+    for (Map.Entry<String, Outgoing> node : outgoing.entrySet()) {
+      Outgoing to = node.getValue();
+      if (to.unansweredPings++ >= PINGS_PER_TIMEOUT && !alive.contains(node.getKey())) {
         to.noticesByPath
             .values()
             .forEach(notices -> notices.values().forEach(notice -> notice.silent().run()));

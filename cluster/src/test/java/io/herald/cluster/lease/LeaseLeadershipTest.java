@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
 import io.herald.config.Endpoint;
 import io.herald.testkit.Volume;
@@ -178,6 +179,36 @@ class LeaseLeadershipTest {
     run(SECOND);
     assertThat(counts()).containsExactly(20, 20, 20);
     assertThat(elections - before).isEqualTo(2 * 20);
+  }
+
+  @Test
+  void loadingPostponesBalancingButNotAShutdown() {
+    cluster(2);
+    nodes.get(0).isLoading = true;
+    start(2);
+    run(5 * SECOND);
+    assertThat(counts()).containsExactly(30, 30, 0);
+
+    nodes.get(0).isLoading = false;
+    run(2 * SECOND);
+    assertThat(counts()).containsExactly(20, 20, 20);
+
+    nodes.get(0).isLoading = true;
+    var unused = nodes.get(1).leadership.leave();
+    run(2 * SECOND);
+    assertThat(counts()).containsExactly(30, 0, 30);
+  }
+
+  @Test
+  void aNodeThatLosesItsShardsAgainGetsThemBackLater() {
+    cluster(2);
+    for (int expected : List.of(30, 0)) {
+      nodes.get(0).clock.pause(2 * LEASE_NANOS);
+      run(3 * LEASE_NANOS);
+      assertThat(nodes.get(0).led).hasSize(expected);
+    }
+    run(30 * SECOND);
+    assertThat(counts()).containsExactly(30, 30);
   }
 
   @Test
@@ -442,6 +473,12 @@ class LeaseLeadershipTest {
     int side; // of a network partition
     Endpoint cutFrom; // the other end of a cut link; null if there is none
     long stopMillisMax = 20;
+    boolean isLoading;
+    final TransferDamper damper =
+        new TransferDamper(
+            () -> isLoading,
+            () -> nodes.stream().allMatch(node -> node.damper.isSettled()),
+            clock::nanoTime);
 
     Node(int index, Duration lease) {
       address = address(index);
@@ -449,7 +486,7 @@ class LeaseLeadershipTest {
       leadership =
           new LeaseLeadership(table, clock, holder, () -> holder.session("s" + sessions++));
       leadership.listen(this);
-      joined = leadership.start(this::reachable).toCompletableFuture();
+      joined = leadership.start(this::reachable, damper).toCompletableFuture();
     }
 
     private Set<Endpoint> reachable() {

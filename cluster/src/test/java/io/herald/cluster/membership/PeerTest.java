@@ -37,6 +37,30 @@ class PeerTest {
   }
 
   @Test
+  void aStartupExtendsTheTimeoutUntilTheNextGreeting() {
+    greetAt(0);
+    peer.allowForStartup();
+    assertThat(peer.isHeard(seconds(12))).isTrue();
+    assertThat(peer.isHeard(seconds(13))).isFalse();
+
+    greetAt(1);
+    assertThat(peer.isHeard(seconds(5))).isFalse();
+  }
+
+  @Test
+  void aConnectionForDataMayBeBusyButNotStuck() {
+    for (int second = 0; second <= 70; second++) {
+      greetAt(second);
+      assertThat(peer.isHeard(seconds(second))).isEqualTo(second <= 63);
+    }
+    peer.probed(seconds(70));
+    assertThat(peer.isHeard(seconds(70))).isTrue();
+
+    greetAt(500);
+    assertThat(peer.isHeard(seconds(500))).as("after an outage").isTrue();
+  }
+
+  @Test
   void anOutageDoesNotDelayTheNextDetection() {
     greetAt(0, 20);
     assertThat(peer.isHeard(seconds(24))).isFalse();
@@ -74,7 +98,8 @@ class PeerTest {
     var profile = ClusterView.NodeProfile.UNKNOWN;
     var gossip = new GossipRules.Status(6, "other:1", Map.of(6L, 1L, GOSSIP_UID, 1L));
     return new Peers.Greeting(
-        OTHER, "1.0.0", Map.of(), profile, hears, seenRun, gossip, false, checksums, List.of());
+        OTHER, "1.0.0", Map.of(), profile, hears, seenRun, gossip, false, checksums, List.of(),
+        false);
   }
 
   private static long seconds(int count) {

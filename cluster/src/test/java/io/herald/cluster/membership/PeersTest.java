@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -48,7 +49,9 @@ class PeersTest {
             Optional::empty,
             new CompletableFuture<>(),
             new CompletableFuture<>(),
-            members -> {});
+            members -> {},
+            () -> true,
+            new AtomicBoolean());
     var left = kit.<Done>createTestProbe();
     ActorRef<Peers.Command> peers = kit.spawn(Peers.create(setup));
 
@@ -72,7 +75,8 @@ class PeersTest {
         GossipRules.Status.STOPPED,
         false,
         List.of(),
-        List.of());
+        List.of(),
+        false);
   }
 
   private static final class UnchangingRegistry implements ReplicatedRegistry {

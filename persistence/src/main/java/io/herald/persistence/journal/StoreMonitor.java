@@ -10,6 +10,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -48,6 +49,7 @@ final class StoreMonitor implements AutoCloseable {
   private volatile StoreHealth lastWrite = new StoreHealth(true, "OK", Instant.now());
   private boolean isFailing; // the state that was last logged
   private long failedNanos;
+  private Set<Operation> seen = Set.of(); // running at the last check
   private final LogLimit failureLog = new LogLimit(FAILURE_LOG_INTERVAL);
 
   StoreMonitor(Storage storage, Path directory) {
@@ -112,10 +114,12 @@ final class StoreMonitor implements AutoCloseable {
     Operation before = stalled;
     Operation oldest =
         running.values().stream()
+            .filter(seen::contains) // otherwise, the whole process may have been paused
             .filter(operation -> now - operation.begun() >= STALL_THRESHOLD.toNanos())
             .max(Comparator.comparingLong(operation -> now - operation.begun()))
             .orElse(null);
     stalled = oldest;
+    seen = Set.copyOf(running.values());
     if (before == null) {
       stallLog.reset();
     }

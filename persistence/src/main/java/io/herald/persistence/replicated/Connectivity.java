@@ -22,8 +22,11 @@ final class Connectivity {
   /** Longer than the time between two nodes noticing the same failure. */
   static final Duration LEAD_MIN = Duration.ofSeconds(5);
 
-  /** On a starved machine, a single pause can outlast {@link #LEAD_MIN}. */
-  static final int POLLS_MIN = 3;
+  /** A longer time between two polls was a pause of this node, and says nothing about links. */
+  private static final Duration STEP_MAX = Duration.ofSeconds(1);
+
+  /** A loading node waits this many times as long, because its successor would have to load too. */
+  private static final int LOADING_FACTOR = 3;
 
   /**
    * A link becomes unstable when this many polls have seen a break within {@link #BREAKS_WINDOW}.
@@ -35,12 +38,12 @@ final class Connectivity {
 
   private record Break(Endpoint node, long nanos) {}
 
-  /** A node that has had more contacts than this one in every poll since the given time. */
-  private record Lead(long sinceNanos, int polls) {}
-
   private final List<Break> breaks = new ArrayList<>();
   private Set<Endpoint> unstable = Set.of();
-  private Map<Endpoint, Lead> leads = Map.of();
+  private long polledNanos;
+
+  /** For how many nanoseconds each node has had more contacts than this one in every poll. */
+  private Map<Endpoint, Long> leads = Map.of();
 
   /** Records the broken connections of one poll; returns the nodes with an unstable link. */
   Set<Endpoint> onBreaks(Set<Endpoint> broken, long nowNanos) {
@@ -62,19 +65,20 @@ final class Connectivity {
    * @param others the numbers of the nodes that responded
    * @return the nodes that should lead instead of this one, best first
    */
-  List<Endpoint> onPoll(int own, Map<Endpoint, Integer> others, long nowNanos) {
-    Map<Endpoint, Lead> next = new HashMap<>();
+  List<Endpoint> onPoll(int own, Map<Endpoint, Integer> others, boolean isLoading, long nowNanos) {
+    long step =
+        Math.min(nowNanos - polledNanos, STEP_MAX.toNanos()) / (isLoading ? LOADING_FACTOR : 1);
+    polledNanos = nowNanos;
+    Map<Endpoint, Long> next = new HashMap<>();
     others.forEach(
         (node, contacts) -> {
           if (contacts > own) {
-            Lead before = leads.getOrDefault(node, new Lead(nowNanos, 0));
-            next.put(node, new Lead(before.sinceNanos(), before.polls() + 1));
+            next.put(node, leads.containsKey(node) ? leads.get(node) + step : 0);
           }
         });
     leads = next;
     return next.keySet().stream()
-        .filter(node -> next.get(node).polls() >= POLLS_MIN)
-        .filter(node -> nowNanos - next.get(node).sinceNanos() >= LEAD_MIN.toNanos())
+        .filter(node -> next.get(node) >= LEAD_MIN.toNanos())
         .sorted(Comparator.<Endpoint, Integer>comparing(others::get).reversed())
         .toList();
   }

@@ -12,14 +12,16 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Measures the inputs of {@link Connectivity}. One thread calls {@link #poll}; the other methods
- * are thread-safe.
+ * Polls the statuses of the other nodes, for {@link Connectivity} and {@link ReplicaMonitor}. One
+ * thread calls {@link #poll}; the other methods are thread-safe.
  */
 final class Contacts {
   /** The time between two calls of {@link #poll}. */
   static final long INTERVAL_MILLIS = 500;
 
-  /** While this node has contact with all others, only every sixth call asks them. */
+  /**
+   * While this node has contact with all others and is in sync, only every sixth call asks them.
+   */
   private static final int POLLS_PER_REQUEST = 6;
 
   private final Endpoint self;
@@ -33,6 +35,8 @@ final class Contacts {
   /** The nodes whose connections to this one keep breaking. Only the caller can tell. */
   private final Set<Endpoint> unstableThere = ConcurrentHashMap.newKeySet();
 
+  private final Map<Endpoint, NodeStatus> unread = new ConcurrentHashMap<>();
+  private volatile boolean isStarting = true;
   private volatile Set<Endpoint> unstable = Set.of();
   private volatile Supplier<Set<Endpoint>> reachable = Set::of;
   private int polls;
@@ -50,6 +54,19 @@ final class Contacts {
   /** Sets the source of the nodes that this one reaches on the cluster port. */
   void reachable(Supplier<Set<Endpoint>> nodes) {
     reachable = nodes;
+    isStarting = false;
+  }
+
+  /** Whether this node counts no contacts yet, because it cannot run topics. */
+  boolean isStarting() {
+    return isStarting;
+  }
+
+  /** The statuses that have arrived since the last call. Only the polling thread may call this. */
+  Map<Endpoint, NodeStatus> takeStatuses() {
+    Map<Endpoint, NodeStatus> taken = Map.copyOf(unread);
+    taken.forEach(unread::remove);
+    return taken;
   }
 
   /** The number of nodes that this one reaches on both ports, over a stable link. */
@@ -82,11 +99,12 @@ final class Contacts {
    * @param broken the nodes to which a connection has broken since the last call
    * @return the nodes that should lead instead of this one, best first
    */
-  List<Endpoint> poll(List<Endpoint> others, Set<Endpoint> broken) {
+  List<Endpoint> poll(
+      List<Endpoint> others, Set<Endpoint> broken, boolean isInSync, boolean isLoading) {
     unstable = rule.onBreaks(broken, System.nanoTime());
     reported.keySet().retainAll(others);
     int own = count();
-    boolean isDue = ++polls % POLLS_PER_REQUEST == 0 || own < others.size();
+    boolean isDue = ++polls % POLLS_PER_REQUEST == 0 || own < others.size() || !isInSync;
     for (Endpoint node : others) {
       if (isDue && asked.add(node)) {
         var unused =
@@ -95,11 +113,12 @@ final class Contacts {
                 .thenAccept(status -> onStatus(node, status));
       }
     }
-    return rule.onPoll(own, Map.copyOf(reported), System.nanoTime());
+    return rule.onPoll(own, Map.copyOf(reported), isLoading, System.nanoTime());
   }
 
   private void onStatus(Endpoint node, Optional<NodeStatus> status) {
     status.ifPresentOrElse(its -> reported.put(node, its.contacts()), () -> reported.remove(node));
+    status.ifPresent(its -> unread.put(node, its));
     boolean isUnstable = status.isPresent() && status.get().unstable().contains(self);
     var unused = isUnstable ? unstableThere.add(node) : unstableThere.remove(node);
     asked.remove(node);

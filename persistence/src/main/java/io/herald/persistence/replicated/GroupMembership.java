@@ -115,7 +115,9 @@ record GroupMembership(
           group.others().stream()
               .sorted(Comparator.comparing(other -> !other.equals(preferred)))
               .toList();
-      var unused = leadership.tryTransfer(group.number(), targets, true, "its replica is moving");
+      if (!leadership.damper().isLoading()) {
+        var unused = leadership.tryTransfer(group.number(), targets, true, "its replica is moving");
+      }
     } else if (isOwn) {
       group.remove(self.node());
       leave(group);

@@ -68,14 +68,17 @@ final class LeaderRules {
    *
    * @param leadingTerm the term in which it leads, once its store has all entries of earlier terms;
    *     otherwise 0
+   * @return whether this node has been deposed
    */
-  void update(long leadingTerm) {
+  boolean update(long leadingTerm) {
     term = leadingTerm;
-    if (ownership != null && ownership.epoch() != term) {
+    boolean isDeposed = ownership != null && ownership.epoch() != term;
+    if (isDeposed) {
       endOwnership();
       resign();
     }
     elect();
+    return isDeposed;
   }
 
   /**

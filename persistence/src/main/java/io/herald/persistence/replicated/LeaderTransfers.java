@@ -51,9 +51,19 @@ record LeaderTransfers(
     if (!better.isEmpty() && group.leads()) {
       List<RaftMember> targets =
           better.stream().filter(group.nodes()::contains).map(group::member).toList();
-      String reason = "that node has contact with more nodes than this one";
+      String reason =
+          contacts.isStarting()
+              ? "this node is still starting"
+              : "that node has contact with more nodes than this one";
       var unused =
-          connections.async(() -> leadership.tryTransfer(group.number(), targets, false, reason));
+          connections
+              .async(() -> leadership.tryTransfer(group.number(), targets, false, reason))
+              .thenAccept(
+                  hasMoved -> {
+                    if (hasMoved) {
+                      leadership.damper().onShardLost();
+                    }
+                  });
     }
   }
 

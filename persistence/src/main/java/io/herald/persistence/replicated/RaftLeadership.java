@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.config.DaemonThread;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.KnownLeader;
@@ -69,6 +70,7 @@ final class RaftLeadership implements Leadership {
           1, new DaemonThread("herald-replica-leader"), new ThreadPoolExecutor.DiscardPolicy());
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
   private final Set<Endpoint> silent = ConcurrentHashMap.newKeySet(); // at their last poll
+  private volatile TransferDamper damper = TransferDamper.detached();
 
   // Confined to the thread.
   private final Map<Endpoint, Map<Integer, KnownLeader>> reports = new HashMap<>();
@@ -109,6 +111,14 @@ final class RaftLeadership implements Leadership {
     this.connections = connections;
     this.others = others;
     this.ask = ask;
+  }
+
+  TransferDamper damper() {
+    return damper;
+  }
+
+  void damper(TransferDamper ofNode) {
+    damper = ofNode;
   }
 
   /** Starts to track the groups, once Raft has started. */
@@ -163,7 +173,9 @@ final class RaftLeadership implements Leadership {
     for (Shard shard : shards) {
       ReplicaGroup group = shard.replica.group();
       boolean isRunning = shard.replica.machine().isPresent() && !closed.isDone();
-      shard.rules.update(isRunning ? group.leadingTerm() : 0);
+      if (shard.rules.update(isRunning ? group.leadingTerm() : 0)) {
+        damper.onShardLost();
+      }
       shard.local = isRunning ? group.knownLeader() : Optional.empty();
       Stream<KnownLeader> reported =
           reports.values().stream()

@@ -11,57 +11,37 @@ import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.RaftState;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Measures this node's replicas for metrics and readiness, and logs elections and lag. It polls the
- * leaders for their commit indexes instead of relying on replication, because a replica that has
- * stopped following would seem up to date. One thread calls {@link #measure}; any thread may read
- * the results.
+ * Measures this node's replicas for metrics and readiness, and logs elections and lag. It reads the
+ * commit indexes in the statuses of the leaders instead of relying on replication, because a
+ * replica that has stopped following would seem up to date. One thread calls {@link #measure}; any
+ * thread may read the results.
  */
 final class ReplicaMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaMonitor.class);
-
-  /** The time between two calls of {@link #measure}. */
-  static final long INTERVAL_MILLIS = 500;
-
-  /** While all replicas are in sync, other nodes are polled only on every fourth measurement. */
-  private static final int MEASUREMENTS_PER_POLL = 4;
 
   private static final int LOGGED_PERCENT_STEP = 10;
 
   private final Endpoint self;
   private final List<LocalReplica> groups;
-  private final Function<Collection<Endpoint>, CompletableFuture<Map<Endpoint, NodeStatus>>> ask;
+
   private final Map<Integer, Replica> replicas = new HashMap<>(); // by group
-  private CompletableFuture<Map<Endpoint, NodeStatus>> poll; // null unless one is in progress
-  private int measurements;
+
   private volatile List<ReplicaSummary> statuses = List.of();
   private volatile Optional<String> lagging = Optional.of("replica lag has not been measured yet");
 
-  /**
-   * Creates a monitor that is idle until the first call to {@link #measure}.
-   *
-   * @param ask polls nodes in this cluster; completes with the statuses that arrive in time
-   */
-  ReplicaMonitor(
-      Endpoint self,
-      List<LocalReplica> groups,
-      Function<Collection<Endpoint>, CompletableFuture<Map<Endpoint, NodeStatus>>> ask) {
+  /** Creates a monitor that is idle until the first call to {@link #measure}. */
+  ReplicaMonitor(Endpoint self, List<LocalReplica> groups) {
     this.self = self;
     this.groups = groups;
-    this.ask = ask;
   }
 
   /** The replicas that this node has or should have, by group. */
@@ -77,14 +57,11 @@ final class ReplicaMonitor {
     return lagging;
   }
 
-  void measure() {
-    if (groups.isEmpty()) {
-      return;
-    }
-    Map<Endpoint, NodeStatus> answers = takeAnswers();
+  /** Takes the statuses that have arrived since the last call. */
+  void measure(Map<Endpoint, NodeStatus> answers) {
     List<ReplicaSummary> measured = new ArrayList<>();
     List<String> behind = new ArrayList<>();
-    Set<Endpoint> toAsk = new HashSet<>();
+
     for (LocalReplica group : groups) {
       if (group.number() > 0 && isNotNeeded(group)) {
         replicas.remove(group.number());
@@ -93,30 +70,12 @@ final class ReplicaMonitor {
       Replica replica = replicas.computeIfAbsent(group.number(), number -> new Replica(group));
       measured.add(replica.measure(NodeStatus.parts(answers, group.number())));
       replica.problem.ifPresent(behind::add);
-      toAsk.addAll(group.leader().map(leader -> List.of(leader.node())).orElseGet(group::nodes));
     }
     statuses = List.copyOf(measured);
     lagging =
         behind.isEmpty()
             ? Optional.empty()
             : Optional.of(String.join("; ", behind) + ". Do not stop another node");
-    toAsk.remove(self);
-    boolean isDue =
-        ++measurements % MEASUREMENTS_PER_POLL == 0
-            || !measured.stream().allMatch(ReplicaSummary::inSync);
-    if (poll == null && isDue && !toAsk.isEmpty()) {
-      poll = ask.apply(toAsk).exceptionally(failure -> Map.of());
-    }
-  }
-
-  /** Does not block, so an unresponsive node never delays a measurement. */
-  private Map<Endpoint, NodeStatus> takeAnswers() {
-    if (poll == null || !poll.isDone()) {
-      return Map.of();
-    }
-    Map<Endpoint, NodeStatus> answers = poll.join();
-    poll = null;
-    return answers;
   }
 
   /**

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.DaemonThread;
@@ -79,6 +80,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private static final long LOG_MILLIS = 5000;
 
   private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
+  private static final int BUSY_CHECKS = 5000 / SlowDiskDetector.CHECK_MILLIS;
   private static final long REPAIR_MILLIS = 500;
 
   /** The number of times that slow calls are checked per {@code ReplicaSettings.failureAfter}. */
@@ -105,6 +107,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private volatile DiskIdentity identity;
   private volatile String obstacle = "Waiting for the other nodes";
   private int joins; // sync thread only
+  private long watchedNanos = System.nanoTime(); // watcher thread only
+  private int busyChecks; // watcher thread only: checks for which this node still counts as busy
   private int endedChecks; // watcher thread only: checks since Ratis closed a group
   private volatile Optional<String> stopReason =
       Optional.empty(); // why this node stopped replicating
@@ -124,9 +128,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         new RaftConnections(settings.self(), settings.tls(), Duration.ofMillis(tickMillis()));
     this.server = new LocalServer(settings, connections, this::status);
     this.statuses = new StatusExchange(connections);
-    this.monitor =
-        new ReplicaMonitor(
-            settings.self(), groups, nodes -> connections.async(() -> peers(statuses.ask(nodes))));
+    this.monitor = new ReplicaMonitor(settings.self(), groups);
     this.leadership =
         new RaftLeadership(settings.self(), connections, this::others, this::statusOf);
     this.contacts = new Contacts(settings.self(), node -> connections.async(() -> statusOf(node)));
@@ -167,8 +169,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, this::watch);
-    repeat(monitoring, 0, ReplicaMonitor.INTERVAL_MILLIS, monitor::measure);
-    repeat(monitoring, 0, Contacts.INTERVAL_MILLIS, this::checkContacts);
+    repeat(monitoring, 0, Contacts.INTERVAL_MILLIS, this::checkPeers);
     repeat(monitoring, LOG_MILLIS, LOG_MILLIS, this::logObstacle);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
   }
@@ -397,7 +398,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     for (LocalReplica group : groups) {
       try {
         if (group.isMember() && placement.isKnown()) {
-          if (group.group().hasLedFor(SETTLED_NANOS)) {
+          if (group.group().hasLedFor(SETTLED_NANOS) && leadership.damper().mayBalance()) {
             var unused = transfers.balance(group, placement);
           }
           members.removeSurplus(group, placement);
@@ -438,6 +439,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    */
   private void watch() {
     boolean hasLeft = false;
+    boolean isBusy = isBusy();
     groups.forEach(each -> each.group().queue().expire(System.nanoTime()));
     disk.checkPace();
     for (LocalReplica each : groups) {
@@ -453,7 +455,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
           hasLeft = true; // probably removed from the group, so only delete this replica
           continue;
         }
-        group.watchDisk(disk.isFailing(), disk.isSlow());
+        group.watchDisk(disk.isFailing(), disk.isSlow(), isBusy);
         transfers.resignIfUnfit(each);
         if (each.machine().isPresent()) {
           each.machine().get().resume();
@@ -463,6 +465,18 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       }
     }
     endedChecks = hasLeft ? endedChecks + 1 : 0;
+    watchedNanos = System.nanoTime();
+  }
+
+  /** Whether this node is starting, loading or short of CPU time, which also delays its writes. */
+  private boolean isBusy() {
+    long sleptMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - watchedNanos);
+    boolean isBusy =
+        sleptMillis > 2L * SlowDiskDetector.CHECK_MILLIS
+            || !startup.isComplete()
+            || leadership.damper().isLoading();
+    busyChecks = isBusy ? BUSY_CHECKS : Math.max(0, busyChecks - 1);
+    return busyChecks > 0;
   }
 
   /**
@@ -487,18 +501,25 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     startup.onBalancing(isBalanced, System.nanoTime());
   }
 
-  /** Transfers this node's groups to a replica that more nodes can reach. */
-  private void checkContacts() {
+  /** Measures the replicas' lag, and transfers groups to a replica that more nodes can reach. */
+  private void checkPeers() {
+    if (!started.isDone()) {
+      return;
+    }
+    monitor.measure(contacts.takeStatuses());
+    boolean isInSync = monitor.statuses().stream().allMatch(ReplicaSummary::inSync);
     List<Endpoint> better =
-        started.isDone() ? contacts.poll(others(), connections.takeBroken()) : List.of();
+        contacts.poll(
+            others(), connections.takeBroken(), isInSync, leadership.damper().isLoading());
     groups.forEach(group -> transfers.preferConnected(group, better));
   }
 
   /**
-   * Sets the source of the other nodes that this one reaches on the cluster port. Until then, it
-   * counts as reaching none.
+   * Sets the source of the other nodes that this one reaches on the cluster port, and the damper.
+   * Until then, this node counts as reaching none.
    */
-  public void reachable(Supplier<Set<Endpoint>> nodes) {
+  public void observe(Supplier<Set<Endpoint>> nodes, TransferDamper damper) {
+    leadership.damper(damper);
     contacts.reachable(nodes);
   }
 

@@ -15,9 +15,10 @@ class ConnectivityTest {
   private static final Endpoint C = Endpoint.parse("c:4550");
 
   private final Connectivity connectivity = new Connectivity();
+  private boolean isLoading;
 
   private List<Endpoint> poll(int second, int own, Map<Endpoint, Integer> others) {
-    return connectivity.onPoll(own, others, TimeUnit.SECONDS.toNanos(second));
+    return connectivity.onPoll(own, others, isLoading, TimeUnit.SECONDS.toNanos(second));
   }
 
   @Test
@@ -27,6 +28,22 @@ class ConnectivityTest {
     }
     assertThat(poll(5, 1, Map.of(C, 2))).containsExactly(C);
     assertThat(poll(6, 2, Map.of(B, 2, C, 2))).as("after healing").isEmpty();
+  }
+
+  @Test
+  void aLoadingNodeYieldsLater() {
+    isLoading = true;
+    for (int second = 0; second <= 15; second++) {
+      assertThat(poll(second, 0, Map.of(C, 1))).isEmpty();
+    }
+    assertThat(poll(16, 0, Map.of(C, 1))).containsExactly(C);
+  }
+
+  @Test
+  void pausesOfThisNodeDoNotCountAsLostContact() {
+    for (int poll = 0; poll < 5; poll++) {
+      assertThat(poll(10 * poll, 0, Map.of(C, 1))).isEmpty();
+    }
   }
 
   @Test

@@ -23,7 +23,8 @@ public final class LoggedDisruptions {
   private static final Pattern TROUBLE =
       Pattern.compile(
           "WARN: (Sessions|LeaseLeadership|ShardHost|Peers|StoreErrorLog|CassandraHealth)");
-  private static final Pattern TRANSFER = Pattern.compile("INFO: RaftLeadership: .*leadership of");
+  private static final Pattern TRANSFER =
+      Pattern.compile("INFO: (Raft|Lease)Leadership: .*leadership of");
   private static final Pattern ELECTION =
       Pattern.compile("Raft group \\d+: \\S+ is the leader in term \\d+");
 

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
@@ -142,6 +143,10 @@ public final class LocalReplica {
 
   /** The status of the local replica; empty if there is none. */
   public Optional<GroupStatus> part() {
+    return part(LocalReplica::confirmed);
+  }
+
+  private Optional<GroupStatus> part(Function<RaftServer.Division, Map<String, Long>> confirmed) {
     if (hasWithdrawn || server == null) {
       return Optional.empty();
     }
@@ -162,7 +167,7 @@ public final class LocalReplica {
               members.getAllPeers().stream().map(RaftPeers::member).toList(),
               joining(members),
               members.getLogEntryIndex(),
-              confirmed(own)));
+              confirmed.apply(own)));
     } catch (IOException | IllegalStateException notJoined) { // or Raft is about to read its log
       return Optional.empty();
     }
@@ -202,7 +207,12 @@ public final class LocalReplica {
 
   /** Whether this replica is a voting member. */
   public boolean isMember() {
-    return part().filter(own -> own.hasMember(self)).isPresent();
+    return asMember().isPresent();
+  }
+
+  /** Omits the progress of the members, which is too costly for the periodic checks. */
+  private Optional<GroupStatus> asMember() {
+    return part(any -> Map.of()).filter(own -> own.hasMember(self));
   }
 
   /**
@@ -247,12 +257,7 @@ public final class LocalReplica {
 
   /** The known members, in the same order on all nodes. */
   public List<RaftMember> members() {
-    return part()
-        .filter(own -> own.hasMember(self))
-        .or(() -> seenLeader)
-        .map(GroupStatus::members)
-        .orElse(List.of())
-        .stream()
+    return asMember().or(() -> seenLeader).map(GroupStatus::members).orElse(List.of()).stream()
         .sorted(Comparator.comparing(member -> member.node().toString()))
         .toList();
   }

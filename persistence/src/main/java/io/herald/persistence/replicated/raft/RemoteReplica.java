@@ -12,11 +12,12 @@ import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
 import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
 import io.herald.persistence.replicated.raft.ReplicaComparison.Piece;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine.Snapshot;
+import io.herald.protocol.retry.Backoff;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
@@ -28,7 +29,7 @@ import java.util.stream.LongStream;
  * @param isWorthWaiting polled while waiting for a response; if false, the request fails
  */
 public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSupplier isWorthWaiting) {
-  private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), Duration.ofSeconds(1));
 
   public RemoteReplica(ReplicaGroup group, RaftMember member) {
     this(group, member, () -> true);
@@ -101,7 +102,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   public static <T> T withRetries(
       Blocking<T> attempt, long timeoutNanos, Predicate<Exception> isRetryable) throws IOException {
     long begun = System.nanoTime();
-    while (true) {
+    for (int retries = 0; ; retries++) {
       try {
         return attempt.run();
       } catch (IOException | RuntimeException failure) {
@@ -114,7 +115,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
           throw new IOException(
               "cannot use another node's replica: " + failure.getMessage(), failure);
         }
-        LockSupport.parkNanos(PAUSE_NANOS);
+        LockSupport.parkNanos(BACKOFF.delay(retries).toNanos());
       }
     }
   }

@@ -285,14 +285,15 @@ public final class ReplicaGroup {
    *
    * @param isFailing whether the disk is rejecting writes or stalled in any group
    * @param isSlow whether any group considers the disk slow
+   * @param isBusy whether this node is starting, loading or short of CPU time
    */
-  public void watchDisk(boolean isFailing, boolean isSlow) throws IOException {
+  public void watchDisk(boolean isFailing, boolean isSlow, boolean isBusy) throws IOException {
     RaftServer.Division own = server.getDivision(id);
     RaftLog log = own.getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
     long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
     boolean isLate = isLate(own, written);
-    pace.check(written, log.getFlushIndex(), isLate);
+    pace.check(written, log.getFlushIndex(), isLate, isBusy);
     isDiskFailing = isFailing || pace.hangs();
     isDiskSlow = isSlow || pace.isSlow();
   }

@@ -18,11 +18,13 @@ import io.herald.persistence.replicated.raft.ReplicaComparison.Piece;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
+import io.herald.protocol.retry.Backoff;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -33,6 +35,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -72,7 +75,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   /** A catch-up is considered finished when the replica has not requested a page for this long. */
   private static final long CATCH_UP_IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+  private static final Backoff CATCH_UP_BACKOFF =
+      new Backoff(Duration.ofMillis(500), Duration.ofSeconds(2));
 
   /**
    * How long {@link #close} waits for a catch-up to stop. Stopping takes longer only if the disk is
@@ -113,7 +117,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private long catchUpIndex; // see AppliedState; guarded by marking
   private volatile CompletableFuture<TermIndex> catchingUp =
       CompletableFuture.completedFuture(null);
-  private volatile boolean hasCatchUpFailed; // reset by a successful catch-up
+  private final AtomicInteger failedCatchUps =
+      new AtomicInteger(); // reset by a successful catch-up
   private volatile boolean isClosed;
   private volatile TermIndex durable; // null if nothing is durable
   private volatile boolean isCopying;
@@ -500,15 +505,14 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   /** Backs off, because the leader retries immediately. */
   private void onCatchUpFailed(RaftMember leader, Exception cause) {
     if (!isClosed) {
-      if (!hasCatchUpFailed) {
+      if (failedCatchUps.get() == 0) {
         LOG.warn(
             "The catch-up of Raft group {} from {} was interrupted ({}); resuming it",
             group.number(),
             leader.node(),
             (cause instanceof CompletionException ? cause.getCause() : cause).getMessage());
       }
-      hasCatchUpFailed = true;
-      LockSupport.parkNanos(RETRY_NANOS);
+      LockSupport.parkNanos(CATCH_UP_BACKOFF.delay(failedCatchUps.getAndIncrement()).toNanos());
     }
   }
 
@@ -522,7 +526,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
     deleteObsolete(snapshot);
     long kept = StoreCopy.bytes(store, snapshot.ids());
-    if (!hasCatchUpFailed) {
+    if (failedCatchUps.get() == 0) {
       LOG.info(
           "Raft group {} is catching up from {}: this node has {} of about {} KiB",
           group.number(),
@@ -543,7 +547,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
     var reached = TermIndex.valueOf(snapshot.term(), snapshot.index());
     writeMark(reached, snapshot.state().array(), lengths);
-    hasCatchUpFailed = false;
+    failedCatchUps.set(0);
     LOG.info("Raft group {} has caught up: fetched {} bytes", group.number(), catchUp.bytes());
     return reached;
   }

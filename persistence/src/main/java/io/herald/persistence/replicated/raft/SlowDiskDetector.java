@@ -31,6 +31,10 @@ public final class SlowDiskDetector {
   private static final Backoff RECOVERY =
       new Backoff(Duration.ofMinutes(1), Duration.ofMinutes(16));
 
+  /** A busy node's writes also wait for the CPU, so only every third check counts against them. */
+  private static final int BUSY_FACTOR = 3;
+
+  private long checks;
   private long flushed;
   private int stalls;
   private boolean wasLate;
@@ -45,12 +49,14 @@ public final class SlowDiskDetector {
    * @param written the last index in the Raft log
    * @param onDisk the last index that has been fsynced
    * @param isLate whether local fsyncs are currently late
+   * @param isBusy whether the node is starting, loading or short of CPU time
    */
-  void check(long written, long onDisk, boolean isLate) {
-    stalls = written > onDisk && onDisk == flushed ? stalls + 1 : 0;
+  void check(long written, long onDisk, boolean isLate, boolean isBusy) {
+    int weight = ++checks % BUSY_FACTOR == 0 || !isBusy ? 1 : 0;
+    stalls = written > onDisk && onDisk == flushed ? stalls + weight : 0;
     flushed = onDisk;
     if (isLate) {
-      score = Math.min(SCORE_MAX, score + 1);
+      score = Math.min(SCORE_MAX, score + weight);
     } else if (!wasLate) {
       score = Math.max(0, score - 3);
     }

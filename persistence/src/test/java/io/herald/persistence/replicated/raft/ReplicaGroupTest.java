@@ -81,7 +81,7 @@ class ReplicaGroupTest {
   void fitnessReflectsTheStateOfTheNode(
       boolean isFailing, boolean isSlow, boolean stops, Fitness expected) throws IOException {
     startWithEntry(7, new long[] {7, 7});
-    group.watchDisk(isFailing, isSlow);
+    group.watchDisk(isFailing, isSlow, false);
     if (stops) {
       group.retire();
     }
@@ -93,7 +93,7 @@ class ReplicaGroupTest {
   void aLeaderKeepsItsGroupDuringAShortStall() throws IOException {
     startWithEntry(6, new long[] {7, 7});
     for (int check = 0; check < 5; check++) {
-      group.watchDisk(false, false);
+      group.watchDisk(false, false, false);
     }
     assertThat(group.fitness()).isEqualTo(Fitness.FIT);
   }

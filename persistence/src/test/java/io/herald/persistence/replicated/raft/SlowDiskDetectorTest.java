@@ -12,6 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class SlowDiskDetectorTest {
   private final SlowDiskDetector pace = new SlowDiskDetector();
   private long onDisk;
+  private boolean isBusy;
 
   /**
    * Each character is a check. At {@code .} everything is on disk, at {@code L} the disk makes
@@ -44,6 +45,13 @@ class SlowDiskDetectorTest {
     assertThat(pace.isSlow()).isEqualTo(isSlow);
   }
 
+  @ParameterizedTest
+  @CsvSource({"_, 20, false", "_, 21, true", "L, 59, false", "L, 60, true"})
+  void aBusyNodeGetsThreeTimesAsLong(String checks, int times, boolean isSlow) {
+    isBusy = true;
+    assertThat(run(checks.repeat(times))).isEqualTo(isSlow);
+  }
+
   /** Otherwise topics would move twice for each burst of messages. */
   @Test
   void aDiskThatIsSlowAgainIsAvoidedForLonger() {
@@ -68,7 +76,7 @@ class SlowDiskDetectorTest {
     for (int i = 0; i < checks.length(); i++) {
       char check = checks.charAt(i);
       onDisk += check == '_' ? 0 : 1;
-      pace.check(check == '.' ? onDisk : onDisk + 1, onDisk, check == 'L');
+      pace.check(check == '.' ? onDisk : onDisk + 1, onDisk, check == 'L', isBusy);
       wasSlow |= pace.isSlow();
     }
     return wasSlow;
