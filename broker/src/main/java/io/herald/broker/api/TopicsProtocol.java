@@ -81,7 +81,7 @@ public final class TopicsProtocol {
 
   /**
    * Asks for the properties of an existing topic. During a failover, the reply has the last known
-   * ones.
+   * ones if this node still has a gateway.
    */
   public record FindSpec(TopicName topic, ActorRef<StatusReply<TopicSpec>> replyTo)
       implements Command {}

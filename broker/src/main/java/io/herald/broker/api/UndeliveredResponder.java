@@ -3,6 +3,7 @@ package io.herald.broker.api;
 import akka.actor.DeadLetter;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.eventstream.EventStream;
+import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.request.BrokerException;
@@ -27,21 +28,27 @@ public final class UndeliveredResponder {
               .tell(new EventStream.Subscribe<>(DeadLetter.class, context.getSelf()));
           return Behaviors.receiveMessage(
               letter -> {
-                lost(letter.message());
+                lost(letter);
                 return Behaviors.same();
               });
         });
   }
 
   /**
-   * Replies to an undeliverable message. Appends are redirected, so that the publisher can retry;
-   * other requests are rejected.
+   * Replies to an undeliverable message. Appends and subscriptions are returned for a retry,
+   * because the partition may only be idle or moving; other requests are rejected.
    */
-  private static void lost(Object message) {
+  private static void lost(DeadLetter letter) {
+    Object message = letter.message();
     if (message instanceof PartitionProtocol.Append append) {
       append.redirect();
     } else if (message instanceof PartitionProtocol.Appends batch) {
       batch.appends().forEach(PartitionProtocol.Append::redirect);
+    } else if (message instanceof PartitionProtocol.Subscribe subscribe) {
+      var moved =
+          new ConnectionMessage.ChannelMoved(
+              subscribe.partition(), Adapter.toTyped(letter.recipient()));
+      subscribe.consumer().connection().tell(moved);
     } else if (message instanceof ChannelProtocol.Check check) {
       check.replyTo().tell(new ChannelProtocol.Checked(0, false));
     } else {

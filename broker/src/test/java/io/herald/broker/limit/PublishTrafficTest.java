@@ -89,7 +89,7 @@ class PublishTrafficTest {
 
   @Test
   void aLimitOutlivesItsRouteForALimitedTime() {
-    TopicTraffic topic = limit(node, "publish-limit=10/s");
+    TopicTraffic topic = limit(node, "publish-rate=1000");
     node.released(LOGS);
     now += PublishTraffic.RELEASED_MILLIS - 1;
     node.sweep();

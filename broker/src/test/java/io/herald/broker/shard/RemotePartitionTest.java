@@ -9,6 +9,7 @@ import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.ConnectionMessage.AppendReply.Appended;
 import io.herald.broker.api.ConnectionMessage.AppendReply.TopicGone;
@@ -17,6 +18,7 @@ import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.partition.TestConsumer.Received;
@@ -137,6 +139,16 @@ class RemotePartitionTest {
     world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), TIMEOUT);
     append(7, List.of(new byte[1]));
     publisher.expectMessage(TIMEOUT, new TopicGone(7));
+  }
+
+  @Test
+  void aSubscriptionToAStoppedPartitionIsRetriedInsteadOfRejected() {
+    world.owner.kit.spawn(UndeliveredResponder.create());
+    TestProbe<ConnectionMessage> connection = world.other.createTestProbe();
+    Subscriber subscriber = consumer().consumer().at(connection.ref());
+    world.owner.stop();
+    remote.tell(new PartitionProtocol.Subscribe(new ChannelName("c"), 0, subscriber));
+    connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
   }
 
   @Test

@@ -281,7 +281,7 @@ class ShardedTopicsTest {
       var name = new TopicName("unused" + n);
       expectDone(replyTo -> new TopicsProtocol.CreateTopic(name, TopicSpec.of(1), replyTo));
     }
-    // Requests for the other topics would occupy the only batch, which nobody accepts.
+    // Requests for the other topics would occupy the only batch, which no leader accepts.
     TestProbe<DeadLetter> sent = followAnotherNode(5);
     topics.tell(new TopicsProtocol.Open(ORDERS, kit.system().ignoreRef()));
 

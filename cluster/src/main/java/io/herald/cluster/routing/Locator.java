@@ -14,8 +14,8 @@ import java.util.Map;
 
 /**
  * Sends this node's requests for topics and partitions to their shards, and repeats them until they
- * are withdrawn. A {@link LocatorQueue} per shard sets the pace. Answers go directly to whoever
- * asked. Nothing is durable.
+ * are withdrawn. A {@link LocatorQueue} per shard sets the pace. Answers go directly to the actor
+ * that asked. Nothing is durable.
  */
 public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   public sealed interface Command {}

@@ -32,6 +32,12 @@ final class LocatorQueue {
   /** An accepted request loses its slot after this time, so that it cannot block its shard. */
   static final int SLOT_TICKS = 10;
 
+  /**
+   * Many overdue requests indicate overload, so background slots are held up to this many times as
+   * long.
+   */
+  private static final int SLOWDOWN_MAX = 5;
+
   /** Urgent requests have this many times as many slots as the others. */
   static final int URGENT_FACTOR = 4;
 
@@ -142,8 +148,11 @@ final class LocatorQueue {
   /** Notes that the leader has accepted a batch. */
   void accepted(long number) {
     if (number == batchNumber) {
+      int overdue = Math.max(0, background.awaited.size() - background.holding.size());
+      long slowdown = Math.min(SLOWDOWN_MAX, 1 + overdue / background.slots);
       for (Entry entry : batch) {
-        entry.slotEndTick = Math.min(entry.slotEndTick, now + SLOT_TICKS);
+        long ticks = SLOT_TICKS * (entry.lane == urgent ? 1 : slowdown);
+        entry.slotEndTick = Math.min(entry.slotEndTick, now + ticks);
         entry.dueTick = after(entry.lane.backoff, entry.retries++);
         entry.lane.awaited.add(entry);
       }

@@ -86,6 +86,17 @@ class LocatorQueueTest {
   }
 
   @Test
+  void aLeaderThatAcceptsRequestsButCompletesNoneGetsFewerNewOnes() {
+    addBackground(5000);
+    Set<Request> sent = new HashSet<>();
+    for (int tick = 0; tick < 100 * LocatorQueue.SLOT_TICKS; tick++) {
+      sent.addAll(exchange());
+      queue.tick();
+    }
+    assertThat(sent).hasSizeBetween(20 * SLOTS, 30 * SLOTS);
+  }
+
+  @Test
   void batchesAreBoundedAndNoRequestIsForgotten() {
     long first = Long.getLong("herald.model.seed", System.nanoTime());
     for (int run = 0; run < 500; run++) {
@@ -130,7 +141,7 @@ class LocatorQueueTest {
         outstanding.addAll(sent);
       }
     }
-    for (int tick = 0; tick < 1000 && !wanted.isEmpty(); tick++) { // nothing is ever answered
+    for (int tick = 0; tick < 5000 && !wanted.isEmpty(); tick++) { // nothing is ever answered
       tested.accepted(tested.batchNumber());
       tested.tick();
       tested.poll().forEach(wanted::remove);
