@@ -5,6 +5,7 @@ import io.herald.broker.LocalBroker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
+import io.herald.broker.stats.TopicStats;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
@@ -86,7 +87,9 @@ final class Backlog {
     }
   }
 
-  /** Fails unless all topics are running. Others, as without a quorum, are not in the stats. */
+  /**
+   * Fails unless all topics are running or idle. Others, as without a quorum, are not in the stats.
+   */
   private CompletionStage<?> awaitTopics() {
     return broker
         .topics()
@@ -94,7 +97,10 @@ final class Backlog {
             topics -> {
               CompletionStage<Void> all = CompletableFuture.completedFuture(null);
               for (TopicName topic : topics) {
-                all = all.thenCompose(previous -> awaitTopic(topic));
+                TopicStats stats = broker.stats().topics().get(topic);
+                if (stats == null || !stats.isIdle()) {
+                  all = all.thenCompose(previous -> awaitTopic(topic));
+                }
               }
               return all;
             });

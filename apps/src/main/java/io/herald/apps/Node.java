@@ -541,8 +541,11 @@ final class Node {
    */
   private void drain() {
     Duration limit = settings.broker().drainTimeout();
-    long begun = System.nanoTime();
     LOG.info("Stopping within {}", GoDuration.format(stopLimit()));
+    if (cluster.hasSuccessor()) {
+      broker.prepareHandOff().toCompletableFuture().join();
+    }
+    long begun = System.nanoTime();
     statsd.ifPresent(StatsdPush::close);
     try {
       lookup.withdraw();

@@ -33,6 +33,7 @@ import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
 import io.herald.broker.partition.KnownChannels;
+import io.herald.broker.partition.PartitionActivity;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicHeap;
 import io.herald.broker.partition.TopicListener;
@@ -219,6 +220,7 @@ public final class LocalBroker implements Broker {
         directory,
         stats,
         new TopicHeap(stats, HeapBudget.TOPICS, settings.store().store().isShared()),
+        new PartitionActivity(),
         HeapBudget.CACHE,
         reserve,
         store.query(CurrentEventsByPersistenceIdQuery.class),
@@ -451,6 +453,13 @@ public final class LocalBroker implements Broker {
   /** The loads of this node's shards that have partitions, in messages per second. */
   public Map<Integer, Double> shardLoads() {
     return meter.shardLoads();
+  }
+
+  /**
+   * Stops unused topics, which shortens the pause of {@link #handOff}; completes within seconds.
+   */
+  public CompletionStage<Done> prepareHandOff() {
+    return shards.prepareToLeave();
   }
 
   /**

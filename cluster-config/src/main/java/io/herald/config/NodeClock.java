@@ -153,6 +153,16 @@ public final class NodeClock {
     return node.steadyNanos() / NANOS_PER_MILLI >= Math.min(ageMillis, ERROR_MAX.toMillis());
   }
 
+  /**
+   * When something from this time reaches an age and {@link #mayExpire} accepts it, unless the
+   * clock steps first; in milliseconds since 1970.
+   */
+  public static long expiryMillis(long sinceMillis, long ageMillis) {
+    long steadyFrom = millis() - node.steadyNanos() / NANOS_PER_MILLI;
+    return Math.max(
+        sinceMillis + ageMillis, steadyFrom + Math.min(ageMillis, ERROR_MAX.toMillis()));
+  }
+
   /** Whether there was a step, a long downtime or a call of {@link #doubt} in the last hour. */
   public static boolean isInDoubt() {
     return node.wasDoubted && node.steadyNanos() < TRUSTED_AFTER;

@@ -60,6 +60,12 @@ public final class ChannelProtocol {
   /** Requests the set of messages that the channel still needs. */
   public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
 
+  /**
+   * Asks when the channel next has work without a client, in epoch milliseconds: 0 if it must keep
+   * running, and Long.MAX_VALUE for never.
+   */
+  public record GetNextWork(ActorRef<Long> replyTo) implements Command {}
+
   public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
 
   /** Stops delivery and stores the progress. */

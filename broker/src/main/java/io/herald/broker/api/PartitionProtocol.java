@@ -164,6 +164,31 @@ public final class PartitionProtocol {
   /** Completes the current write and stops, because another node is becoming the owner. */
   public record HandOff(ActorRef<Done> replyTo) implements Command {}
 
+  /**
+   * Stops the channels and redirects all further appends, if the partition is idle. The reply is
+   * {@link TopicProtocol.PartitionIdle}.
+   *
+   * @param revision the state of the topic that the partition must have
+   * @param unusedMillis for how long no client must have used it
+   * @param isQuery whether it only does its due work and replies; a query must come first
+   */
+  public record Passivate(
+      long round,
+      long revision,
+      long unusedMillis,
+      boolean isQuery,
+      ActorRef<TopicProtocol.Command> replyTo)
+      implements Command, NodeMessage {
+    public Passivate withReplyTo(ActorRef<TopicProtocol.Command> other) {
+      return new Passivate(round, revision, unusedMillis, isQuery, other);
+    }
+  }
+
+  /** A client is about to use the partition, which therefore is not idle. */
+  public enum KeepAlive implements Command {
+    INSTANCE
+  }
+
   /** Stops delivery and lets the channels store their progress. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 

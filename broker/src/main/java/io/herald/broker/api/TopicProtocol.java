@@ -72,6 +72,22 @@ public final class TopicProtocol {
     INSTANCE
   }
 
+  /**
+   * Passivates the topic if it has no work and no client has used it for this long. Replies after
+   * the attempt, whatever its outcome.
+   */
+  public record CheckIdle(long unusedMillis, ActorRef<Done> replyTo)
+      implements Command, NodeMessage {}
+
+  /** The reply to {@link PartitionProtocol.Passivate}. */
+  public record PartitionIdle(long round, int partition, boolean isIdle)
+      implements Command, NodeMessage {}
+
+  /** All earlier commands have arrived, and later ones are held; see {@code Topic.Host.hold}. */
+  public enum Held implements Command {
+    INSTANCE
+  }
+
   /** Stops the actor, because this node no longer leads the topic's shard or is stopping. */
   public enum Leave implements Command {
     INSTANCE

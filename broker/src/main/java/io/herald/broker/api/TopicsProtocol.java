@@ -14,6 +14,7 @@ import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 
 /** The messages to the actor that opens topics for the clients of this node. */
@@ -137,9 +138,9 @@ public final class TopicsProtocol {
   /**
    * Opens a stored topic, and waits until its channels have loaded the state that /stats reports.
    *
-   * @param done runs on any thread, even if the topic or a channel cannot be read
+   * @param done runs on any thread, with false if the topic cannot be opened now
    */
-  public record Load(TopicName topic, Runnable done) implements Command {}
+  public record Load(TopicName topic, Consumer<Boolean> done) implements Command {}
 
   /** Stops opening and creating topics; replies once all channels have stored their progress. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
@@ -168,6 +169,18 @@ public final class TopicsProtocol {
    * Opened}.
    */
   public record Unreadable(TopicName topic, String reason) implements Command {}
+
+  /** Passes the command to a topic without a gateway, unless that would start it. */
+  public record CheckIdle(TopicName topic, TopicProtocol.CheckIdle check) implements Command {}
+
+  /**
+   * Makes new callers wait until a topic without a gateway is {@link Opened} or {@link Passivated}.
+   * The reply is {@link TopicProtocol.Held}.
+   */
+  public record Hold(TopicName topic, ActorRef<TopicProtocol.Command> replyTo) implements Command {}
+
+  /** A topic without a gateway has stopped, and still exists. */
+  public record Passivated(TopicName topic) implements Command {}
 
   /** A topic has been deleted with all its data. */
   public record Closed(TopicName topic) implements Command {}

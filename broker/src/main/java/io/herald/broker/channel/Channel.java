@@ -20,6 +20,7 @@ import io.herald.broker.api.ChannelProtocol.Configured;
 import io.herald.broker.api.ChannelProtocol.Drain;
 import io.herald.broker.api.ChannelProtocol.Drop;
 import io.herald.broker.api.ChannelProtocol.GetNeeded;
+import io.herald.broker.api.ChannelProtocol.GetNextWork;
 import io.herald.broker.api.ChannelProtocol.Lost;
 import io.herald.broker.api.ChannelProtocol.Move;
 import io.herald.broker.api.ChannelProtocol.ReadableTo;
@@ -73,6 +74,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -207,7 +209,8 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
                                   ownership,
                                   partition,
                                   history,
-                                  new WorkSlice()),
+                                  new WorkSlice(),
+                                  new AtomicInteger()),
                               early,
                               config,
                               progress);
@@ -326,6 +329,8 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
       } else if (command instanceof Drain drain) {
         isDraining = true; // if the channel opens later, it must not deliver
         drain.replyTo().tell(Done.getInstance()); // there is no progress to store
+      } else if (command instanceof GetNextWork query && early.nonEmpty()) {
+        query.replyTo().tell(0L); // they would fill the stash while the cursor cannot be read
       } else if (command instanceof Ask && loadFailure != null) {
         refuse(command, Disconnect.INSTANCE, loadFailure);
       } else if (early.isFull()) {
@@ -415,6 +420,9 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
       return this;
     } else if (command instanceof Flushed flushed) {
       return moved(flushed.replyTo());
+    } else if (command instanceof GetNextWork query) {
+      query.replyTo().tell(nextWorkMillis());
+      return this;
     }
     try {
       execute(command);
@@ -519,6 +527,20 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
       long delay = Math.max(1, Math.min(until, TICK_MAX_MILLIS));
       timers.startSingleTimer(Tick.INSTANCE, Duration.ofMillis(delay));
     }
+  }
+
+  private long nextWorkMillis() {
+    if (phase != Phase.DELIVERING || ledger.consumerCount() > 0) {
+      return 0;
+    }
+    long next = delivery.nextWorkMillis(); // first, because it may start a read
+    boolean isBusy =
+        parts.pending().get() > 0
+            || ledger.hasChanges()
+            || cursor.isWriting()
+            || timeline.isWriting()
+            || asked.stream().anyMatch(ask -> !ask.replyTo().isAnswered());
+    return isBusy ? 0 : next;
   }
 
   private void configure(Configured config) {

@@ -11,6 +11,7 @@ import io.herald.broker.history.ReadReply;
 import io.herald.cluster.leadership.Ownership;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -21,6 +22,7 @@ import org.slf4j.Logger;
  *
  * @param ownership ownership of the partition; writes are valid only while it is held
  * @param history reads messages that are no longer in the partition's cache
+ * @param pending the number of continuations that have yet to run
  */
 record ChannelContext(
     ActorContext<ChannelProtocol.Command> actor,
@@ -30,7 +32,8 @@ record ChannelContext(
     Ownership ownership,
     ActorRef<PartitionProtocol.Command> partition,
     HistoryReader history,
-    WorkSlice work) {
+    WorkSlice work,
+    AtomicInteger pending) {
 
   Logger log() {
     return actor.getLog();
@@ -45,25 +48,33 @@ record ChannelContext(
 
   /** Continues after the messages that are in the channel's mailbox. */
   void later(Runnable next) {
-    actor.getSelf().tell(new Channel.Resumed(next));
+    pending.incrementAndGet();
+    actor.getSelf().tell(resumed(next));
   }
 
   void after(Duration pause, Runnable next) {
-    actor.scheduleOnce(pause, actor.getSelf(), new Channel.Resumed(next));
+    pending.incrementAndGet();
+    actor.scheduleOnce(pause, actor.getSelf(), resumed(next));
   }
 
   <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
-    actor.pipeToSelf(
-        stage, (value, failure) -> new Channel.Resumed(() -> next.accept(value, failure)));
+    pending.incrementAndGet();
+    actor.pipeToSelf(stage, (value, failure) -> resumed(() -> next.accept(value, failure)));
   }
 
   /** Sends {@link PartitionProtocol.Read}. */
   void read(long offset, int aheadBytes, Consumer<ReadReply> next) {
+    pending.incrementAndGet();
     partition.tell(
         new PartitionProtocol.Read(
-            offset,
-            aheadBytes,
-            actor.getSelf(),
-            reply -> new Channel.Resumed(() -> next.accept(reply))));
+            offset, aheadBytes, actor.getSelf(), reply -> resumed(() -> next.accept(reply))));
+  }
+
+  private Channel.Resumed resumed(Runnable next) {
+    return new Channel.Resumed(
+        () -> {
+          pending.decrementAndGet();
+          next.run();
+        });
   }
 }

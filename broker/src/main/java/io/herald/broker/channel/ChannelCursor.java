@@ -283,6 +283,11 @@ final class ChannelCursor {
     return kept == null ? CursorState.Seeks.NONE : kept.state().seeks();
   }
 
+  /** Whether a write is in progress, or has failed and may still arrive. */
+  boolean isWriting() {
+    return kept != null && (kept.isWriting() || kept.isInDoubt());
+  }
+
   /** Whether a new position is still being stored. */
   boolean isSeeking() {
     return isSeeking;

@@ -57,6 +57,7 @@ final class Delivery {
   private final ChannelLedger ledger;
   private final Restores restores;
   private final Counts stats;
+  private final Counts earlier; // from before this actor, whose ledger counts from zero
   private final LatencyWindow finishDelays;
   private final LatencyWindow latency; // null unless latency is measured
   private final MessageTimes durations; // shared by all channels on the node
@@ -120,6 +121,7 @@ final class Delivery {
     this.restores = context.spec().restores();
     this.replayedTo = replayedTo;
     this.stats = stats.partition(partition);
+    this.earlier = this.stats.copy();
     this.finishDelays = stats.finishDelays;
     this.latency = stats.measureLatency(context.shared().broker()).orElse(null);
     this.durations = context.shared().stats().times();
@@ -254,7 +256,7 @@ final class Delivery {
 
   /** Resumes the counters from the channel's previous owner; called after {@link #recoveredTo}. */
   void continueCounters(long startOffset) {
-    publishStats(); // this node may still have the stats from an earlier run
+
     stats.continueFrom(
         MESSAGES, restores.count(startOffset, batches.readableTo()) - ledger.skippedCount());
     stats.continueFrom(REQUEUED, ledger.counters().requeued());
@@ -330,6 +332,31 @@ final class Delivery {
     next = Math.min(next, waiting.nextCheckMillis());
     next = Math.min(next, ledger.scheduleLimits(batches.hasUnread() && !batches.isStalled()));
     return isCaughtUp() ? next : Math.min(next, nextBacklogCheckMillis());
+  }
+
+  /**
+   * Like {@link #nextWakeMillis} for a channel without consumers, for which only the TTL remains; 0
+   * if its stored cursor does not describe it fully. Brings the counters up to date.
+   */
+  long nextWorkMillis() {
+    oldest.expedite();
+    publishStats();
+    boolean isInMemory =
+        deferred() > 0
+            || ledger.parked().count() > 0
+            || !batches.unreadDeferrals().isEmpty()
+            || !batches.foreign().within(ledger.readOffset(), Long.MAX_VALUE).isEmpty()
+            || ledger.hasDeadLetters()
+            || ledger.deadLetters().hasReasons()
+            || giveUps.latest().length > 0;
+    if (isInMemory) {
+      return 0;
+    }
+    return ledger.isPaused()
+        ? Long.MAX_VALUE
+        : Math.min(
+            order.nextWakeMillis(),
+            expiry.nextMillis(batches.hasUnread(), ledger.readyCount() > 0));
   }
 
   private long nextBacklogCheckMillis() {
@@ -735,9 +762,9 @@ final class Delivery {
     stats.set(DEPTH, depth + ledger.deadLetters().stuckCount()); // or the channel seems empty
     stats.set(IN_FLIGHT, ledger.inFlightCount());
     stats.set(DEFERRED, deferred());
-    stats.set(FINISHED, ledger.finishCount());
-    stats.set(REQUEUED, ledger.requeueCount());
-    stats.set(TIMED_OUT, ledger.timeoutCount());
+    stats.set(FINISHED, earlier.value(FINISHED) + ledger.finishCount());
+    stats.set(REQUEUED, earlier.value(REQUEUED) + ledger.requeueCount());
+    stats.set(TIMED_OUT, earlier.value(TIMED_OUT) + ledger.timeoutCount());
     stats.set(DROPPED, ledger.droppedCount());
     stats.set(DEAD_LETTERED, ledger.deadLetteredCount());
     stats.set(EXPIRED, ledger.expiredCount());

@@ -61,6 +61,11 @@ final class OldestMessage {
     }
   }
 
+  /** Makes the next {@link #update} exact, because no other may follow. */
+  void expedite() {
+    nextMillis = 0;
+  }
+
   /** Passes over unread messages that are not part of the backlog. */
   private long firstUnread() {
     OffsetRanges ready = batches.unreadReady();

@@ -44,6 +44,7 @@ final class OrderingMonitor {
   private final LedgerView view;
   private final ChannelStats channel;
   private final Counts stats;
+  private final long earlierUnkeyed; // before a passivation
   private final LogLimit limitLog = new LogLimit(QUIET);
   private final LogLimit blockedLog = new LogLimit(QUIET);
   private Ordering published; // null until the first update
@@ -53,10 +54,11 @@ final class OrderingMonitor {
     this.view = ledger.view();
     this.channel = channel;
     this.stats = channel.partition(context.spec().partition().index());
+    this.earlierUnkeyed = stats.value(UNKEYED);
   }
 
   void update() {
-    stats.set(UNKEYED, view.unkeyedCount());
+    stats.set(UNKEYED, earlierUnkeyed + view.unkeyedCount());
     Ordering now = view.ordering();
     if (!now.equals(published)) {
       published = now;

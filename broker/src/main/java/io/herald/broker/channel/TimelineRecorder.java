@@ -148,6 +148,10 @@ final class TimelineRecorder implements MessageObserver {
     countedBytes = budget.recountChannel(countedBytes, bytes);
   }
 
+  boolean isWriting() {
+    return kept != null && (kept.isWriting() || !pending.isEmpty());
+  }
+
   /** Releases the memory when the channel has stopped. */
   void release() {
     countedBytes = budget.recount(countedBytes, 0);

@@ -63,6 +63,10 @@ final class FailureReasons {
     }
   }
 
+  boolean isEmpty() {
+    return byOffset.isEmpty();
+  }
+
   long heapBytes() {
     return heapBytes;
   }

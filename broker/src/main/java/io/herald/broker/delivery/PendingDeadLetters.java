@@ -119,6 +119,11 @@ public final class PendingDeadLetters {
     reports.remove(offset); // its attempt number may be used again
   }
 
+  /** Whether any message has a failure reason, which is held only in memory. */
+  public boolean hasReasons() {
+    return !reasons.isEmpty();
+  }
+
   long heapBytes() {
     return queue.heapBytes()
         + unreadable.heapBytes()

@@ -47,8 +47,12 @@ public record SegmentAges(
    * restore, because the purpose of restoring a backup is to recover its messages.
    */
   public boolean isOlder(Segment segment, long ageMillis) {
+    return hasPassed(retainedFromMillis(segment), ageMillis);
+  }
+
+  /** When the retention period of a segment started. */
+  public long retainedFromMillis(Segment segment) {
     long restored = manifest.restores().lastMillis();
-    long since = NodeClock.isFuture(restored, nowMillis) ? 0 : restored;
-    return hasPassed(Math.max(writtenMillis(segment), since), ageMillis);
+    return Math.max(writtenMillis(segment), NodeClock.isFuture(restored, nowMillis) ? 0 : restored);
   }
 }

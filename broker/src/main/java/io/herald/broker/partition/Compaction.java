@@ -59,6 +59,7 @@ final class Compaction {
   private final HistoryReader history;
   private final Map<Long, Usage> measured = new HashMap<>(); // by segment number
   private boolean isFailing;
+  private boolean isIncomplete;
   private Run run; // null while idle
 
   Compaction(PartitionLog log, PartitionChannels channels, HistoryReader history) {
@@ -81,6 +82,11 @@ final class Compaction {
       log.persist(
           List.of(new CarryOverStarted(0)), () -> {}, () -> {}); // on failure, retried next time
     }
+  }
+
+  /** Whether the last run ended before its plan did. */
+  boolean isIncomplete() {
+    return isIncomplete;
   }
 
   boolean isBusy() {
@@ -108,6 +114,7 @@ final class Compaction {
   private void next(Optional<NeededMessages> needed) {
     log.cleaner().blockBelow(0);
     Optional<Compact> step = run.planner.next(needed.map(this::needs), run.freedBytes);
+    isIncomplete = step.isPresent();
     if (step.isEmpty()) {
       end();
       return;

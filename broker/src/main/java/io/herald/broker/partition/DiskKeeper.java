@@ -32,9 +32,10 @@ import org.slf4j.Logger;
  * partition's plan can free space, it rejects publishes, unless the topics can fail over to
  * replicas that have space.
  *
- * <p>The keeper first waits for compression, and after evictions for uploads. Meanwhile, publishes
- * wait too, which slows publishers down to that speed. After {@link #DELAY_MAX}, they may use the
- * reserve instead, and deletion follows when that is exhausted.
+ * <p>The keeper first waits for compression and for passivated partitions to start, and after
+ * evictions for uploads. Meanwhile, publishes wait too, which slows publishers down to that speed.
+ * After {@link #DELAY_MAX}, they may use the reserve instead, and deletion follows when that is
+ * exhausted.
  *
  * <pre>
  * IDLE ──low on space──► ASKING ──reclaimable──► FREEING ──freed──► (check again)
@@ -242,7 +243,9 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     if (isDone) {
       return;
     }
-    if (isCompressing && mayWait()) {
+    reserve.markLow();
+    boolean awaitsIdle = reserve.hasIdleSpace() && !isDelayOver && !reserve.isAmple();
+    if (awaitsIdle || (isCompressing && mayWait())) {
       waitForSpace();
       return;
     }

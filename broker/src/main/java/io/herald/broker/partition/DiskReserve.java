@@ -6,9 +6,11 @@ import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.replicated.status.PeerDisks;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
@@ -28,6 +30,9 @@ public final class DiskReserve {
   private static final long RESERVE_MAX = 1024 * MIB;
   private static final int RESERVE_DIVISOR = 20; // 5%
   private static final int SEGMENTS_MIN = 32;
+
+  /** A disk that limits the retention is low again and again. */
+  private static final long RECENT_NANOS = Duration.ofHours(1).toNanos();
 
   /** Whether a partition's messages fit on the disk. */
   enum Room {
@@ -49,6 +54,8 @@ public final class DiskReserve {
   private final AtomicLong allowance = new AtomicLong();
 
   private volatile ActorRef<DiskKeeper.Command> keeper;
+  private volatile BooleanSupplier idleSpace = () -> false;
+  private volatile long lowNanos = System.nanoTime() - RECENT_NANOS;
   private volatile boolean delaysWrites;
   private volatile String trouble;
   private volatile String refusal;
@@ -68,6 +75,24 @@ public final class DiskReserve {
 
   public void keptBy(ActorRef<DiskKeeper.Command> diskKeeper) {
     keeper = diskKeeper;
+  }
+
+  /** Sets the test for whether passivated partitions are about to be started to free space. */
+  public void idleSpace(BooleanSupplier isAvailable) {
+    idleSpace = isAvailable;
+  }
+
+  boolean hasIdleSpace() {
+    return idleSpace.getAsBoolean();
+  }
+
+  void markLow() {
+    lowNanos = System.nanoTime();
+  }
+
+  /** Whether partitions that can free space must run, because a disk has been low. */
+  public boolean wasLowRecently() {
+    return System.nanoTime() - lowNanos < RECENT_NANOS;
   }
 
   /** Why this disk currently cannot accept messages; null if it can. */

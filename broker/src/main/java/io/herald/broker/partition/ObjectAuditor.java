@@ -39,7 +39,7 @@ final class ObjectAuditor {
   private final NodeArchive archive;
   private final ObjectChecker checker;
   private Run run; // null while idle
-  private long readTo; // the offset up to which earlier audits have read the other objects
+  long readTo; // the offset up to which earlier audits have read the other objects
 
   ObjectAuditor(PartitionLog log, ObjectChecker checker) {
     this.log = log;

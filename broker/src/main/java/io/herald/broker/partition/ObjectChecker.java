@@ -159,6 +159,10 @@ final class ObjectChecker {
         });
   }
 
+  boolean hasLost() {
+    return !lost.isEmpty();
+  }
+
   /** Whether a segment has no intact copy, as of its last check. */
   boolean isLost(Segment segment) {
     BadObject known = lost.get(segment.baseOffset());

@@ -63,6 +63,28 @@ final class ObjectCleaner {
     copier.proceed();
   }
 
+  /** The time of the next sweep; see {@link Passivation}. */
+  long nextWorkMillis() {
+    long now = NodeClock.monotonicMillis();
+    boolean isBusy =
+        now >= nextSweepMillis
+            || sweptArchiveId == 0
+            || sweptArchiveId != archive.id()
+            || checker.hasLost()
+            || copier.hasPending();
+    return isBusy ? 0 : NodeClock.millis() + nextSweepMillis - now;
+  }
+
+  IdlePartition.Sweeps sweeps() {
+    return new IdlePartition.Sweeps(nextSweepMillis, sweptArchiveId, auditor.readTo);
+  }
+
+  void resume(IdlePartition.Sweeps before) {
+    nextSweepMillis = before.nextMillis();
+    sweptArchiveId = before.archiveId();
+    auditor.readTo = before.readTo();
+  }
+
   void housekeep() {
     checker.housekeep();
     copier.proceed();

@@ -29,6 +29,10 @@ final class ObjectCopier {
     this.sweepSoon = sweepSoon;
   }
 
+  boolean hasPending() {
+    return pendingBytes > 0;
+  }
+
   boolean isWriting(String key) {
     return key.equals(writing);
   }

@@ -282,6 +282,10 @@ final class OverflowDedup {
     }
   }
 
+  boolean isEmpty() {
+    return newest.isEmpty();
+  }
+
   /** Replies to all appends, because the partition has stopped. */
   void end(String reason) {
     for (Attempt attempt : sent.values()) {

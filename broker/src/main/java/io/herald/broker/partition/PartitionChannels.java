@@ -84,6 +84,7 @@ final class PartitionChannels {
   private boolean isWriting;
   private boolean isEnding;
   private boolean awaitsDeletion; // an ephemeral topic has lost its last channel
+  private Consumer<UnusedChannel> resumption = unused -> {}; // applied to the stored channels
   private long checkedRegistryVersion = -1;
 
   PartitionChannels(PartitionLog log, ActorRef<TopicProtocol.Command> topic, TopicState state) {
@@ -117,6 +118,7 @@ final class PartitionChannels {
         .channels()
         .forEach(
             (name, startOffset) -> channels.put(name, new PartitionChannel(name, startOffset)));
+    channels.values().forEach(channel -> resumption.accept(channel.unused));
     revision = manifest.revision() == 0 ? state.revision() : manifest.revision();
     if (state.revision() >= revision || log.ownership.epoch() == 0) {
       compareChannels();
@@ -680,6 +682,67 @@ final class PartitionChannels {
           .warn("partition {} is full: dropped {} messages that no channel had received", id, gone);
     }
     tellAll(new ChannelProtocol.Drop(upTo));
+  }
+
+  // ---- passivation
+
+  /** Whether the channels match the topic's state, and all are stored. */
+  boolean areQuiet() {
+    return !isEnding
+        && !isWriting
+        && queued.isEmpty()
+        && waiters.isEmpty()
+        && channels.values().stream()
+            .allMatch(each -> each.isRunning() && each.actor != null && !isVolatile(each.name));
+  }
+
+  /** The earliest reply to {@link ChannelProtocol.GetNextWork}; requires {@link #areQuiet}. */
+  CompletionStage<Long> nextChannelWork() {
+    CompletionStage<Long> earliest = CompletableFuture.completedFuture(Long.MAX_VALUE);
+    for (PartitionChannel channel : channels.values()) {
+      CompletionStage<Long> next =
+          AskPattern.ask(
+              channel.actor,
+              ChannelProtocol.GetNextWork::new,
+              NEEDED_LIMIT,
+              context.getSystem().scheduler());
+      earliest = earliest.thenCombine(next, Math::min);
+    }
+    return earliest;
+  }
+
+  /** When {@link #housekeep} next has work after its run at this time; see {@link Passivation}. */
+  long nextWorkMillis(long housekeptMillis) {
+    long next = Long.MAX_VALUE;
+    long ttlMillis = state.settings().ttl().toMillis();
+    if (ttlMillis > 0 && releasedTo() < log.tail()) {
+      next = log.outlivedMillis(ttlMillis).filter(time -> time > housekeptMillis).min().orElse(0);
+    }
+    if (id.index() == 0) {
+      for (PartitionChannel each : channels.values()) {
+        next =
+            Math.min(
+                next,
+                each.unused.nextCheckMillis(
+                    state.settings(each.name), housekeptMillis, NodeClock::expiryMillis));
+      }
+    }
+    return next;
+  }
+
+  /** When the newest channel started, in epoch milliseconds. */
+  long startedMillis() {
+    return channels.values().stream().mapToLong(each -> each.unused.startedAt()).max().orElse(0);
+  }
+
+  /**
+   * Continues after a passivation. After a clock step, the stored unused-since times may be wrong.
+   */
+  void resume(long startedMillis, boolean hasClockStepped) {
+    resumption =
+        hasClockStepped
+            ? unused -> unused.used(NodeClock.millis())
+            : unused -> unused.resume(startedMillis);
   }
 
   // ---- stopping

@@ -50,6 +50,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
@@ -145,6 +146,8 @@ final class PartitionLog {
    */
   private boolean isOpenSegmentOurs;
 
+  private boolean isResuming; // from a passivation, until the segment is recovered
+  private int pendingStages;
   private int recoveryRetries;
   private boolean rollFailed;
   private boolean wroteSinceHousekeeping;
@@ -325,7 +328,6 @@ final class PartitionLog {
     isUnreadable = false;
     recoveryRetries = 0;
     lastSequenceNr = reply.lastSequenceNr();
-    snapshotSequenceNr = 0;
     if (writer != null) {
       stopSegmentActor();
     }
@@ -339,7 +341,11 @@ final class PartitionLog {
               recovered.lostMessages());
     }
     segmentState = recovered;
-    writesFrom = Math.max(writesFrom, recovered.nextOffset());
+    if (!isResuming) {
+      snapshotSequenceNr = 0;
+      writesFrom = Math.max(writesFrom, recovered.nextOffset());
+    }
+    isResuming = false;
     tail = Math.max(recovered.nextOffset(), manifest.state().openSegment().baseOffset());
     if (needsOwnSegment()) {
       roll();
@@ -515,10 +521,72 @@ final class PartitionLog {
     return tiering;
   }
 
-  /** Continues in the partition's actor when a stage is complete. */
+  /**
+   * Continues in the partition's actor when a stage is complete. The partition is not idle until
+   * then.
+   */
   <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
+    pendingStages++;
+    whenIfEver(
+        stage,
+        (value, failure) -> {
+          pendingStages--;
+          next.accept(value, failure);
+        });
+  }
+
+  /** Like {@link #when}, but does not keep the partition running. */
+  <T> void whenIfEver(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
     context.pipeToSelf(
         stage, (value, failure) -> new TopicPartition.Resumed(() -> next.accept(value, failure)));
+  }
+
+  /** Whether nothing is in progress, and the store has everything except {@link #writes}. */
+  boolean isQuiet() {
+    return !isEphemeral
+        && isWritable()
+        && ownership.isValid()
+        && pendingStages == 0
+        && !manifest.isWriting()
+        && !manifest.isInDoubt()
+        && !cleaner.isDeleting()
+        && deferrals().isEmpty();
+  }
+
+  /** Saves a snapshot if the client that next starts the partition would wait for a long replay. */
+  void shortenRecovery() {
+    if (writer != null && hasLongReplay()) {
+      when(saveSnapshot(), (done, failure) -> {});
+    }
+  }
+
+  private boolean hasLongReplay() {
+    return segmentState.lastSequenceNr() - snapshotSequenceNr >= EVENTS_PER_SNAPSHOT;
+  }
+
+  /**
+   * Without a writer, a new segment avoids the next long replay. One for each start would bloat the
+   * manifest.
+   */
+  IdlePartition.Writes writes() {
+    return new IdlePartition.Writes(
+        lastWrittenMillis,
+        writesFrom,
+        latestDueMillis,
+        keysFrom,
+        snapshotSequenceNr,
+        isOpenSegmentOurs && (writer != null || !hasLongReplay()));
+  }
+
+  /** Continues after a passivation; called before the recovery. */
+  void resume(IdlePartition.Writes before) {
+    lastWrittenMillis = before.lastWrittenMillis();
+    writesFrom = before.writesFrom();
+    latestDueMillis = before.latestDueMillis();
+    keysFrom = before.keysFrom();
+    snapshotSequenceNr = before.snapshotSequenceNr();
+    isOpenSegmentOurs = before.isOpenSegmentOurs();
+    isResuming = true;
   }
 
   /** Whether no write is in progress. */
@@ -621,7 +689,7 @@ final class PartitionLog {
     writing = null;
     segmentState = state;
     if (writer != null && (state.needsSnapshot(batch) || (isShared && takesExtraSnapshot()))) {
-      saveSnapshot();
+      var unused = saveSnapshot();
     }
     tail = batch.endOffset();
     wroteSinceHousekeeping = true;
@@ -647,17 +715,16 @@ final class PartitionLog {
     return now - next >= 0 && NEXT_SNAPSHOT_NANOS.compareAndSet(next, now + SNAPSHOT_PAUSE_NANOS);
   }
 
-  private void saveSnapshot() {
+  private CompletableFuture<Done> saveSnapshot() {
     snapshotSequenceNr = lastSequenceNr;
     String segment = segmentId;
-    var unused =
-        writer
-            .saveSnapshot(segment, lastSequenceNr, segmentState)
-            .exceptionally(
-                failure -> {
-                  LogSegment.snapshotFailed(segment, failure);
-                  return null;
-                });
+    return writer
+        .saveSnapshot(segment, lastSequenceNr, segmentState)
+        .exceptionally(
+            failure -> {
+              LogSegment.snapshotFailed(segment, failure);
+              return null;
+            });
   }
 
   private void noteDeferrals(MessageBatch batch) {
@@ -775,15 +842,26 @@ final class PartitionLog {
     SegmentAges ages = ages();
     long upTo = 0;
     for (Segment each : manifest.state().segments()) {
-      long written = ages.writtenMillis(each);
-      long dueMax = written + shared.broker().maxDeferTimeout().toMillis();
-      long due = each.baseOffset() >= writesFrom ? Math.min(latestDueMillis, dueMax) : dueMax;
-      if (!ages.hasPassed(Math.max(written, due), ttlMillis)) {
+      if (!ages.hasPassed(lastDueMillis(each, ages), ttlMillis)) {
         break;
       }
       upTo = each.isOpen() ? tail : each.endOffset();
     }
     return upTo;
+  }
+
+  private long lastDueMillis(Segment segment, SegmentAges ages) {
+    long written = ages.writtenMillis(segment);
+    long dueMax = written + shared.broker().maxDeferTimeout().toMillis();
+    return Math.max(
+        written, segment.baseOffset() >= writesFrom ? Math.min(latestDueMillis, dueMax) : dueMax);
+  }
+
+  /** The times at which {@link #outlivedTo} may increase, in epoch milliseconds. */
+  LongStream outlivedMillis(long ttlMillis) {
+    SegmentAges ages = ages();
+    return manifest.state().segments().stream()
+        .mapToLong(each -> NodeClock.expiryMillis(lastDueMillis(each, ages), ttlMillis));
   }
 
   /** Drops what has expired from memory, and clears the cache of an idle partition. */

@@ -40,6 +40,14 @@ final class PartitionSpace {
     return usesDisk ? sealedDiskBytes + Math.max(0, log.storedBytes() - sealedBytes) : 0;
   }
 
+  /** Whether compression may be about to change {@link #diskBytes}. */
+  boolean isShrinking() {
+    return compression.isPending()
+        && !log.manifest().isUncompressed()
+        && log.manifest().segments().stream()
+            .anyMatch(each -> each.bytes() > 0 && diskBytesOf(each) >= each.bytes());
+  }
+
   long archivedBytes() {
     return archivedBytes;
   }

@@ -51,17 +51,51 @@ final class SegmentLifecycle {
     if (!isRunning) {
       return Plan.NOTHING;
     }
-    var state =
-        new SegmentPlanner.Log(
-            log.manifest(),
-            log.tail(),
-            log.openBytes(),
-            log.ages(),
-            log.cleaner()::isBeingDeleted,
-            space::diskBytesOf,
-            log.shared.reserve().copyBytesMax());
+
     var cursors = new SegmentPlanner.Cursors(channels.finishedTo(), needs);
-    return SegmentPlanner.plan(state, cursors, log.rules(), pressure, log.tiering().health());
+    return SegmentPlanner.plan(state(), cursors, log.rules(), pressure, log.tiering().health());
+  }
+
+  private SegmentPlanner.Log state() {
+    return new SegmentPlanner.Log(
+        log.manifest(),
+        log.tail(),
+        log.openBytes(),
+        log.ages(),
+        log.cleaner()::isBeingDeleted,
+        space::diskBytesOf,
+        log.shared.reserve().copyBytesMax());
+  }
+
+  /**
+   * When there is next something to do after the housekeeping run at this time; see {@link
+   * Passivation}.
+   */
+  long nextWorkMillis(long housekeptMillis) {
+    Plan plan = plan(DiskPressure.NONE, Optional.empty());
+    boolean hasWork =
+        plan.seals()
+            || plan.dropTo() > 0
+            || !plan.delete().isEmpty()
+            || !plan.upload().isEmpty()
+            || !plan.evict().isEmpty()
+            || compaction.isBusy()
+            || (plan.compact().isPresent() && compaction.isIncomplete())
+            || log.manifest().isCompacting()
+            || space.isShrinking()
+            || (log.shared.reserve().wasLowRecently() && canFreeSpace());
+    var cursors = new SegmentPlanner.Cursors(channels.finishedTo(), Optional.empty());
+    return hasWork
+        ? 0
+        : SegmentPlanner.deadlines(state(), cursors, log.rules(), NodeClock::expiryMillis)
+            .filter(time -> time > housekeptMillis)
+            .reduce(log.tiering().nextWorkMillis(), Math::min);
+  }
+
+  /** Whether any {@link DiskPressure} would have an effect. */
+  boolean canFreeSpace() {
+    Plan plan = plan(DiskPressure.LOW, Optional.empty());
+    return plan.seals() || !plan.reclaimable().isEmpty();
   }
 
   private void transfer(Plan plan) {
@@ -69,14 +103,17 @@ final class SegmentLifecycle {
     log.tiering().evict(plan.evict(), freed -> {});
   }
 
-  /** Applies the retention settings. */
-  void housekeep() {
-    housekeep(freed -> {});
+  /** Applies the retention settings; {@code then} runs at once, or after a compaction. */
+  void housekeep(Runnable then) {
+    if (!applyRetention(then)) {
+      then.run();
+    }
   }
 
-  private void housekeep(LongConsumer onCompacted) {
+  /** Returns whether it compacts, in which case {@code onCompacted} runs afterward. */
+  private boolean applyRetention(Runnable onCompacted) {
     if (!isRunning || log.isDown()) {
-      return;
+      return false;
     }
     compaction.cleanUp();
     Plan plan = plan(DiskPressure.NONE, Optional.empty());
@@ -90,10 +127,11 @@ final class SegmentLifecycle {
       compact(
           DiskPressure.NONE,
           freed -> {
-            onCompacted.accept(freed);
+            onCompacted.run();
             nextFullCheckMillis = freed > 0 ? Long.MIN_VALUE : nextFullCheckMillis;
           });
     }
+    return plan.compact().isPresent();
   }
 
   private void seal(Plan plan) {
@@ -115,7 +153,7 @@ final class SegmentLifecycle {
     }
     if (NodeClock.monotonicMillis() >= nextFullCheckMillis && !log.isDown()) {
       postponeFullCheck();
-      housekeep(freed -> postponeFullCheck());
+      var unused = applyRetention(this::postponeFullCheck);
     }
     Retention.Limit limit = retention.limit();
     return limit.dropsOldest()

@@ -10,8 +10,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.LongBinaryOperator;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
@@ -195,6 +197,30 @@ final class SegmentPlanner {
   static Plan plan(Log log, Cursors cursors, Rules rules, DiskPressure pressure, Archive archive) {
     SegmentPlanner planner = new SegmentPlanner(log, cursors, rules, archive);
     return pressure.step() == Step.NONE ? planner.routine() : planner.under(pressure);
+  }
+
+  /**
+   * The times at which the routine plan may change although nothing else does, in epoch
+   * milliseconds.
+   *
+   * @param expiry when something from a given time has a given age, and may expire
+   */
+  static LongStream deadlines(Log log, Cursors cursors, Rules rules, LongBinaryOperator expiry) {
+    SegmentAges ages = log.ages();
+    long ageMillis = rules.retention().ageMillis();
+    LongStream.Builder times = LongStream.builder();
+    for (Segment each : log.manifest().segments()) {
+      if (!each.isOpen()) {
+        times.add(expiry.applyAsLong(ages.retainedFromMillis(each), ageMillis));
+      }
+      if (each.isArchived() && isLocal(each)) {
+        times.add(expiry.applyAsLong(ages.writtenMillis(each), rules.localAgeMillis()));
+      }
+    }
+    if (log.openBytes() > 0 && cursors.finishedTo() >= log.tail()) {
+      times.add(ages.nowMillis() - ages.idleMillis() + ageMillis);
+    }
+    return times.build();
   }
 
   private Plan routine() {

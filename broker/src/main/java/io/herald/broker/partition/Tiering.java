@@ -92,6 +92,18 @@ final class Tiering {
     return isRunning;
   }
 
+  /** See {@link Passivation}. No event announces that evictions are possible again. */
+  long nextWorkMillis() {
+    if (!isRunning || log.manifest().everSealedBytes() == 0) {
+      return Long.MAX_VALUE;
+    }
+    boolean awaitsEviction =
+        !archive.canEvict(log.id)
+            && log.manifest().segments().stream()
+                .anyMatch(each -> each.isArchived() && !each.isEvicted());
+    return awaitsEviction || !damaged.isEmpty() ? 0 : objects.nextWorkMillis();
+  }
+
   void housekeep() {
     if (isRunning) {
       objects.housekeep();

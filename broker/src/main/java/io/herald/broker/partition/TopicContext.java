@@ -43,6 +43,7 @@ public record TopicContext(
     TopicDirectory directory,
     BrokerStats stats,
     TopicHeap heap,
+    PartitionActivity activity,
     HeapBudget cacheBudget,
     DiskReserve reserve,
     CurrentEventsByPersistenceIdQuery history,

@@ -15,6 +15,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -26,9 +27,9 @@ import org.slf4j.LoggerFactory;
  * unused, and clients can create any number of them. Without a limit, they could fill the heap and
  * crash the node, and crash it again whenever it starts and opens them all.
  *
- * <p>Existing topics and channels are never rejected. A {@code Topic} reserves heap before it
- * grows. With a shared store, it reserves on its own node even though its partitions can run on any
- * node, because they are spread evenly. Thread-safe.
+ * <p>A passivated topic takes less, so it needs room to start again. A {@code Topic} reserves heap
+ * before it grows. With a shared store, it reserves on its own node even though its partitions can
+ * run on any node, because they are spread evenly. Thread-safe.
  */
 public final class TopicHeap {
   /**
@@ -38,6 +39,20 @@ public final class TopicHeap {
 
   /** Heap size of one channel, per partition. */
   static final long CHANNEL_BYTES = 15 << 10;
+
+  /** What remains of a passivated partition: its statistics, lookup entry and open logs. */
+  static final long IDLE_PARTITION_BYTES = 5 << 10;
+
+  static final long IDLE_CHANNEL_BYTES = 2 << 10;
+
+  /**
+   * A passivated topic gives up at most one in this many bytes of the budget, so that a large one
+   * can always start again.
+   */
+  private static final int RELEASED_ONE_IN = 64;
+
+  /** Recounts become rarer with every this many topics, because they take longer. */
+  private static final int TOPICS_PER_RECOUNT = 5_000;
 
   private static final Logger LOG = LoggerFactory.getLogger(TopicHeap.class);
 
@@ -59,7 +74,7 @@ public final class TopicHeap {
   private final BrokerStats stats;
   private final HeapBudget budget;
   private final int weight;
-  private final Map<TopicName, Long> counted = new HashMap<>(); // charged to the budget
+  private final Map<TopicName, Charge> counted = new HashMap<>(); // charged to the budget
 
   /** By topic, and then by channel; the empty key stands for the partitions themselves. */
   private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
@@ -69,6 +84,18 @@ public final class TopicHeap {
 
   private long unopenedBytes; // charged to the budget
   private OptionalLong countedAt = OptionalLong.empty();
+  private long spareBytes; // of all topics
+  private long releasableBytes;
+
+  /**
+   * What a topic is charged.
+   *
+   * @param spareBytes the part that is kept for the topics of a failed node
+   * @param releasableBytes the heap that passivating it would free
+   */
+  private record Charge(long bytes, long spareBytes, long releasableBytes) {
+    static final Charge NONE = new Charge(0, 0, 0);
+  }
 
   /**
    * Heap reserved for a topic or channel that may not have started yet.
@@ -155,20 +182,64 @@ public final class TopicHeap {
                 channel,
                 new Grant(partitions(running, channel) + count, now),
                 (old, fresh) -> old.partitions() > fresh.partitions() ? old : fresh));
-    long bytes = bytes(running, next);
-    long more = bytes - counted.getOrDefault(topic, 0L);
+    Charge cost = cost(running, next);
+    long more = cost.bytes() - counted.getOrDefault(topic, Charge.NONE).bytes();
     // Unopened topics share one owner, whose excess would be ignored although it is no topic's.
     HeapBudget view = unopenedBytes > budget.minimumBytes() ? budget : budget.of(topic);
     if (more > 0 && !view.fits(more)) {
       return false;
     }
     grants.put(topic, next);
-    charge(topic, bytes);
+    charge(topic, cost);
     return true;
   }
 
+  /**
+   * Reserves heap to start a stored topic. However many idle topics there are, running ones get an
+   * eighth of the budget.
+   *
+   * @param partitions the number of its partitions that are certain to run on this node
+   * @param isForClient if not, it gets another eighth, so that retention and deletions continue
+   * @param now the current {@code System.nanoTime()}
+   */
+  public synchronized boolean tryStart(
+      TopicName topic, long partitions, Set<ChannelName> channels, boolean isForClient, long now) {
+    countIfOlder(COUNT_AGE_NANOS_MAX, now);
+    long extra = (isForClient ? 1 : 2) * budget.minimumBytes();
+    boolean isRunning = counted.getOrDefault(topic, Charge.NONE).releasableBytes() > 0;
+    if (!isRunning
+        && releasableBytes >= extra
+        && budget.bytes() - spareBytes >= budget.limitBytes() + extra) {
+      return false;
+    }
+    Map<Optional<ChannelName>, Grant> next = grants.computeIfAbsent(topic, any -> new HashMap<>());
+    Grant grant = new Grant(partitions, now);
+    next.putIfAbsent(Optional.empty(), grant);
+    channels.forEach(channel -> next.putIfAbsent(Optional.of(channel), grant));
+    count(topic);
+    return true;
+  }
+
+  /** Logs that {@link #tryStart} keeps failing, and returns the error for the client. */
+  public String startRefusal(TopicName topic) {
+    String refusal =
+        "the topic is idle and cannot start: the topics in use fill their memory budget; use fewer at once, delete some, or restart the node with a larger HERALD_HEAP";
+    String ending = fullLines.suffix(System.nanoTime());
+    if (ending != null) {
+      LOG.warn("topic {}: {}; {}{}", topic, refusal, budget.describe(), ending);
+    }
+    return refusal;
+  }
+
+  /** Whether unused topics should be passivated before their idle timeout. */
+  public synchronized boolean isShort() {
+    return budget.bytes() > budget.limitBytes() / 4 * 3
+        && releasableBytes > budget.minimumBytes() / 2;
+  }
+
   private void countIfOlder(long nanos, long now) {
-    if (countedAt.isEmpty() || now - countedAt.getAsLong() >= nanos) {
+    if (countedAt.isEmpty()
+        || now - countedAt.getAsLong() >= nanos * (1 + counted.size() / TOPICS_PER_RECOUNT)) {
       count(now);
     }
   }
@@ -179,7 +250,7 @@ public final class TopicHeap {
         .values()
         .forEach(ofTopic -> ofTopic.values().removeIf(grant -> now - grant.at() > GRANT_NANOS));
     grants.values().removeIf(Map::isEmpty);
-    long bytes = (PARTITION_BYTES + CHANNEL_BYTES) * weight * unopenedTopics;
+    long bytes = (IDLE_PARTITION_BYTES + IDLE_CHANNEL_BYTES) * weight * unopenedTopics;
     budget.add(bytes - unopenedBytes);
     unopenedBytes = bytes;
     Set<TopicName> topics = new HashSet<>(counted.keySet());
@@ -189,18 +260,22 @@ public final class TopicHeap {
   }
 
   private void count(TopicName topic) {
-    charge(topic, bytes(stats.topics().get(topic), grants.getOrDefault(topic, Map.of())));
+    charge(topic, cost(stats.topics().get(topic), grants.getOrDefault(topic, Map.of())));
   }
 
-  private void charge(TopicName topic, long bytes) {
-    Long before = bytes == 0 ? counted.remove(topic) : counted.put(topic, bytes);
-    long more = bytes - (before == null ? 0 : before);
+  private void charge(TopicName topic, Charge cost) {
+    Charge before =
+        Objects.requireNonNullElse(
+            cost.bytes() == 0 ? counted.remove(topic) : counted.put(topic, cost), Charge.NONE);
+    spareBytes += cost.spareBytes() - before.spareBytes();
+    releasableBytes += cost.releasableBytes() - before.releasableBytes();
+    long more = cost.bytes() - before.bytes();
     if (more != 0) {
       budget.of(topic).add(more);
     }
   }
 
-  /** Releases a topic that was deleted or could not be created, once its counters are removed. */
+  /** Releases a topic that was deleted, passivated or not created, once its counters show that. */
   public synchronized void release(TopicName topic) {
     grants.remove(topic);
     count(topic);
@@ -214,14 +289,26 @@ public final class TopicHeap {
     count(topic);
   }
 
-  /** The heap for what runs of a topic, which may be null, and for what is about to start. */
-  private long bytes(TopicStats topic, Map<Optional<ChannelName>, Grant> granted) {
-    long bytes = taken(topic);
+  /**
+   * The heap for what this node has of a topic, which may be null, and for what is about to start.
+   */
+  private Charge cost(TopicStats topic, Map<Optional<ChannelName>, Grant> granted) {
+    long partitions = partitions(topic, Optional.empty());
+    long channels =
+        topic == null
+            ? 0
+            : topic.channels().values().stream().mapToLong(each -> each.parts().size()).sum();
     for (var grant : granted.entrySet()) {
-      long pending = grant.getValue().partitions() - partitions(topic, grant.getKey());
-      bytes += Math.max(0, pending) * (grant.getKey().isEmpty() ? PARTITION_BYTES : CHANNEL_BYTES);
+      long pending = Math.max(0, grant.getValue().partitions() - partitions(topic, grant.getKey()));
+      partitions += grant.getKey().isEmpty() ? pending : 0;
+      channels += grant.getKey().isEmpty() ? 0 : pending;
     }
-    return weight * bytes;
+    long running = partitions * PARTITION_BYTES + channels * CHANNEL_BYTES;
+    long idle = partitions * IDLE_PARTITION_BYTES + channels * IDLE_CHANNEL_BYTES;
+    long releasable = Math.min(running - idle, budget.bytesMax() / RELEASED_ONE_IN);
+    boolean isIdle = topic != null && granted.isEmpty() && topic.isIdle();
+    long bytes = isIdle ? running - releasable : running;
+    return new Charge(weight * bytes, (weight - 1) * (bytes - idle), isIdle ? 0 : releasable);
   }
 
   private static int partitions(TopicStats topic, Optional<ChannelName> channel) {
@@ -230,17 +317,6 @@ public final class TopicHeap {
     }
     ChannelStats running = topic.channels().get(channel.get());
     return running == null ? 0 : running.parts().size();
-  }
-
-  private static long taken(TopicStats topic) {
-    if (topic == null) {
-      return 0;
-    }
-    long bytes = topic.parts().size() * PARTITION_BYTES;
-    for (ChannelStats channel : topic.channels().values()) {
-      bytes += channel.parts().size() * CHANNEL_BYTES;
-    }
-    return bytes;
   }
 
   /**
@@ -253,13 +329,13 @@ public final class TopicHeap {
     long topics = persistenceIds.stream().filter(TopicState::isTopic).count();
     long channels = persistenceIds.stream().filter(PartitionId::isCursor).count();
     long bytes =
-        persistenceIds.stream().filter(PartitionId::isManifest).count() * PARTITION_BYTES
-            + channels * CHANNEL_BYTES;
-    if (bytes > heapBytes / 10 * 9) {
+        persistenceIds.stream().filter(PartitionId::isManifest).count() * IDLE_PARTITION_BYTES
+            + channels * IDLE_CHANNEL_BYTES;
+    if (bytes > heapBytes / 3 * 2) {
       throw new IllegalStateException(
           ("%d topics with %d channels need about %d MiB of memory, and this node has %d MiB; start"
                   + " it with HERALD_HEAP=%dm")
-              .formatted(topics, channels, bytes >> 20, heapBytes >> 20, (2 * bytes) >> 20));
+              .formatted(topics, channels, bytes >> 20, heapBytes >> 20, (4 * bytes) >> 20));
     }
   }
 }

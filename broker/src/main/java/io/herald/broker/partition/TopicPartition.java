@@ -28,6 +28,8 @@ import io.herald.broker.api.PartitionProtocol.Delete;
 import io.herald.broker.api.PartitionProtocol.Drain;
 import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.api.PartitionProtocol.HandOff;
+import io.herald.broker.api.PartitionProtocol.KeepAlive;
+import io.herald.broker.api.PartitionProtocol.Passivate;
 import io.herald.broker.api.PartitionProtocol.PausedInCursor;
 import io.herald.broker.api.PartitionProtocol.Read;
 import io.herald.broker.api.PartitionProtocol.Subscribe;
@@ -153,7 +155,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private enum Phase {
     /** Stores messages, as soon as the log has been read. */
     ACTIVE,
-    /** The partition is being handed off to another node; the current write is completing. */
+    /** The partition is being handed off or passivated; the current write is completing. */
     LEAVING,
     MOVING,
     DELETING
@@ -176,6 +178,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private final SegmentLifecycle lifecycle;
   private final PartitionSpace space;
   private final Requests requests;
+  private final Passivation passivation;
   private final AppendQueue appends;
   private final Counts stats;
   private final MessageTimes times;
@@ -192,7 +195,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private boolean waitsForSpace; // appends wait for a full partition to free space
   private int clockSteps = NodeClock.steps();
   private Phase phase = Phase.ACTIVE;
-  private ActorRef<Done> replyWhenEnded; // null while active, and once the purge has begun
+  private Runnable whenMoved; // null until a handoff
+  private ActorRef<Done> replyWhenEnded; // null until a deletion, and once the purge has begun
 
   private TopicPartition(
       ActorContext<Command> context,
@@ -233,6 +237,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     this.requests = new Requests(history);
     this.space = new PartitionSpace(log);
     this.lifecycle = new SegmentLifecycle(log, channels, space, history);
+    this.passivation = new Passivation(log, channels, lifecycle, new Idling());
     Duration check = shared.store().retentionCheckInterval();
     timers.startTimerWithFixedDelay(Housekeeping.INSTANCE, check);
   }
@@ -267,6 +272,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         overflowDedup.end("the partition has stopped");
       }
       channels.abandon();
+      log.shared.activity().stopped(passivation);
       log.release();
     }
     return Behaviors.unhandled();
@@ -276,6 +282,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   public Behavior<Command> onMessage(Command command) {
     try {
       execute(command);
+      passivation.handled();
       resumeIfFreed(false);
       publishStats();
       return this;
@@ -315,6 +322,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     } else if (command instanceof ManifestReplied replied) {
       onManifestReplied(replied.reply());
     } else if (command instanceof Subscribe subscribe) {
+      passivation.used();
       channels.subscribe(subscribe.channel(), subscribe.consumer());
     } else if (command instanceof Converge converge) {
       channels.converge(converge.topic());
@@ -336,13 +344,17 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     } else if (command == FullTimeout.INSTANCE) {
       resumeIfFreed(true);
     } else if (command == Housekeeping.INSTANCE) {
-      onHousekeeping();
+      onHousekeeping(() -> {});
+    } else if (command instanceof Passivate passivate) {
+      passivation.handle(passivate);
+    } else if (command == KeepAlive.INSTANCE) {
+      passivation.used();
     } else if (command instanceof DiskLow low) {
       lifecycle.relieve(low);
     } else if (command == DiskChecked.INSTANCE) {
       onDiskChecked();
     } else if (command instanceof HandOff handOver) {
-      onHandOff(handOver);
+      onHandOff(() -> handOver.replyTo().tell(Done.getInstance()));
     } else if (command == ChannelsMoved.INSTANCE) {
       onChannelsMoved();
     } else if (command instanceof Delete delete) {
@@ -353,6 +365,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onAppend(Append append) {
+    passivation.used();
     if (append.target() == AppendTarget.DIRECT || phase == Phase.DELETING) {
       enqueue(append);
       return;
@@ -539,7 +552,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     purgeIfIdle();
   }
 
-  private void onHousekeeping() {
+  private void onHousekeeping(Runnable whenCompacted) {
     long now = NodeClock.millis();
     if (isReady && clockSteps != NodeClock.steps()) {
       clockSteps = NodeClock.steps();
@@ -552,7 +565,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
     requests.housekeep();
     log.housekeep();
-    lifecycle.housekeep();
+    lifecycle.housekeep(whenCompacted);
   }
 
   private void onDiskChecked() {
@@ -601,9 +614,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   /** Hands off the partition. Waiting appends go to the next owner. */
-  private void onHandOff(HandOff handOver) {
+  private void onHandOff(Runnable then) {
     if (phase != Phase.DELETING) {
-      replyWhenEnded = handOver.replyTo();
+      whenMoved = then;
       lifecycle.stop();
       phase = phase == Phase.ACTIVE ? Phase.LEAVING : phase;
       handOffIfIdle();
@@ -626,7 +639,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private void onChannelsMoved() {
     if (phase == Phase.MOVING) {
       appends.redirect();
-      replyWhenEnded.tell(Done.getInstance());
+      whenMoved.run();
     }
   }
 
@@ -649,6 +662,33 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         && channels.areStopped()) {
       log.purge(channels.persistenceIds(), replyWhenEnded);
       replyWhenEnded = null;
+    }
+  }
+
+  /** Gives {@link Passivation} access to the partition. */
+  private final class Idling implements Passivation.Partition {
+    @Override
+    public boolean isQuiet() {
+      requests.housekeep();
+      return isReady
+          && phase == Phase.ACTIVE
+          && clockSteps == NodeClock.steps()
+          && appends.isEmpty()
+          && requests.waiting.isEmpty()
+          && (overflowDedup == null || overflowDedup.isEmpty());
+    }
+
+    @Override
+    public void housekeep(Runnable then) {
+      log.shortenRecovery();
+      onHousekeeping(then);
+    }
+
+    @Override
+    public void handOff(Runnable then) {
+      space.measure();
+      directory.runs(getContext().getSelf(), false);
+      onHandOff(then);
     }
   }
 
@@ -721,6 +761,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
      * Requests overtake each other only while the topic or the partition starts or moves.
      */
     void handle(Ask ask) {
+      if (ask.request().isUse()) {
+        passivation.used();
+      }
       ReplyTarget replyTo = new ReplyTarget(id.index(), ask.replyTo());
       if (phase == Phase.DELETING) {
         replyTo.refuse(BrokerException.noTopic());
@@ -885,7 +928,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       if (!replyTo.isAnswered()) {
         waiting.put(replyTo.replyTo(), replyTo);
       }
-      when(
+      // Not counted as work of the log, because the stage may never complete.
+      log.whenIfEver(
           stage,
           (value, failure) -> {
             waiting.remove(replyTo.replyTo(), replyTo);

@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
 import java.time.Duration;
+import java.util.function.LongBinaryOperator;
 import java.util.function.LongPredicate;
 
 /**
@@ -26,7 +27,7 @@ final class UnusedChannel {
     DELETE
   }
 
-  private final long startedAt;
+  private long startedAt;
   private long usedAt;
 
   UnusedChannel(long now) {
@@ -53,6 +54,35 @@ final class UnusedChannel {
     return now >= unusedSince + limit && couldReturn && mayExpire.test(limit)
         ? Step.DELETE
         : Step.NONE;
+  }
+
+  long startedAt() {
+    return startedAt;
+  }
+
+  /** Continues the grace period after a passivation, during which consumers could return. */
+  void resume(long firstStartedAt) {
+    startedAt = firstStartedAt;
+  }
+
+  /**
+   * When a channel without consumers next needs a check; 0 = now, Long.MAX_VALUE = never.
+   *
+   * @param checked the time of the last check
+   * @param expiry {@link NodeClock#expiryMillis}
+   */
+  long nextCheckMillis(ChannelSettings settings, long checked, LongBinaryOperator expiry) {
+    long unusedSince = settings.unusedSince().toEpochMilli();
+    long limit = settings.expireUnused().toMillis();
+    if (next(settings, false, checked, age -> false) != Step.NONE) {
+      return 0;
+    } else if (limit == 0) {
+      return Long.MAX_VALUE;
+    }
+    return expiresSoonAt(settings, checked) == 0
+        ? unusedSince + limit - Math.min(limit / 2, NOTICE_MILLIS)
+        : Math.max(
+            expiry.applyAsLong(unusedSince, limit), startedAt + Math.min(limit / 2, RETURN_MILLIS));
   }
 
   /** When a channel will be deleted, if that is soon; otherwise 0. */

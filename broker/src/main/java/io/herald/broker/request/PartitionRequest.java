@@ -40,6 +40,11 @@ public interface PartitionRequest extends TopicRequest {
 
   /** Waits until a partition is running. The reply is {@link Applied}. */
   record AwaitPartition(int partition) implements PartitionRequest, Retryable {
+    @Override
+    public boolean isUse() {
+      return false;
+    }
+
     /** Replies immediately, because a partition accepts requests only after it has recovered. */
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
@@ -65,6 +70,11 @@ public interface PartitionRequest extends TopicRequest {
 
   /** Waits until all channels have recovered their state. The reply is {@link Applied}. */
   record AwaitChannels() implements PartitionRequest {
+    @Override
+    public boolean isUse() {
+      return false;
+    }
+
     /** Visits all channels, which accept visitors only after they have recovered. */
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {

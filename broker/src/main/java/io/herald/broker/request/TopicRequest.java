@@ -19,6 +19,11 @@ public interface TopicRequest extends NodeMessage {
     return List.of();
   }
 
+  /** Whether the request keeps its topic from being passivated for the idle timeout. */
+  default boolean isUse() {
+    return true;
+  }
+
   /**
    * Whether the request modifies state. If so, a missing reply means that the outcome is unknown.
    */

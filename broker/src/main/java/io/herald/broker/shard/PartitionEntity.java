@@ -13,6 +13,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.StashBuffer;
 import io.herald.broker.api.Countdown;
+import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.UndeliveredResponder;
@@ -25,7 +26,6 @@ import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
-import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
@@ -38,7 +38,7 @@ import java.util.List;
  * and reports its location to the other nodes. Messages do not pass through this actor.
  *
  * <pre>
- * ASKING ──► STARTING ──► LIVE ──► (moved to another node)
+ * ASKING ──► STARTING ──► LIVE ──► (moved to another node, or passivated)
  *                └──────► REMOVING ──► (gone)    the topic is being deleted
  * </pre>
  */
@@ -69,6 +69,13 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private record FromTopic(TopicProtocol.Description description) implements Command {}
 
   private enum AskAgain implements Command {
+    INSTANCE
+  }
+
+  /** All commands that precede the passivation have arrived. */
+  private record Held(PartitionProtocol.Passivate command) implements Command {}
+
+  private enum OrphanCheck implements Command {
     INSTANCE
   }
 
@@ -106,6 +113,10 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private ActorRef<PartitionProtocol.Command> partition;
   private TopicState described; // null while ASKING
   private Phase phase = Phase.ASKING;
+  private ActorRef<TopicProtocol.Command> fromPartition; // null while ASKING
+  private boolean hasHeardFromTopic; // since the last orphan check
+  private boolean isHolding;
+  private boolean isPassivated;
   private int retries;
 
   private PartitionEntity(
@@ -149,10 +160,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     } else if (signal instanceof Terminated) {
       return Behaviors.stopped();
     } else if (signal == PostStop.instance()) {
-      for (ChannelName channel : shared.stats().removePartition(topic, index)) {
-        if (channel.isEphemeral()) { // it does not move with the partition
-          shared.listener().channelDeleted(topic, channel);
-        }
+      if (!isPassivated) {
+        shards.forget(key());
       }
       if (phase == Phase.LIVE) {
         shards.closed();
@@ -174,6 +183,10 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       }
     } else if (command instanceof FromPartition from) {
       return onPartition(from.message());
+    } else if (command instanceof Held held) {
+      partition.tell(held.command().withReplyTo(fromPartition));
+    } else if (command == OrphanCheck.INSTANCE) {
+      onOrphanCheck();
     } else if (command == Leave.INSTANCE) {
       return onLeave();
     } else if (command == HasLeft.INSTANCE) {
@@ -205,7 +218,32 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   private void passivate() {
-    shards.passivate(TopicOrPartition.of(topic, index));
+    shards.passivate(key());
+  }
+
+  private TopicOrPartition key() {
+    return TopicOrPartition.of(topic, index);
+  }
+
+  /** Only the topic passivates a partition, so it must start again if it has stopped alone. */
+  private void onOrphanCheck() {
+    if (!hasHeardFromTopic && phase == Phase.LIVE && !topic.isEphemeral()) {
+      shards.tell(
+          topic,
+          new TopicProtocol.CheckIdle(
+              IdleTimeout.of(getContext().getSystem()).toMillis(),
+              getContext().getSystem().ignoreRef()));
+    }
+    hasHeardFromTopic = false;
+    checkOrphanLater();
+  }
+
+  private void checkOrphanLater() {
+    getContext()
+        .scheduleOnce(
+            IdleTimeout.of(getContext().getSystem()).multipliedBy(2),
+            getContext().getSelf(),
+            OrphanCheck.INSTANCE);
   }
 
   private boolean isReady() {
@@ -252,8 +290,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     phase = Phase.STARTING;
     described = answer;
 
-    ActorRef<TopicProtocol.Command> fromPartition =
-        getContext().messageAdapter(TopicProtocol.Command.class, FromPartition::new);
+    checkOrphanLater();
+    fromPartition = getContext().messageAdapter(TopicProtocol.Command.class, FromPartition::new);
     partition =
         getContext()
             .spawn(
@@ -273,6 +311,15 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     if (message instanceof TopicProtocol.PartitionUnreadable) {
       return this; // gateways detect that the partition is unresponsive
     }
+    if (message instanceof TopicProtocol.PartitionIdle reply) {
+      isPassivated = reply.isIdle();
+      if (isPassivated) {
+        return Behaviors.stopped();
+      }
+      isHolding = false;
+      shards.resume(key());
+      return this;
+    }
     if (!(message instanceof TopicProtocol.PartitionReady)) {
       shards.tell(topic, message);
       return this;
@@ -288,6 +335,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private void onReadyCommand(Command command) {
     if (command instanceof Locate locate) {
       if (isCurrent(locate.incarnation()) && phase == Phase.LIVE) {
+        partition.tell(PartitionProtocol.KeepAlive.INSTANCE);
         locate.replyTo().tell(new TopicGateway.Located(index, partition));
       }
     } else if (command instanceof Forward forward) {
@@ -318,7 +366,15 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
           partition.tell(new PartitionProtocol.Delete(whenDone(IsDeleted.INSTANCE)));
         }
       }
+    } else if (isCurrent
+        && command instanceof PartitionProtocol.Passivate passivate
+        && !passivate.isQuery()) {
+      if (!isHolding) {
+        isHolding = true;
+        shards.hold(key(), new Held(passivate));
+      }
     } else if (isCurrent) {
+      hasHeardFromTopic = true;
       partition.tell(command);
     } else {
       UndeliveredResponder.reject(command, "the topic has just been re-created");

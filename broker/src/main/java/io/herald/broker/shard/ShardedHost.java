@@ -115,4 +115,14 @@ final class ShardedHost implements Host {
     shards.passivate(TopicOrPartition.of(name));
     tellUsers(TopicProtocol.Gone.INSTANCE);
   }
+
+  @Override
+  public void hold() {
+    shards.hold(TopicOrPartition.of(name), TopicProtocol.Held.INSTANCE);
+  }
+
+  @Override
+  public void resume(TopicState state) {
+    shards.resume(TopicOrPartition.of(name));
+  }
 }

@@ -28,6 +28,7 @@ import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.config.Endpoint;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.Map;
@@ -59,6 +60,7 @@ public final class Shards implements Topics.Router {
   private final AtomicInteger running = new AtomicInteger(); // partitions
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
+  private final IdleTopics idle;
   private volatile boolean isStarted;
   private volatile boolean isLoading;
 
@@ -78,6 +80,7 @@ public final class Shards implements Topics.Router {
     this.storeTrouble = storeTrouble;
     Behavior<ShardHost.Command> behavior = ShardHost.create(leadership, new Factory());
     this.host = NodeActors.start(system, behavior, ShardHost.NAME, Props.empty());
+    this.idle = new IdleTopics(system, shared, host, isShared());
     this.locator =
         NodeActors.start(system, Locator.create(leadership, host), "herald-locator", Props.empty());
   }
@@ -103,7 +106,7 @@ public final class Shards implements Topics.Router {
         NodeActors.start(
             system,
             TopicLoader.create(
-                store, leadership::shardOf, waker, isShared(), loaded, now -> isLoading = now),
+                store, leadership::shardOf, waker, idle, loaded, now -> isLoading = now),
             "herald-topic-loader",
             Props.empty());
     leadership.listen(
@@ -119,7 +122,14 @@ public final class Shards implements Topics.Router {
             var stopped = new CompletableFuture<Done>();
             loader.tell(new TopicLoader.Leads(shard, false));
             host.tell(new ShardHost.Resigned(shard, stopped));
-            return stopped.applyToEither(system.getWhenTerminated(), done -> done);
+            return stopped
+                .whenComplete((done, never) -> forgetIdle(shard))
+                .applyToEither(system.getWhenTerminated(), done -> done);
+          }
+
+          @Override
+          public CompletionStage<Done> prepareTransfer(int shard) {
+            return idle.prepareTransfer(key -> leadership.shardOf(key) == shard);
           }
 
           @Override
@@ -139,6 +149,11 @@ public final class Shards implements Topics.Router {
     return isLoading;
   }
 
+  /** Stops unused topics before all shards are transferred; completes within seconds. */
+  public CompletionStage<Done> prepareToLeave() {
+    return idle.prepareTransfer(key -> true);
+  }
+
   /** Stops this node's topics and partitions; completes when they have flushed their state. */
   public CompletionStage<Done> stop() {
     var stopped = new CompletableFuture<Done>();
@@ -153,8 +168,7 @@ public final class Shards implements Topics.Router {
       TopicSpec newSpec,
       ActorRef<TopicsProtocol.Command> users) {
     if (!isShared()) {
-      // Even a stored topic may have to be created: a crash can leave its log empty.
-      tell(name, new TopicProtocol.Attach(true, newSpec, system.ignoreRef()));
+      tell(name, new TopicProtocol.Attach(mayCreate, newSpec, system.ignoreRef()));
     } else if (isStarted) {
       return Optional.of(TopicGateway.create(name, mayCreate, newSpec, this, users));
     } else {
@@ -174,12 +188,10 @@ public final class Shards implements Topics.Router {
     return storeTrouble().orElse("this node is starting");
   }
 
-  /** The number of partitions that run on this node. */
+  /** The number of partitions on this node, whether running or passivated. */
   public int partitions() {
-    if (!isShared()) {
-      return shared.directory().partitions();
-    }
-    return running.get();
+    return (isShared() ? running.get() : shared.directory().partitions())
+        + shared.activity().idle().size();
   }
 
   /** Notes that a partition runs on this node. */
@@ -216,6 +228,33 @@ public final class Shards implements Topics.Router {
   <C extends PartitionEntity.Command & NodeMessage> void tell(
       TopicName topic, int partition, C command) {
     host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic, partition), command, 0));
+  }
+
+  private void forgetIdle(int shard) {
+    shared.activity().idle().stream()
+        .filter(key -> leadership.shardOf(key) == shard)
+        .toList()
+        .forEach(this::forget);
+  }
+
+  /** Removes what this node knows of a partition that has moved, failed or been deleted. */
+  void forget(TopicOrPartition partition) {
+    var topic = new TopicName(partition.topic());
+    shared.activity().forget(partition);
+    for (ChannelName channel : shared.stats().removePartition(topic, partition.partition())) {
+      if (channel.isEphemeral()) { // it does not move with the partition
+        shared.listener().channelDeleted(topic, channel);
+      }
+    }
+  }
+
+  /** See {@link ShardHost.Hold}. */
+  void hold(TopicOrPartition key, Object confirmation) {
+    host.tell(new ShardHost.Hold(key, confirmation));
+  }
+
+  void resume(TopicOrPartition key) {
+    host.tell(new ShardHost.Resume(key));
   }
 
   /** Called by a topic or partition that is about to stop; later commands start a new one. */

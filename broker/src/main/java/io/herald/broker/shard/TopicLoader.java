@@ -11,6 +11,7 @@ import akka.pattern.StatusReply;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.stream.javadsl.Sink;
 import io.herald.broker.api.Countdown;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.ReplyCollector;
@@ -18,31 +19,57 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Starts the stored topics and partitions of the shards that this node leads, because deferred
- * messages must become due and /lookup must return a node even if no client has used the topic.
- * Checks after each election and, with a shared store, periodically in case a command was lost.
+ * Starts topics that no client has asked for: once after an election, to learn their statistics and
+ * due times, and whenever a passivated one has work. A topic that a client requests bypasses this
+ * actor.
  *
- * <p>After a restart, thousands of topics may have to load their state, so only a limited number
- * start concurrently. A topic that a client requests bypasses the queue.
+ * <p>There may be thousands, so they start in small batches and are passivated again at once. While
+ * the node has clients, each batch is followed by a pause of the same length.
  */
 final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
-  /** Starts a topic, and runs {@code done} on any thread when it is running or has failed to. */
+  /** Starts a topic, and runs {@code done} on any thread, with false if that must be repeated. */
   interface Waker {
-    void wake(ActorContext<?> loader, TopicName topic, Runnable done);
+    void wake(ActorContext<?> loader, TopicName topic, Consumer<Boolean> done);
+  }
+
+  /** The running and passivated topics of the node. */
+  interface Activity {
+    /** Reports the stored topics of newly elected shards, before they start. */
+    void found(List<TopicName> topics);
+
+    /** The passivated partitions that must start. */
+    List<TopicOrPartition> due();
+
+    /** Whether clients need the CPU. */
+    boolean shouldYield();
+
+    /** Lets a topic do its work and stop again; completes soon, and never fails. Thread-safe. */
+    CompletionStage<?> started(TopicName topic, boolean isDue);
+
+    /** Passivates unused topics if memory is short. */
+    void relieveMemory();
   }
 
   interface Command {}
@@ -50,46 +77,53 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   /** This node has been elected for a shard, or has resigned. */
   record Leads(int shard, boolean isLeader) implements Command {}
 
-  private enum ListTopics implements Command {
-    INSTANCE
+  /** The result of a listing for these shards; {@code failure} is null on success. */
+  private record Listed(Set<Integer> shards, List<TopicOrPartition> stored, Throwable failure)
+      implements Command {}
+
+  private record Woken(Start start, boolean isDone) implements Command {}
+
+  private enum Timer implements Command {
+    LIST,
+    TICK,
+    BATCH_LATE,
+    RESTED,
+    RETRY
   }
 
-  private record Found(List<TopicOrPartition> stored) implements Command {}
+  /** A topic to start on behalf of these shards. */
+  private record Start(TopicName topic, Set<Integer> shards, boolean isDue) {}
 
-  /** A topic is running, or its startup timed out. */
-  private enum Woken implements Command {
-    INSTANCE
-  }
+  static final int BATCH = 16;
 
-  private record NotRead(Throwable failure) implements Command {}
+  /** Topics that are slow to start leave their batch, up to this many. */
+  static final int STARTING_MAX = 3 * BATCH;
 
-  /**
-   * Maximum number of topics that start concurrently for this node: enough to keep the store busy
-   * without delaying the topics that clients are waiting for.
-   */
-  static final int AT_ONCE = 32;
-
-  /** The limit with the embedded store, which does not wait for other nodes. */
-  private static final int AT_ONCE_EMBEDDED = 4;
-
-  /** Time after which the next topic starts even if one has not finished starting. */
+  private static final Duration BATCH_TIMEOUT = Duration.ofSeconds(1);
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
-
-  private static final Duration CHECK_INTERVAL = Duration.ofMinutes(1);
-  private static final Duration AFTER_FAILURE = Duration.ofSeconds(2);
+  private static final Duration TICK = Duration.ofSeconds(1);
+  private static final Backoff LIST_BACKOFF =
+      new Backoff(Duration.ofSeconds(2), Duration.ofSeconds(8));
+  private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(1));
 
   private final TimerScheduler<Command> timers;
   private final CurrentPersistenceIdsQuery store;
   private final ToIntFunction<TopicOrPartition> shardOf;
   private final Waker waker;
-  private final int atOnce;
+  private final Activity activity;
   private final CompletableFuture<Done> loaded;
-  private final Set<TopicName> waiting = new LinkedHashSet<>();
-  private final Set<Integer> led = new HashSet<>();
   private final Consumer<Boolean> loading;
-  private int starting;
+  private final Set<Integer> led = new HashSet<>();
+  private final Set<Integer> unlisted = new HashSet<>();
+  private final Map<TopicName, Start> unloaded = new LinkedHashMap<>();
+  private final Map<TopicName, Start> due = new LinkedHashMap<>();
+  private final Map<TopicName, Start> failed = new HashMap<>();
+  private final List<Start> starting = new ArrayList<>();
+  private final List<Start> batch = new ArrayList<>();
+  private long batchNanos;
+  private int listRetries;
+  private int startRetries;
   private boolean isListing;
-  private boolean isListStale; // a shard was elected after the listing began
 
   private TopicLoader(
       ActorContext<Command> context,
@@ -97,31 +131,32 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       CurrentPersistenceIdsQuery store,
       ToIntFunction<TopicOrPartition> shardOf,
       Waker waker,
-      boolean isShared,
+      Activity activity,
       CompletableFuture<Done> loaded,
       Consumer<Boolean> loading) {
     super(context);
     context.setLoggerName(TopicLoader.class);
     this.timers = timers;
     this.store = store;
+    this.shardOf = shardOf;
     this.waker = waker;
-    this.atOnce = isShared ? AT_ONCE : AT_ONCE_EMBEDDED;
+    this.activity = activity;
     this.loaded = loaded;
     this.loading = loading;
-    this.shardOf = shardOf;
-    if (isShared) {
-      timers.startTimerWithFixedDelay(ListTopics.INSTANCE, CHECK_INTERVAL);
-    }
+    timers.startTimerWithFixedDelay(Timer.TICK, TICK);
   }
 
   /**
-   * Creates the actor, which completes {@code loaded} when it first has no topics left to start.
+   * Creates the actor.
+   *
+   * @param loaded completes when all topics of the first election have started, or have failed to
+   * @param loading is told whether topics of any election have yet to start
    */
   static Behavior<Command> create(
       CurrentPersistenceIdsQuery store,
       ToIntFunction<TopicOrPartition> shardOf,
       Waker waker,
-      boolean isShared,
+      Activity activity,
       CompletableFuture<Done> loaded,
       Consumer<Boolean> loading) {
     return Behaviors.setup(
@@ -129,93 +164,200 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
             Behaviors.withTimers(
                 timers ->
                     new TopicLoader(
-                        context, timers, store, shardOf, waker, isShared, loaded, loading)));
+                        context, timers, store, shardOf, waker, activity, loaded, loading)));
   }
 
   @Override
   public Behavior<Command> onMessage(Command command) {
     if (command instanceof Leads leads) {
       onLeads(leads);
-    } else if (command instanceof Found found) {
-      onFound(found.stored());
-    } else if (command == Woken.INSTANCE) {
-      starting--;
-      wakeNext();
-    } else if (command instanceof NotRead notRead) {
-      isListing = false;
-      getContext()
-          .getLog()
-          .warn(
-              "cannot list the topics in the store, so those without clients do not start;"
-                  + " retrying: {}",
-              notRead.failure().toString());
-      timers.startSingleTimer("again", ListTopics.INSTANCE, AFTER_FAILURE);
-    } else if (!isListing && !led.isEmpty()) {
-      listTopics();
+    } else if (command instanceof Listed listed) {
+      onListed(listed);
+    } else if (command instanceof Woken woken) {
+      onWoken(woken.start(), woken.isDone());
+    } else if (command == Timer.TICK) {
+      onTick();
+    } else if (command == Timer.BATCH_LATE) {
+      endBatch();
+    } else if (command == Timer.RETRY) {
+      failed.values().forEach(start -> add(due, start));
+      failed.clear();
+    } else if (command != Timer.LIST && command != Timer.RESTED) {
+      throw new AssertionError("unhandled " + command);
     }
+    proceed();
     return this;
   }
 
-  private void onLeads(Leads leads) {
-    if (!leads.isLeader()) {
-      led.remove(leads.shard());
-      return;
-    }
-    led.add(leads.shard());
-    loading.accept(true);
-    if (isListing) {
-      isListStale = true;
-    } else {
+  private void proceed() {
+    if (!unlisted.isEmpty() && !isListing && !timers.isTimerActive(Timer.LIST)) {
       listTopics();
+    }
+    if (batch.isEmpty() && !timers.isTimerActive(Timer.RESTED)) {
+      startBatch();
+    }
+    boolean isLoading =
+        isListing
+            || !unlisted.isEmpty()
+            || !unloaded.isEmpty()
+            || starting.stream().anyMatch(each -> !each.isDue());
+    loading.accept(isLoading);
+    if (!isLoading && !led.isEmpty()) {
+      loaded.complete(Done.getInstance());
     }
   }
 
-  /**
-   * A partition is started through its topic. Topics of other nodes come last, because each one
-   * that is unavailable occupies a slot until it times out.
-   */
-  private void onFound(List<TopicOrPartition> stored) {
-    isListing = false;
-    stored.stream()
-        .filter(key -> led.contains(shardOf.applyAsInt(key)))
-        .forEach(key -> waiting.add(new TopicName(key.topic())));
-    for (TopicName topic : List.copyOf(waiting)) {
-      if (!led.contains(shardOf.applyAsInt(TopicOrPartition.of(topic)))) {
-        waiting.remove(topic);
-        waiting.add(topic);
-      }
-    }
-    wakeNext();
-    if (isListStale) {
-      listTopics();
+  private void onLeads(Leads leads) {
+    if (leads.isLeader()) {
+      led.add(leads.shard());
+      unlisted.add(leads.shard());
+      timers.cancel(Timer.LIST);
+    } else {
+      led.remove(leads.shard());
+      unlisted.remove(leads.shard());
     }
   }
 
   private void listTopics() {
-    isListStale = false;
+    Set<Integer> shards = Set.copyOf(unlisted);
     getContext()
         .pipeToSelf(
             store
                 .currentPersistenceIds()
                 .filter(id -> TopicState.isTopic(id) || PartitionId.isManifest(id))
                 .map(TopicOrPartition::of)
+                .filter(key -> shards.contains(shardOf.applyAsInt(key)))
                 .runWith(Sink.seq(), getContext().getSystem()),
-            (topics, failure) -> failure == null ? new Found(topics) : new NotRead(failure));
+            (stored, failure) -> new Listed(shards, stored, failure));
+    unlisted.clear();
     isListing = true;
   }
 
-  private void wakeNext() {
-    Iterator<TopicName> next = waiting.iterator();
-    while (starting < atOnce && next.hasNext()) {
-      TopicName topic = next.next();
-      next.remove();
-      starting++;
-      ActorRef<Command> self = getContext().getSelf();
-      waker.wake(getContext(), topic, () -> self.tell(Woken.INSTANCE));
+  /**
+   * A partition is started through its topic. Topics of other nodes come last, because each one
+   * that is unavailable occupies a slot until it times out.
+   */
+  private void onListed(Listed listed) {
+    isListing = false;
+    if (listed.failure() != null) {
+      getContext()
+          .getLog()
+          .warn(
+              "cannot list the topics in the store, so those without clients do not start; retrying: {}",
+              listed.failure().toString());
+      listed.shards().stream().filter(led::contains).forEach(unlisted::add);
+      timers.startSingleTimer(Timer.LIST, LIST_BACKOFF.delay(listRetries++));
+      return;
     }
-    if (starting == 0) {
-      loading.accept(false);
-      loaded.complete(Done.getInstance());
+    listRetries = 0;
+    List<TopicOrPartition> stored = listed.stored().stream().filter(this::leads).toList();
+    activity.found(
+        stored.stream()
+            .filter(TopicOrPartition::isTopic)
+            .map(key -> new TopicName(key.topic()))
+            .toList());
+    stored.forEach(key -> add(unloaded, start(key, false)));
+    for (TopicName topic : List.copyOf(unloaded.keySet())) {
+      if (!leads(TopicOrPartition.of(topic))) {
+        unloaded.put(topic, unloaded.remove(topic));
+      }
+    }
+  }
+
+  private boolean leads(TopicOrPartition key) {
+    return led.contains(shardOf.applyAsInt(key));
+  }
+
+  private Start start(TopicOrPartition key, boolean isDue) {
+    return new Start(new TopicName(key.topic()), Set.of(shardOf.applyAsInt(key)), isDue);
+  }
+
+  private static void add(Map<TopicName, Start> queue, Start start) {
+    queue.merge(
+        start.topic(),
+        start,
+        (old, added) ->
+            new Start(
+                old.topic(),
+                Stream.concat(old.shards().stream(), added.shards().stream())
+                    .collect(Collectors.toUnmodifiableSet()),
+                old.isDue()));
+  }
+
+  private void onTick() {
+    activity.relieveMemory();
+    if (due.isEmpty()) {
+      activity.due().stream()
+          .map(key -> start(key, true))
+          .filter(start -> !failed.containsKey(start.topic()))
+          .forEach(start -> add(due, start));
+      starting.forEach(start -> due.remove(start.topic()));
+    }
+  }
+
+  /** Neither queue can starve the other. */
+  private void startBatch() {
+    batchNanos = System.nanoTime();
+    fillBatch(due, BATCH / 2);
+    fillBatch(unloaded, BATCH);
+    fillBatch(due, BATCH);
+    if (!batch.isEmpty()) {
+      timers.startSingleTimer(Timer.BATCH_LATE, BATCH_TIMEOUT);
+    }
+  }
+
+  private void fillBatch(Map<TopicName, Start> queue, int size) {
+    Iterator<Start> next = queue.values().iterator();
+    while (batch.size() < size && starting.size() < STARTING_MAX && next.hasNext()) {
+      Start start = next.next();
+      next.remove();
+      if (!Collections.disjoint(led, start.shards())) {
+        wake(start);
+      }
+    }
+  }
+
+  private void wake(Start start) {
+    batch.add(start);
+    starting.add(start);
+    ActorRef<Command> self = getContext().getSelf();
+    waker.wake(
+        getContext(),
+        start.topic(),
+        isDone -> {
+          if (isDone) {
+            var unused =
+                activity
+                    .started(start.topic(), start.isDue())
+                    .thenRun(() -> self.tell(new Woken(start, true)));
+          } else {
+            self.tell(new Woken(start, false));
+          }
+        });
+  }
+
+  private void onWoken(Start start, boolean isDone) {
+    starting.remove(start);
+    if (!isDone) {
+      add(failed, new Start(start.topic(), start.shards(), true));
+      if (!timers.isTimerActive(Timer.RETRY)) {
+        timers.startSingleTimer(Timer.RETRY, BACKOFF.delay(startRetries++));
+      }
+    } else if (failed.isEmpty() && starting.isEmpty()) {
+      startRetries = 0;
+    }
+    if (batch.remove(start) && batch.isEmpty()) {
+      endBatch();
+    }
+  }
+
+  private void endBatch() {
+    batch.clear();
+    timers.cancel(Timer.BATCH_LATE);
+    if (activity.shouldYield()) {
+      timers.startSingleTimer(
+          Timer.RESTED,
+          Duration.ofNanos(Math.min(BATCH_TIMEOUT.toNanos(), System.nanoTime() - batchNanos)));
     }
   }
 
@@ -227,7 +369,13 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   static Waker repeating(BiConsumer<TopicName, ActorRef<PartitionReply>> ask, Duration interval) {
     return (loader, topic, done) -> {
       ActorRef<StatusReply<PartitionResults>> woken =
-          loader.spawnAnonymous(Countdown.one(reply -> done.run()));
+          loader.spawnAnonymous(
+              Countdown.one(
+                  reply ->
+                      done.accept(
+                          reply.isSuccess()
+                              || (reply.getError() instanceof BrokerException refusal
+                                  && refusal.reason() == BrokerException.Reason.TOPIC_NOT_FOUND))));
       var retry = new ReplyCollector.Retry(interval, true, to -> ask.accept(topic, to));
       var collector = ReplyCollector.create(false, TIMEOUT, Optional.of(retry), woken);
       ask.accept(topic, loader.spawnAnonymous(collector));

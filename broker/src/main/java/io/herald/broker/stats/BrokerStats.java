@@ -16,6 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
 /**
@@ -36,6 +37,7 @@ public final class BrokerStats {
   private final PublishTraffic traffic;
   private final MessageTimes times = new MessageTimes();
 
+  private final AtomicLong passivations = new AtomicLong();
   private final int memQueueSize;
   private volatile BooleanSupplier isLoading = () -> false;
   private volatile Supplier<Optional<LeaseMetrics>> leases = Optional::empty;
@@ -202,6 +204,15 @@ public final class BrokerStats {
 
   public void metricsHistory(MetricsHistory stored) {
     metricsHistory = Optional.of(stored);
+  }
+
+  /** Counts a partition that has stopped because it was idle. */
+  public void passivated() {
+    passivations.incrementAndGet();
+  }
+
+  public long passivations() {
+    return passivations.get();
   }
 
   public MessageTimes times() {

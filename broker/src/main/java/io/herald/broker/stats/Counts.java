@@ -15,6 +15,7 @@ public final class Counts {
   private static final Count[] ALL = Count.values();
 
   private final long[] numbers = new long[ALL.length];
+  private volatile boolean isIdle;
   private volatile Counts inherited; // null unless a previous owner had counts
 
   /** Takes a snapshot of the numbers that {@code source} returns. */
@@ -56,6 +57,15 @@ public final class Counts {
       before.set(count, total - value(count));
       inherited = before;
     }
+  }
+
+  /** Sets whether the partition that writes these counts is passivated. */
+  public void idle(boolean isNowIdle) {
+    isIdle = isNowIdle;
+  }
+
+  boolean isIdle() {
+    return isIdle;
   }
 
   public Counts copy() {

@@ -99,6 +99,12 @@ public final class TopicStats extends PartitionedCounts {
     if (loading != null && loading.remove(part) && loading.isEmpty()) {
       loading = null;
     }
+}
+
+  /** Whether all its partitions on this node are passivated. */
+  public boolean isIdle() {
+    List<Counts> all = parts();
+    return !all.isEmpty() && all.stream().allMatch(Counts::isIdle);
   }
 
   public boolean paused() {

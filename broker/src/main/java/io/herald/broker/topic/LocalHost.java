@@ -17,7 +17,6 @@ import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -67,14 +66,13 @@ public final class LocalHost implements Host {
         continue;
       }
       ActorRef<PartitionProtocol.Command> partition =
-          context.spawn(
+          context.spawnAnonymous(
               TopicPartition.create(
                   shared,
                   new PartitionId(name, state.incarnation(), index),
                   state,
                   SoleLeader.INSTANCE,
                   context.getSelf()),
-              "partition-" + index,
               DispatcherSelector.sameAsParent());
       if (state.isLive()) {
         context.watch(partition);
@@ -94,14 +92,17 @@ public final class LocalHost implements Host {
   @Override
   public void opened(TopicState state) {
     shared.listener().topicOpened(name);
-    var topic =
-        new TopicDirectory.OpenTopic(
-            name,
-            state.spec(),
-            OrderingRules.ordersByKey(state),
-            state.settings(),
-            List.copyOf(partitions.values()));
-    topics.tell(new TopicsProtocol.Opened(topic, context.getSelf()));
+    resume(state);
+  }
+
+  /** Leaves out partitions that are being added. */
+  private TopicDirectory.OpenTopic open(TopicState state) {
+    return new TopicDirectory.OpenTopic(
+        name,
+        state.spec(),
+        OrderingRules.ordersByKey(state),
+        state.settings(),
+        partitions.values().stream().filter(each -> state.spec().has(each.index())).toList());
   }
 
   @Override
@@ -132,5 +133,34 @@ public final class LocalHost implements Host {
     shared.heap().release(name);
     shared.listener().topicDeleted(name);
     topics.tell(new TopicsProtocol.Closed(name));
+  }
+
+  @Override
+  public void notStarted(String reason) {
+    refused(reason);
+    passivated();
+  }
+
+  @Override
+  public void hold() {
+    topics.tell(new TopicsProtocol.Hold(name, context.getSelf()));
+  }
+
+  @Override
+  public void resume(TopicState state) {
+    topics.tell(new TopicsProtocol.Opened(open(state), context.getSelf()));
+  }
+
+  @Override
+  public void passivated(int partition) {
+    var actor = partitions.remove(partition).actor();
+    context.unwatch(actor);
+    context.stop(actor);
+  }
+
+  @Override
+  public void passivated() {
+    passivate.run();
+    topics.tell(new TopicsProtocol.Passivated(name));
   }
 }

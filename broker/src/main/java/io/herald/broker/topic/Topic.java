@@ -1,6 +1,7 @@
 package io.herald.broker.topic;
 
 import akka.Done;
+import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -11,10 +12,12 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.StashBuffer;
 import io.herald.broker.api.Countdown;
+import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicProtocol.Ask;
 import io.herald.broker.api.TopicProtocol.Attach;
 import io.herald.broker.api.TopicProtocol.ChannelsGone;
+import io.herald.broker.api.TopicProtocol.CheckIdle;
 import io.herald.broker.api.TopicProtocol.Command;
 import io.herald.broker.api.TopicProtocol.Converged;
 import io.herald.broker.api.TopicProtocol.Delete;
@@ -22,9 +25,11 @@ import io.herald.broker.api.TopicProtocol.Describe;
 import io.herald.broker.api.TopicProtocol.Described;
 import io.herald.broker.api.TopicProtocol.Drain;
 import io.herald.broker.api.TopicProtocol.Gone;
+import io.herald.broker.api.TopicProtocol.Held;
 import io.herald.broker.api.TopicProtocol.Leave;
 import io.herald.broker.api.TopicProtocol.NotDescribed;
 import io.herald.broker.api.TopicProtocol.Notice;
+import io.herald.broker.api.TopicProtocol.PartitionIdle;
 import io.herald.broker.api.TopicProtocol.PartitionReady;
 import io.herald.broker.api.TopicProtocol.PartitionUnreadable;
 import io.herald.broker.api.TopicProtocol.Subscribe;
@@ -66,9 +71,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -114,11 +121,26 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     INSTANCE
   }
 
+  private record StartAgain(int retries) implements Command {}
+
+  private enum IdleTick implements Command {
+    INSTANCE
+  }
+
+  /** The progress of an attempt to passivate the topic. */
+  private enum Step {
+    NONE,
+    QUERYING,
+    HOLDING,
+    STOPPING
+  }
+
   private enum Phase {
     RECOVERING,
     CREATING,
     STARTING,
     OPEN,
+    PASSIVATING,
     DELETING,
     GONE
   }
@@ -140,6 +162,11 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
   private static final Backoff RESEND_BACKOFF =
       new Backoff(Duration.ofSeconds(3), Duration.ofSeconds(30));
+
+  /** A topic waits for memory for five seconds, while unused ones are passivated. */
+  private static final Duration START_RETRY_DELAY = Duration.ofMillis(100);
+
+  private static final int START_RETRIES_MAX = 50;
 
   /** Determines where a topic's partitions run and who uses the topic. */
   public interface Host {
@@ -176,6 +203,23 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
     /** The topic does not exist, or has been deleted with all its data. Its actor then stops. */
     void closed(TopicState state);
+
+    /** There is no memory to start the stored topic. Its actor then stops. */
+    default void notStarted(String reason) {
+      notCreated(reason);
+    }
+
+    /** Holds back new commands, and sends {@link Held} after the earlier ones. */
+    void hold();
+
+    /** Ends {@link #hold}, because the topic keeps running. */
+    void resume(TopicState state);
+
+    /** A local partition is passivated; {@link #startPartitions} starts it again. */
+    default void passivated(int partition) {}
+
+    /** The actor stops after {@link #hold}; the next command starts another. */
+    default void passivated() {}
   }
 
   private final TopicContext shared;
@@ -185,6 +229,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private final KeptState<TopicEvent, TopicState> kept;
   private final StashBuffer<Command> early;
 
+  private final IdleCheck idleCheck = new IdleCheck();
   private final Convergence convergence = new Convergence();
   private final Deque<Command> changes = new ArrayDeque<>(); // wait for the write in progress
   private final BitSet ready = new BitSet();
@@ -252,6 +297,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
+      idleCheck.stopped();
       List<Command> waiting = new ArrayList<>();
       stored.ifPresent(waiting::add);
       waiting.addAll(changes);
@@ -324,6 +370,22 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       isLeaving = true;
     } else if (isLeaving) {
       host.forward(command);
+    } else {
+      onTopicCommand(command);
+    }
+  }
+
+  private void onTopicCommand(Command command) {
+    if (command instanceof StartAgain again) {
+      startStored(again.retries());
+    } else if (command instanceof CheckIdle check) {
+      idleCheck.onCheck(check);
+    } else if (command == IdleTick.INSTANCE) {
+      idleCheck.onTick();
+    } else if (command instanceof PartitionIdle reply) {
+      idleCheck.onReply(reply);
+    } else if (command == Held.INSTANCE) {
+      idleCheck.onHeld();
     } else if (command instanceof Converged report) {
       convergence.add(report);
       if (phase == Phase.OPEN) {
@@ -364,6 +426,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     if (command instanceof Ask ask) {
       onAsk(ask);
     } else if (command instanceof Subscribe subscribe) {
+      idleCheck.used();
       host.tell(
           subscribe.partition(),
           new PartitionProtocol.Subscribe(
@@ -416,9 +479,35 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
         deletePartitions();
       }
     } else if (state.isLive()) {
-      start();
+      startStored(0);
     } else {
       createIfWanted();
+    }
+  }
+
+  private void startStored(int retries) {
+    boolean isForClient =
+        !early.anyMatch(each -> !(each instanceof Attach attach && attach.create()));
+    int partitions = host.isLocal() ? indexes().length : 1;
+    if (shared
+        .heap()
+        .tryStart(name, partitions, kept.state().channels(), isForClient, System.nanoTime())) {
+      start();
+    } else if (retries < START_RETRIES_MAX) {
+      tellSelf(START_RETRY_DELAY, new StartAgain(retries + 1));
+    } else {
+      String reason = shared.heap().startRefusal(name);
+      early.forEach(
+          command -> {
+            if (command instanceof Attach attach) {
+              host.attached(attach.user(), TopicState.NONE);
+            } else {
+              UndeliveredResponder.reject(command, reason);
+            }
+          });
+      early.clear();
+      host.notStarted(reason);
+      phase = Phase.GONE;
     }
   }
 
@@ -502,6 +591,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       stored.ifPresent(ask -> askPartitions(ask, true));
       stored = Optional.empty();
       unpauseVanished();
+      idleCheck.opened();
     } else if (phase == Phase.DELETING && areReady) {
       deletePartitions();
     }
@@ -589,6 +679,11 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
    * Changes are stored one at a time, and each is checked against the result of the one before.
    */
   private void onAsk(Ask ask) {
+    if (ask.request().isUse()) {
+      idleCheck.used();
+    } else {
+      idleCheck.interrupt();
+    }
     if (ask.request().inPartitions() instanceof OpenChannels open && !open.channels().isEmpty()) {
       withoutChannels.clear();
     }
@@ -730,16 +825,21 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     if (!ownership.isValid()) {
       return;
     }
+    if (attach.create() || !host.isLocal()) {
+      idleCheck.used();
+    }
+    // Even a stored local topic may have to be created: a crash can leave its log empty.
+    boolean mayCreate = attach.create() || host.isLocal();
     TopicState state = kept.state();
     if (phase == Phase.CREATING) {
       host.attached(
           attach.user(), TopicState.NONE); // gets a reply once the topic is known to be stored
     } else if (state.isLive()) {
       host.attached(attach.user(), state);
-    } else if (state.phase() == TopicState.Phase.NONE && attach.create()) {
+    } else if (state.phase() == TopicState.Phase.NONE && mayCreate) {
       host.attached(attach.user(), state);
       createTopic(attach.spec());
-    } else if (attach.create()) {
+    } else if (mayCreate) {
       host.attached(
           attach.user(), state); // it is notified when the topic is gone, and re-creates it
     } else {
@@ -806,6 +906,179 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
                   ? CompletableFuture.completedFuture(Done.getInstance())
                   : shared.purge().purge(TopicState.persistenceId(name)),
               (done, failure) -> new Purged());
+    }
+  }
+
+  // ---- passivation
+
+  /**
+   * Stops the topic together with its partitions when all are idle.
+   *
+   * <pre>
+   * query the partitions ──► hold new commands ──► passivate the partitions ──► stop
+   * </pre>
+   *
+   * <p>Appends bypass the topic, so a partition may still decline the last step. A local topic then
+   * restarts the others. With a shared store, the next command does that.
+   */
+  private final class IdleCheck {
+    private final Duration timeout = IdleTimeout.of(getContext().getSystem());
+    private final List<ActorRef<Done>> callers = new ArrayList<>(0);
+    private Cancellable tick =
+        getContext().scheduleOnce(timeout, getContext().getSelf(), IdleTick.INSTANCE);
+    private Duration pause =
+        START_RETRY_DELAY; // until the next attempt, if no client has used the topic
+    private OptionalLong usedNanos = OptionalLong.empty();
+    private Step step = Step.NONE;
+    private long round;
+    private long unusedMillis;
+    private int missingReplies;
+    private boolean isIdle; // so far in this attempt
+
+    void used() {
+      usedNanos = OptionalLong.of(System.nanoTime());
+      interrupt();
+    }
+
+    void interrupt() {
+      isIdle = false;
+    }
+
+    void onCheck(CheckIdle check) {
+      if (step == Step.NONE) {
+        callers.add(check.replyTo());
+        begin(check.unusedMillis());
+      } else {
+        check.replyTo().tell(Done.getInstance());
+      }
+    }
+
+    /** Also replaces a query whose replies were lost. */
+    void onTick() {
+      if (step == Step.NONE || step == Step.QUERYING) {
+        begin(timeout.toMillis());
+      }
+    }
+
+    private void begin(long wantedMillis) {
+      unusedMillis = wantedMillis;
+      isIdle =
+          usedNanos.isEmpty()
+              || System.nanoTime() - usedNanos.getAsLong()
+                  >= TimeUnit.MILLISECONDS.toNanos(wantedMillis);
+      if (mayStop()) {
+        tickAfter(timeout);
+        askPartitions(Step.QUERYING);
+      } else {
+        giveUp();
+      }
+    }
+
+    private boolean mayStop() {
+      return isIdle
+          && phase == Phase.OPEN
+          && !name.isEphemeral()
+          && ownership.isValid()
+          && !kept.isWriting()
+          && !isDiscovering()
+          && IntStream.of(indexes()).noneMatch(index -> convergence.lags(index, current));
+    }
+
+    private void askPartitions(Step next) {
+      step = next;
+      missingReplies = indexes().length;
+      var command =
+          new PartitionProtocol.Passivate(
+              ++round,
+              current.revision(),
+              unusedMillis,
+              next == Step.QUERYING,
+              getContext().getSelf());
+      IntStream.of(indexes()).forEach(index -> host.tell(index, command));
+    }
+
+    void onReply(PartitionIdle reply) {
+      if (reply.round() != round) {
+        return;
+      }
+      isIdle &= reply.isIdle();
+      if (step == Step.STOPPING && reply.isIdle()) {
+        ready.clear(reply.partition());
+        host.passivated(reply.partition());
+      }
+      if (--missingReplies > 0) {
+        return;
+      }
+      if (step == Step.STOPPING) {
+        if (isIdle && early.isEmpty()) {
+          stop();
+        } else {
+          start();
+        }
+      } else if (mayStop()) {
+        step = Step.HOLDING;
+        host.hold();
+      } else {
+        giveUp();
+      }
+    }
+
+    void onHeld() {
+      if (step != Step.HOLDING) {
+        return; // for a predecessor that has failed
+      } else if (!mayStop()) {
+        resume();
+        return;
+      }
+      phase = Phase.PASSIVATING;
+      askPartitions(Step.STOPPING);
+      if (!host.isLocal()) {
+        stop(); // the held commands must not wait for another node
+      }
+    }
+
+    private void stop() {
+      host.passivated();
+      isLeaving = true;
+    }
+
+    void opened() {
+      if (step == Step.STOPPING) {
+        resume();
+      }
+    }
+
+    private void resume() {
+      host.resume(current);
+      giveUp();
+    }
+
+    /** A topic that was started without a client tries again soon, because its work is brief. */
+    private void giveUp() {
+      step = Step.NONE;
+      round++;
+      answerCallers();
+      Duration longest = timeout.dividedBy(2);
+      pause =
+          usedNanos.isEmpty() && pause.compareTo(longest.dividedBy(2)) < 0
+              ? pause.multipliedBy(2)
+              : longest;
+      tickAfter(pause);
+    }
+
+    private void tickAfter(Duration delay) {
+      tick.cancel();
+      tick = getContext().scheduleOnce(delay, getContext().getSelf(), IdleTick.INSTANCE);
+    }
+
+    private void answerCallers() {
+      callers.forEach(caller -> caller.tell(Done.getInstance()));
+      callers.clear();
+    }
+
+    void stopped() {
+      tick.cancel();
+      answerCallers();
     }
   }
 }

@@ -18,6 +18,7 @@ import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.TopicProtocol.Demand;
 import io.herald.broker.api.TopicsProtocol.Ask;
+import io.herald.broker.api.TopicsProtocol.CheckIdle;
 import io.herald.broker.api.TopicsProtocol.Closed;
 import io.herald.broker.api.TopicsProtocol.Command;
 import io.herald.broker.api.TopicsProtocol.CreateTopic;
@@ -27,11 +28,13 @@ import io.herald.broker.api.TopicsProtocol.Drain;
 import io.herald.broker.api.TopicsProtocol.Failed;
 import io.herald.broker.api.TopicsProtocol.FindSpec;
 import io.herald.broker.api.TopicsProtocol.FromGateway;
+import io.herald.broker.api.TopicsProtocol.Hold;
 import io.herald.broker.api.TopicsProtocol.Load;
 import io.herald.broker.api.TopicsProtocol.NotCreated;
 import io.herald.broker.api.TopicsProtocol.Open;
 import io.herald.broker.api.TopicsProtocol.OpenRefused;
 import io.herald.broker.api.TopicsProtocol.Opened;
+import io.herald.broker.api.TopicsProtocol.Passivated;
 import io.herald.broker.api.TopicsProtocol.Prefetch;
 import io.herald.broker.api.TopicsProtocol.Publish;
 import io.herald.broker.api.TopicsProtocol.Resubscribe;
@@ -172,6 +175,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** Stored topics that have not been opened since startup. */
   private final Set<TopicName> unopened = new HashSet<>();
 
+  /** The other topics of the embedded store that are not running. */
+  private final Set<TopicName> passivated = new HashSet<>();
+
   /** The number of publishes without an NSQ connection. */
   private long publishes;
 
@@ -291,6 +297,13 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       onStored(stored.topics());
     } else if (command instanceof Load load) {
       onLoad(load.topic(), load.done());
+    } else if (command instanceof CheckIdle check) {
+      onCheckIdle(check.topic(), check.check());
+    } else if (command instanceof Hold hold) {
+      onUnavailable(hold.topic());
+      hold.replyTo().tell(TopicProtocol.Held.INSTANCE);
+    } else if (command instanceof Passivated stopped) {
+      onPassivated(stopped.topic());
     } else if (command instanceof OpenChannelAgain again) {
       subscribe(again.failed().subscribe(), again.failed().attemptsLeft());
     } else {
@@ -385,13 +398,18 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   /** The entry of an existing topic; null if it is known not to exist. */
   private TopicEntry existing(TopicName name) {
-    return isShared || unopened.contains(name)
+    return isShared || isStopped(name)
         ? entries.computeIfAbsent(name, topic -> start(topic, false, TopicSpec.UNSPECIFIED))
         : entries.get(name);
   }
 
+  private boolean isStopped(TopicName name) {
+    return unopened.contains(name) || passivated.contains(name);
+  }
+
   private TopicEntry start(TopicName name, boolean mayCreate, TopicSpec spec) {
     unopened.remove(name);
+    passivated.remove(name);
     shared.heap().unopened(unopened.size());
     return new TopicEntry(
         router
@@ -414,7 +432,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     if (isDraining) {
       return EXITING;
     }
-    if (entries.containsKey(topic) || unopened.contains(topic)) {
+    if (entries.containsKey(topic) || isStopped(topic)) {
       return null;
     }
     int partitions = topic.isEphemeral() ? 1 : spec.orDefault(defaultPartitions).partitions();
@@ -586,7 +604,11 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     } else if (!isEnough || (entry == null && opened.attemptsLeft() <= 0)) {
       String reason = entry == null ? "to deleted topic/channel" : opened.failure().getMessage();
       subscribe.consumer().connection().tell(new SubscribeFailed(reason));
-    } else if (entry == null || entry.partitions() == 0) { // deleted in the meantime
+    } else if (entry == null
+        || entry.partitions() == 0
+        || (!isShared
+            && !entry.isOpen()
+            && !entry.isClosing())) { // deleted or stopped in the meantime
       subscribe(subscribe, opened.attemptsLeft());
     } else if (hasPartition(subscribe) && hasMemory(subscribe)) {
       keepFor(subscribe.consumer().connection(), entry);
@@ -597,7 +619,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onResubscribe(Resubscribe again) {
-    TopicEntry entry = entries.get(again.topic());
+    TopicEntry entry =
+        isShared || isDraining ? entries.get(again.topic()) : existing(again.topic());
     if (entry == null || isDraining) {
       again.consumer().connection().tell(ConnectionMessage.Disconnect.INSTANCE);
       return;
@@ -879,13 +902,32 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     unopened.forEach(shared.listener()::topicOpened); // clients may look them up immediately
   }
 
-  private void onLoad(TopicName name, Runnable done) {
+  private void onLoad(TopicName name, Consumer<Boolean> done) {
     if (!isDraining) {
       useExisting(
           name,
-          entry -> ask(name, new AwaitChannels(), REPLY_TIMEOUT, failure -> done.run()),
-          reason -> done.run(),
-          done);
+          entry -> ask(name, new AwaitChannels(), REPLY_TIMEOUT, failure -> done.accept(true)),
+          reason -> done.accept(false),
+          () -> done.accept(true));
+    }
+  }
+
+  private void onCheckIdle(TopicName name, TopicProtocol.CheckIdle check) {
+    TopicEntry entry = entries.get(name);
+    if (entry != null && entry.isOpen()) {
+      entry.tell(check);
+    } else {
+      check.replyTo().tell(Done.getInstance());
+    }
+  }
+
+  private void onPassivated(TopicName name) {
+    TopicEntry entry = entries.get(name);
+    if (entry != null && entry.hasClients()) {
+      var unused = start(name, true, TopicSpec.UNSPECIFIED); // they keep waiting in the old entry
+    } else {
+      entries.remove(name);
+      passivated.add(name);
     }
   }
 

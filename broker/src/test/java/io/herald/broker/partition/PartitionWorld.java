@@ -176,6 +176,7 @@ public final class PartitionWorld implements AutoCloseable {
             new BrokerStats(Instant.EPOCH, 10_000),
             new TopicHeap(
                 new BrokerStats(Instant.EPOCH, 10_000), new HeapBudget("topics", 4L << 30), false),
+            new PartitionActivity(),
             new HeapBudget("cache", limits.cacheBytes()),
             new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
             (log, from, to) -> {
@@ -237,6 +238,7 @@ public final class PartitionWorld implements AutoCloseable {
             shared.directory(),
             shared.stats(),
             shared.heap(),
+            shared.activity(),
             shared.cacheBudget(),
             reserve,
             shared.history(),

@@ -29,6 +29,7 @@ import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.partition.DiskKeeper;
 import io.herald.broker.partition.DiskReserve;
+import io.herald.broker.partition.PartitionActivity;
 import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.partition.SimulatedDisk;
 import io.herald.broker.partition.TopicContext;
@@ -152,6 +153,7 @@ class ShardedTopicsTest {
             new BrokerStats(Instant.EPOCH, 10_000),
             new TopicHeap(
                 new BrokerStats(Instant.EPOCH, 10_000), new HeapBudget("topics", 16 << 20), true),
+            new PartitionActivity(),
             new HeapBudget("cache", 1 << 20),
             new DiskReserve(disk, PeerDisks.NONE, 0),
             PersistenceQuery.get(kit.system())

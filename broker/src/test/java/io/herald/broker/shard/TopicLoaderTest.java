@@ -15,12 +15,11 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -28,7 +27,7 @@ import org.junit.jupiter.api.Test;
 
 class TopicLoaderTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
-  private static final int TOPICS = 3 * TopicLoader.AT_ONCE;
+  private static final int TOPICS = 3 * TopicLoader.STARTING_MAX;
 
   /** A starting topic, and the actor to notify when it has started. */
   private record Beginning(TopicName topic, ActorRef<PartitionReply> replyTo) {
@@ -43,6 +42,7 @@ class TopicLoaderTest {
     }
   }
 
+  private volatile List<TopicOrPartition> due = List.of();
   private final ActorTestKit kit = ActorTestKit.create();
   private final CompletableFuture<Done> loaded = new CompletableFuture<>();
 
@@ -73,7 +73,7 @@ class TopicLoaderTest {
             shardOf,
             TopicLoader.repeating(
                 (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo)), retry),
-            true,
+            new Idle(),
             loaded,
             isLoading -> {}));
   }
@@ -109,24 +109,70 @@ class TopicLoaderTest {
   void concurrentStartsAreLimitedAndAllTopicsEventuallyStart() {
     TestProbe<Beginning> probe = kit.createTestProbe();
     loader(key -> 0, probe).tell(new TopicLoader.Leads(0, true));
-    Deque<Beginning> underWay =
-        new ArrayDeque<>(probe.receiveSeveralMessages(TopicLoader.AT_ONCE, TIMEOUT));
-    Set<TopicName> begun = new HashSet<>();
-    underWay.forEach(each -> begun.add(each.topic()));
+    List<Beginning> slow = probe.receiveSeveralMessages(TopicLoader.STARTING_MAX, TIMEOUT);
+    slow.get(0).isGone();
+    Beginning successor = probe.receiveMessage(TIMEOUT);
+    probe.expectNoMessage();
+    assertThat(loaded).isNotDone();
+    Set<TopicName> begun = new HashSet<>(Set.of(successor.topic()));
+    slow.forEach(each -> begun.add(each.topic()));
+    slow.forEach(Beginning::hasBegun);
+    successor.hasBegun();
     while (begun.size() < TOPICS) {
-      probe.expectNoMessage(Duration.ofMillis(5)); // the maximum number are in progress
-      Beginning oldest = underWay.remove();
-      if (begun.size() % 2 == 0) {
-        oldest.hasBegun();
-      } else {
-        oldest.isGone();
-      }
       Beginning next = probe.receiveMessage(TIMEOUT);
       assertThat(begun.add(next.topic())).as("%s begins once", next.topic()).isTrue();
-      underWay.add(next);
+      next.hasBegun();
     }
-    assertThat(loaded).isNotDone();
-    underWay.forEach(Beginning::hasBegun);
     assertThat(loaded).succeedsWithin(TIMEOUT);
+  }
+
+  @Test
+  void anElectionStartsOnlyItsOwnShardAndOtherTopicsStartWhenTheyAreDue() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    var loader = loader(key -> Integer.parseInt(key.topic().substring(1)), probe);
+    for (int shard : List.of(1, 2)) {
+      loader.tell(new TopicLoader.Leads(shard, true));
+      Beginning next = probe.receiveMessage(TIMEOUT);
+      assertThat(next.topic().value()).isEqualTo("t" + shard);
+      next.hasBegun();
+    }
+    due = List.of(new TopicOrPartition("t3", 0), new TopicOrPartition("t1", 0));
+    assertThat(probe.receiveMessage(TIMEOUT).topic().value()).isEqualTo("t1");
+  }
+
+  @Test
+  void aTopicThatFailsToStartIsRetriedAndDoesNotCountAsLoading() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    loader(key -> key.topic().equals("t7") ? 1 : 0, probe).tell(new TopicLoader.Leads(1, true));
+    probe
+        .receiveMessage(TIMEOUT)
+        .replyTo()
+        .tell(
+            new PartitionReply.Refused(PartitionReply.TOPIC, BrokerException.notStored("not now")));
+    assertThat(loaded).succeedsWithin(TIMEOUT);
+    assertThat(probe.receiveMessage(TIMEOUT).topic().value()).isEqualTo("t7");
+  }
+
+  private final class Idle implements TopicLoader.Activity {
+    @Override
+    public void found(List<TopicName> topics) {}
+
+    @Override
+    public List<TopicOrPartition> due() {
+      return due;
+    }
+
+    @Override
+    public boolean shouldYield() {
+      return false;
+    }
+
+    @Override
+    public CompletionStage<?> started(TopicName topic, boolean isDue) {
+      return CompletableFuture.completedFuture(topic);
+    }
+
+    @Override
+    public void relieveMemory() {}
   }
 }

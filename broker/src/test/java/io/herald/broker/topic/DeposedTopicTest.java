@@ -184,6 +184,12 @@ class DeposedTopicTest {
     public void unreadable(String reason) {}
 
     @Override
+    public void hold() {}
+
+    @Override
+    public void resume(TopicState state) {}
+
+    @Override
     public void deserted() {}
 
     @Override

@@ -31,6 +31,7 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.partition.DiskReserve;
+import io.herald.broker.partition.PartitionActivity;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicHeap;
 import io.herald.broker.partition.TopicListener;
@@ -477,6 +478,7 @@ class TopicsModelTest {
             new BrokerStats(Instant.EPOCH, 10_000),
             new HeapBudget("topics", Long.MAX_VALUE),
             false),
+        new PartitionActivity(),
         new HeapBudget("cache", 1 << 20),
         new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0),
         null,

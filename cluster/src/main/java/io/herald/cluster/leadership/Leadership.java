@@ -3,6 +3,7 @@ package io.herald.cluster.leadership;
 import akka.Done;
 import io.herald.config.Endpoint;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -71,6 +72,16 @@ public interface Leadership {
      * @return completes when they have stopped; never fails
      */
     CompletionStage<Done> resigned(int shard);
+
+    /**
+     * A transfer that is not urgent will follow. Stopping unused topics now shortens the pause for
+     * the others.
+     *
+     * @return completes within seconds; never fails
+     */
+    default CompletionStage<Done> prepareTransfer(int shard) {
+      return CompletableFuture.completedFuture(Done.getInstance());
+    }
 
     /** The result of {@link Leadership#leader} has changed. */
     void leaderChanged(int shard);

@@ -130,6 +130,15 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** An entity is about to stop by itself; later commands are for its successor. */
   public record Passivate(TopicOrPartition key) implements Command {}
 
+  /**
+   * Like {@link Passivate}, but loses no command: the entity receives {@code confirmation} after
+   * its last one, and then stops or sends {@link Resume}.
+   */
+  public record Hold(TopicOrPartition key, Object confirmation) implements Command {}
+
+  /** An entity keeps running after {@link Hold}. */
+  public record Resume(TopicOrPartition key) implements Command {}
+
   private record MayStart(Entity entity) implements Command {}
 
   private record Restart(Entity entity) implements Command {}
@@ -212,7 +221,11 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     } else if (command instanceof Restart restart) {
       awaitWrites(restart.entity());
     } else if (command instanceof Passivate passivate) {
-      onPassivate(passivate.key());
+      running(passivate.key()).ifPresent(entity -> entity.isPassivating = true);
+    } else if (command instanceof Hold hold) {
+      running(hold.key()).ifPresent(entity -> onHold(entity, hold.confirmation()));
+    } else if (command instanceof Resume resume) {
+      running(resume.key()).ifPresent(this::onResume);
     } else if (command instanceof Elected elected) {
       onElected(elected);
     } else if (command instanceof Resigned resigned) {
@@ -367,12 +380,20 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
         });
   }
 
-  private void onPassivate(TopicOrPartition key) {
-    Shard shard = shards.get(leadership.shardOf(key));
-    Entity entity = shard == null ? null : shard.entities.get(key);
-    if (entity != null && entity.actor != null) {
-      entity.isPassivating = true;
-    }
+  private Optional<Entity> running(TopicOrPartition key) {
+    return Optional.ofNullable(shards.get(leadership.shardOf(key)))
+        .map(shard -> shard.entities.get(key))
+        .filter(entity -> entity.actor != null);
+  }
+
+  private static void onHold(Entity entity, Object confirmation) {
+    entity.isPassivating = true;
+    entity.actor.tell(confirmation);
+  }
+
+  private void onResume(Entity entity) {
+    entity.isPassivating = false;
+    reroute(entity.waiting);
   }
 
   /** Handles the end of an entity's actor; {@code failure} is null if it stopped normally. */

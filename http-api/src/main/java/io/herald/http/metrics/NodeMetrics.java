@@ -11,6 +11,7 @@ import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.MessageTimes.DurationBuckets;
+import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.config.HeapBudget;
 import io.herald.config.HeraldVersion;
@@ -119,6 +120,14 @@ public final class NodeMetrics {
           "herald_topics_loading",
           "1 while stored topics are missing from the metrics after a start or an election.",
           stats.isLoading() ? 1 : 0);
+gauge(
+          "herald_idle_topics",
+          "Topics on this node that are passivated because they have no clients and no due work.",
+          stats.topics().values().stream().filter(TopicStats::isIdle).count());
+      counter(
+          "herald_passivations",
+          "Times that an idle partition was passivated.",
+          stats.passivations());
       gauge(
           "herald_connections",
           "Open connections to all ports.",

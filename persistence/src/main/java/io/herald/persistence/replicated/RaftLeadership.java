@@ -307,8 +307,19 @@ final class RaftLeadership implements Leadership {
     return hasMoved;
   }
 
+  private void prepareTransfer(int group) {
+    CompletableFuture<Done> none = CompletableFuture.completedFuture(Done.getInstance());
+    var prepared =
+        none.thenComposeAsync(
+            any -> listener == null ? none : listener.prepareTransfer(group), thread);
+    CompletableFuture.anyOf(prepared, closed).join();
+  }
+
   private boolean resignFor(Shard shard, RaftMember target) {
     ReplicaGroup group = shard.replica.group();
+    if (group.fitness() == Fitness.FIT) {
+      prepareTransfer(group.number());
+    }
     long flushMillis = group.isDiskFailing() ? FLUSH_MILLIS_FAILING : FLUSH_MILLIS;
     var deadline =
         new CompletableFuture<Done>()

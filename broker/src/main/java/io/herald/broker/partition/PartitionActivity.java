@@ -1,0 +1,111 @@
+package io.herald.broker.partition;
+
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.config.NodeClock;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+
+/** Tracks which partitions of this node are in use, and which are passivated. Thread-safe. */
+public final class PartitionActivity {
+  private record Unused(String topic, long millis) {}
+
+  /** The inputs of {@link IdlePartition#isDue} that rarely change. */
+  private record Conditions(int clockSteps, int archiveId) {}
+
+  private final Map<Passivation, TopicOrPartition> running = new ConcurrentHashMap<>();
+  private final Map<TopicOrPartition, IdlePartition> idle = new ConcurrentHashMap<>();
+  private final Set<TopicOrPartition> withSpace = ConcurrentHashMap.newKeySet();
+  private final AtomicLong earliestDueMillis = new AtomicLong(); // saves scans; may be too early
+  private volatile Conditions scanned;
+
+  void started(TopicOrPartition key, Passivation partition) {
+    running.put(partition, key);
+  }
+
+  void stopped(Passivation partition) {
+    running.remove(partition);
+  }
+
+  void passivated(TopicOrPartition key, IdlePartition partition) {
+    idle.put(key, partition);
+    if (partition.canFreeSpace()) {
+      withSpace.add(key);
+    }
+    earliestDueMillis.accumulateAndGet(partition.dueMillis(), Math::min);
+  }
+
+  /** Removes and returns a passivated partition. */
+  Optional<IdlePartition> take(TopicOrPartition key) {
+    withSpace.remove(key);
+    return Optional.ofNullable(idle.remove(key));
+  }
+
+  /** Forgets a partition if it is passivated, because it has left this node. */
+  public void forget(TopicOrPartition key) {
+    var unused = take(key);
+  }
+
+  /** A live view of the passivated partitions. */
+  public Set<TopicOrPartition> idle() {
+    return Collections.unmodifiableSet(idle.keySet());
+  }
+
+  public int runningCount() {
+    return running.size();
+  }
+
+  /** Whether a passivated partition could free disk space. */
+  public boolean canFreeSpace() {
+    return !withSpace.isEmpty();
+  }
+
+  /** Whether a client has used any partition within this time. */
+  public boolean isAnyUsed(Duration within) {
+    return running.keySet().stream().anyMatch(each -> each.unusedMillis() < within.toMillis());
+  }
+
+  /**
+   * The topics of the selected partitions that may be passivated early, least recently used first.
+   */
+  public List<TopicName> unused(Duration since, Predicate<TopicOrPartition> isSelected) {
+    return running.entrySet().stream()
+        .filter(each -> isSelected.test(each.getValue()) && each.getKey().isCandidate(since))
+        .map(each -> new Unused(each.getValue().topic(), each.getKey().unusedMillis()))
+        .sorted(Comparator.comparingLong(Unused::millis).reversed())
+        .map(each -> new TopicName(each.topic()))
+        .distinct()
+        .toList();
+  }
+
+  /** The passivated partitions that have work now. They are returned until they have started. */
+  public List<TopicOrPartition> due(int archiveId, boolean needsSpace) {
+    long now = NodeClock.millis();
+    var conditions = new Conditions(NodeClock.steps(), archiveId);
+    List<TopicOrPartition> due = new ArrayList<>();
+    if (now >= earliestDueMillis.get()
+        || !conditions.equals(scanned)
+        || (needsSpace && canFreeSpace())) {
+      scanned = conditions;
+      earliestDueMillis.set(Long.MAX_VALUE);
+      idle.forEach(
+          (key, partition) -> {
+            boolean isDue = partition.isDue(now, conditions.clockSteps(), archiveId, needsSpace);
+            if (isDue) {
+              due.add(key);
+            }
+            earliestDueMillis.accumulateAndGet(isDue ? 0 : partition.dueMillis(), Math::min);
+          });
+    }
+    return due;
+  }
+}

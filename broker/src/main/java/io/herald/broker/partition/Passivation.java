@@ -1,0 +1,198 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.api.PartitionProtocol.Passivate;
+import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.stats.TopicStats;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.config.NodeClock;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Decides whether a partition may stop because it is idle, and until when. Part of the actor {@link
+ * TopicPartition}.
+ *
+ * <p>Each component reports when it next has work, or 0 if it is working or knows something that
+ * the store does not. A query first runs the housekeeping, so that only future deadlines remain.
+ */
+final class Passivation {
+  private static final long NEVER = Long.MIN_VALUE;
+
+  /** A deadline this close before a housekeeping run may have been missed, because of rounding. */
+  private static final long ROUNDING_MILLIS = 10;
+
+  /** How long a partition that had work is not a candidate for early passivation. */
+  private static final long RETRY_NANOS = Duration.ofSeconds(5).toNanos();
+
+  /** The rest of the partition. */
+  interface Partition {
+    /** Whether it accepts appends, and has no append or request in progress. */
+    boolean isQuiet();
+
+    /** Does the periodic work now; {@code then} runs once any compaction has ended. */
+    void housekeep(Runnable then);
+
+    /** Stops the channels, and redirects all further appends. */
+    void handOff(Runnable then);
+  }
+
+  private final PartitionLog log;
+  private final PartitionChannels channels;
+  private final SegmentLifecycle lifecycle;
+  private final Partition partition;
+  private final TopicOrPartition key;
+  private final TopicStats stats;
+  private final long startedNanos = System.nanoTime();
+  private final AtomicLong usedNanos = new AtomicLong(NEVER);
+  private volatile long busyNanos = startedNanos - RETRY_NANOS;
+  private long housekeptMillis = NEVER; // by a query, since the last use
+  private long commands;
+
+  /** Continues where the partition was passivated, if it was. */
+  Passivation(
+      PartitionLog log,
+      PartitionChannels channels,
+      SegmentLifecycle lifecycle,
+      Partition partition) {
+    this.log = log;
+    this.channels = channels;
+    this.lifecycle = lifecycle;
+    this.partition = partition;
+    this.key = TopicOrPartition.of(log.id.topic(), log.id.index());
+    this.stats = log.shared.stats().topic(log.id.topic());
+    stats.partition(key.partition()).idle(false);
+    log.shared
+        .activity()
+        .take(key)
+        .filter(
+            idle ->
+                idle.incarnation() == log.id.incarnation() && idle.epoch() == log.ownership.epoch())
+        .ifPresent(this::resume);
+    log.shared.activity().started(key, this);
+  }
+
+  private void resume(IdlePartition idle) {
+    log.resume(idle.writes());
+    log.tiering().objects().resume(idle.sweeps());
+    channels.resume(idle.channelsStartedMillis(), idle.clockSteps() != NodeClock.steps());
+  }
+
+  /** Called after each command of the partition. */
+  void handled() {
+    commands++;
+  }
+
+  /** Called when a client uses the partition. */
+  void used() {
+    usedNanos.setRelease(System.nanoTime());
+    housekeptMillis = NEVER;
+  }
+
+  /** The time since a client used this actor; Long.MAX_VALUE if none has. Thread-safe. */
+  long unusedMillis() {
+    long used = usedNanos.get();
+    if (used == NEVER) {
+      return Long.MAX_VALUE;
+    }
+    return hasConsumers() ? 0 : TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - used);
+  }
+
+  private boolean hasConsumers() {
+    return stats.channels().values().stream().anyMatch(channel -> channel.clientCount() > 0);
+  }
+
+  /** Whether an attempt to passivate it is worthwhile. Thread-safe. */
+  boolean isCandidate(Duration unused) {
+    long now = System.nanoTime();
+    return !log.id.topic().isEphemeral()
+        && now - startedNanos >= unused.toNanos()
+        && now - busyNanos >= RETRY_NANOS
+        && unusedMillis() >= unused.toMillis();
+  }
+
+  void handle(Passivate command) {
+    if (hasConsumers()) {
+      used(); // so that the timeout starts when they have left
+    }
+    if (command.revision() != channels.state().revision()) {
+      channels.report();
+      reply(command, false);
+    } else if (unusedMillis() < command.unusedMillis() || !isQuiet()) {
+      reply(command, false);
+    } else {
+      long asked = commands + 1;
+      // Any command in between may have given a channel new work.
+      log.when(
+          channels.nextChannelWork(),
+          (due, failure) ->
+              decide(
+                  command, failure == null && (command.isQuery() || commands == asked) ? due : 0));
+    }
+  }
+
+  private void decide(Passivate command, long channelsDue) {
+    if (channelsDue == 0 || !isQuiet()) {
+      reply(command, false);
+    } else if (command.isQuery()) {
+      housekeptMillis = NodeClock.millis() - ROUNDING_MILLIS;
+      partition.housekeep(() -> reply(command, isFarOff(nextWork(channelsDue), command)));
+    } else {
+      long due = nextWork(channelsDue);
+      if (isFarOff(due, command)) {
+        passivate(due, command);
+      } else {
+        reply(command, false);
+      }
+    }
+  }
+
+  private boolean isQuiet() {
+    return partition.isQuiet() && log.isQuiet() && channels.areQuiet();
+  }
+
+  private long nextWork(long channelsDue) {
+    if (housekeptMillis == NEVER || !isQuiet()) {
+      return 0;
+    }
+    return Math.min(
+        channelsDue,
+        Math.min(
+            channels.nextWorkMillis(housekeptMillis), lifecycle.nextWorkMillis(housekeptMillis)));
+  }
+
+  /** Stopping is not worthwhile shortly before the next start. */
+  private static boolean isFarOff(long dueMillis, Passivate command) {
+    return dueMillis > NodeClock.millis() + 2 * command.unusedMillis();
+  }
+
+  private void passivate(long dueMillis, Passivate command) {
+    var idle =
+        new IdlePartition(
+            log.id.incarnation(),
+            log.ownership.epoch(),
+            dueMillis,
+            NodeClock.steps(),
+            lifecycle.canFreeSpace(),
+            channels.startedMillis(),
+            log.writes(),
+            log.tiering().objects().sweeps());
+    partition.handOff(
+        () -> {
+          log.shared.activity().passivated(key, idle);
+          stats.partition(key.partition()).idle(true);
+          log.shared.heap().release(log.id.topic());
+          log.shared.stats().passivated();
+          reply(command, true);
+        });
+  }
+
+  private void reply(Passivate command, boolean isIdle) {
+    if (!isIdle && unusedMillis() >= command.unusedMillis()) {
+      busyNanos = System.nanoTime();
+    }
+    command
+        .replyTo()
+        .tell(new TopicProtocol.PartitionIdle(command.round(), key.partition(), isIdle));
+  }
+}

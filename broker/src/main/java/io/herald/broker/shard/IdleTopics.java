@@ -1,0 +1,164 @@
+package io.herald.broker.shard;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.javadsl.AskPattern;
+import io.herald.broker.api.IdleTimeout;
+import io.herald.broker.api.TopicProtocol.CheckIdle;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.partition.TopicContext;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.routing.ShardHost;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * Passivates topics before their idle timeout: after the loader has started them, when memory is
+ * short, and before a planned transfer. Also finds the passivated ones that must start.
+ * Thread-safe.
+ */
+final class IdleTopics implements TopicLoader.Activity {
+  /** So few running partitions neither delay a transfer nor use much memory. */
+  static final int FEW = 64;
+
+  private static final int AT_ONCE = 32;
+  private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(1);
+
+  /** Leaves a stopping node enough time for the transfers themselves. */
+  private static final Duration PREPARATION_MAX = Duration.ofSeconds(6);
+
+  /** The idle timeout is divided by this when topics are passivated early. */
+  private static final int EARLY_DIVISOR = 15;
+
+  private final ActorSystem<?> system;
+  private final TopicContext shared;
+  private final ActorRef<ShardHost.Command> host;
+  private final boolean isShared;
+  private final Duration timeout;
+  private final Duration earlyTimeout;
+  private final AtomicBoolean isRelieving = new AtomicBoolean();
+
+  IdleTopics(
+      ActorSystem<?> system,
+      TopicContext shared,
+      ActorRef<ShardHost.Command> host,
+      boolean isShared) {
+    this.system = system;
+    this.shared = shared;
+    this.host = host;
+    this.isShared = isShared;
+    this.timeout = IdleTimeout.of(system);
+    this.earlyTimeout = timeout.dividedBy(EARLY_DIVISOR);
+    shared.reserve().idleSpace(() -> shared.activity().canFreeSpace() && !shared.heap().isShort());
+  }
+
+  @Override
+  public void found(List<TopicName> topics) {
+    if (isShared) {
+      shared.listener().topicsFound(topics);
+    }
+  }
+
+  @Override
+  public List<TopicOrPartition> due() {
+    int archiveId = shared.archive().isConfigured() ? shared.archive().id() : 0;
+    return shared.activity().due(archiveId, needsSpace());
+  }
+
+  private boolean needsSpace() {
+    return shared.reserve().wasLowRecently() && !shared.heap().isShort();
+  }
+
+  @Override
+  public boolean shouldYield() {
+    boolean isUrgent =
+        needsSpace() && shared.activity().canFreeSpace(); // publishers may be waiting
+    return !isUrgent && areMany() && shared.activity().isAnyUsed(earlyTimeout);
+  }
+
+  private boolean areMany() {
+    return shared.activity().runningCount() + shared.activity().idle().size() > FEW;
+  }
+
+  /** A few topics keep running after an election, because their consumers are likely to return. */
+  @Override
+  public CompletionStage<?> started(TopicName topic, boolean isDue) {
+    return isDue || areMany()
+        ? check(topic, timeout)
+        : CompletableFuture.completedFuture(Done.getInstance());
+  }
+
+  @Override
+  public void relieveMemory() {
+    if (shared.heap().isShort() && isRelieving.compareAndSet(false, true)) {
+      var unused =
+          passivate(key -> true, shared.heap()::isShort).thenRun(() -> isRelieving.set(false));
+    }
+  }
+
+  /**
+   * Stops the unused topics of the selected partitions, while those in use are still served. Never
+   * fails.
+   */
+  CompletionStage<Done> prepareTransfer(Predicate<TopicOrPartition> isMoving) {
+    var prepared =
+        new CompletableFuture<Done>()
+            .completeOnTimeout(
+                Done.getInstance(), PREPARATION_MAX.toMillis(), TimeUnit.MILLISECONDS);
+    var unused =
+        passivate(isMoving, () -> !prepared.isDone() && shared.activity().runningCount() > FEW)
+            .thenRun(() -> prepared.complete(Done.getInstance()));
+    return prepared;
+  }
+
+  private CompletableFuture<?> passivate(
+      Predicate<TopicOrPartition> isSelected, BooleanSupplier isNeeded) {
+    Queue<TopicName> topics =
+        new ConcurrentLinkedQueue<>(shared.activity().unused(earlyTimeout, isSelected));
+    return CompletableFuture.allOf(
+        Stream.generate(() -> passivateNext(topics, isNeeded))
+            .limit(AT_ONCE)
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  private CompletableFuture<Done> passivateNext(Queue<TopicName> topics, BooleanSupplier isNeeded) {
+    TopicName next = isNeeded.getAsBoolean() ? topics.poll() : null;
+    return next == null
+        ? CompletableFuture.completedFuture(Done.getInstance())
+        : check(next, earlyTimeout)
+            .thenComposeAsync(done -> passivateNext(topics, isNeeded), system.executionContext());
+  }
+
+  private CompletableFuture<Done> check(TopicName topic, Duration unused) {
+    Function<ActorRef<Done>, CheckIdle> command =
+        replyTo -> new CheckIdle(unused.toMillis(), replyTo);
+    CompletionStage<Done> reply =
+        isShared
+            ? AskPattern.ask(
+                host,
+                replyTo ->
+                    new ShardHost.Envelope(TopicOrPartition.of(topic), command.apply(replyTo), 0),
+                CHECK_TIMEOUT,
+                system.scheduler())
+            : AskPattern.ask(
+                shared.directory().topics(),
+                replyTo -> new TopicsProtocol.CheckIdle(topic, command.apply(replyTo)),
+                CHECK_TIMEOUT,
+                system.scheduler());
+    return reply
+        .handleAsync((done, timedOut) -> Done.getInstance(), Runnable::run)
+        .toCompletableFuture();
+  }
+}
