@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.loop.EventLoops;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.config.Settings;
@@ -24,6 +25,7 @@ final class NodeConfig {
     fromSettings.put(
         "akka.remote.artery.advanced.maximum-frame-size", settings.broker().appendBytesMax());
     return store
+        .withFallback(ConfigFactory.systemProperties().withOnlyPath(IdleTimeout.PATH)) // for tests
         .withFallback(ConfigFactory.parseMap(fromSettings))
         .withFallback(loops.dispatchersConfig())
         .withFallback(ConfigFactory.parseURL(NodeConfig.class.getResource("/herald-node.conf")))

@@ -5,9 +5,11 @@ import java.time.Duration;
 
 /** How long a topic or partition runs without clients or due work before it is passivated. */
 public final class IdleTimeout {
+  public static final String PATH = "herald.topic-idle-timeout";
+
   private IdleTimeout() {}
 
   public static Duration of(ActorSystem<?> system) {
-    return system.settings().config().getDuration("herald.topic-idle-timeout");
+    return system.settings().config().getDuration(PATH);
   }
 }

@@ -99,7 +99,7 @@ public final class TopicStats extends PartitionedCounts {
     if (loading != null && loading.remove(part) && loading.isEmpty()) {
       loading = null;
     }
-}
+  }
 
   /** Whether all its partitions on this node are passivated. */
   public boolean isIdle() {

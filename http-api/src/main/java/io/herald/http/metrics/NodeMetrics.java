@@ -120,7 +120,7 @@ public final class NodeMetrics {
           "herald_topics_loading",
           "1 while stored topics are missing from the metrics after a start or an election.",
           stats.isLoading() ? 1 : 0);
-gauge(
+      gauge(
           "herald_idle_topics",
           "Topics on this node that are passivated because they have no clients and no due work.",
           stats.topics().values().stream().filter(TopicStats::isIdle).count());

@@ -23,6 +23,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -137,12 +138,15 @@ final class Deployment implements AutoCloseable {
    */
   Deployment(Store store, LaunchOptions base) throws Exception {
     this.store = store;
-    // A partition caches 1/64 of the heap, and most reads should reach the store.
+    // A partition caches 1/64 of the heap, and most reads should reach the store. Topics are
+    // passivated between steps.
     LaunchOptions options =
         base.withMaxHeapMebibytes(store == Store.EMBEDDED ? 128 : 256)
             .withHerald("--segment-bytes", "1MiB")
             .withHerald("--retention-check-interval", "200ms")
             .withHerald("--drain-timeout", "2s")
+            .withJavaOption(
+                "-Dherald.topic-idle-timeout=" + (store == Store.EMBEDDED ? "100ms" : "1s"))
             .with("--busy-poll=false");
     if (store.isOnDisk()) {
       options =
@@ -170,6 +174,18 @@ final class Deployment implements AutoCloseable {
   Node node(int number) {
     List<Node> running = nodes.stream().filter(each -> each.process != null).toList();
     return running.isEmpty() ? nodes.get(0) : running.get(number % running.size());
+  }
+
+  /** The number of passivated topics on all nodes, which must be running. */
+  int idleTopics() throws IOException, InterruptedException {
+    int count = 0;
+    for (Node node : nodes) {
+      Matcher gauge =
+          Pattern.compile("(?m)^herald_idle_topics (\\d+)")
+              .matcher(node.http().get("/metrics").text());
+      count += gauge.find() ? Integer.parseInt(gauge.group(1)) : 0;
+    }
+    return count;
   }
 
   boolean isComplete() {

@@ -130,6 +130,10 @@ final class Driver implements AutoCloseable {
           case "inspect" -> operator.inspect(step);
           case "probe" -> liveness.probe(step);
           case "settle" -> liveness.settle();
+          case "await-idle" ->
+              run.await(
+                  () -> "the topics are not passivated",
+                  () -> deployment.idleTopics() >= Run.TOPICS.size());
           case "wait" -> Await.pass(Run.scaled(step.number("millis", 0)));
           default -> operator.request(step);
         }

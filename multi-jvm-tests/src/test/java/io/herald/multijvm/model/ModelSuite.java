@@ -74,6 +74,22 @@ abstract class ModelSuite {
   }
 
   @Test
+  void passivationKeepsMessagesAttemptsAndDeduplicationKeys() throws Exception {
+    assertPasses(
+        """
+        /channel/create a/c
+        MPUB a count=5 poison=true
+        MPUB b count=3 once=true
+        SUB a/c poison=hold
+        await-idle
+        republish b
+        /channel/create b/c
+        inspect a/c
+        await-idle
+        """);
+  }
+
+  @Test
   void randomScriptsMatchTheModel() throws Exception {
     long first = Long.getLong("model.seed", new Random().nextInt(1_000_000) * 1000L);
     String only = System.getProperty("model.features");
