@@ -41,9 +41,9 @@ public final class TopicHeap {
   static final long CHANNEL_BYTES = 15 << 10;
 
   /** What remains of a passivated partition: its statistics, lookup entry and open logs. */
-  static final long IDLE_PARTITION_BYTES = 5 << 10;
+  static final long IDLE_PARTITION_BYTES = 6 << 10;
 
-  static final long IDLE_CHANNEL_BYTES = 2 << 10;
+  static final long IDLE_CHANNEL_BYTES = 3 << 10;
 
   /**
    * A passivated topic gives up at most one in this many bytes of the budget, so that a large one

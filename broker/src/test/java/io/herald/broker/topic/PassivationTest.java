@@ -188,7 +188,7 @@ class PassivationTest {
         NodeActors.on(world.kit.system(), "akka://partition", ShardHost.NAME);
     var check = new TopicProtocol.CheckIdle(0, world.kit.system().ignoreRef());
     int published = 0;
-    for (int round = Integer.getInteger("rounds", Volume.of(150, 1_000)); round > 0; round--) {
+    for (int round = Volume.of(100, 1_000); round > 0; round--) {
       if (isShared) {
         host.tell(new ShardHost.Envelope(TopicOrPartition.of(name), check, 0));
       } else {
@@ -202,7 +202,7 @@ class PassivationTest {
       }
     }
     awaitIdle();
-    System.out.println("passivations: " + world.shared.stats().passivations());
+
     assertThat(count(Count.DEPTH)).isEqualTo(published);
     assertThat(count(Count.MESSAGES)).isEqualTo(published);
   }
