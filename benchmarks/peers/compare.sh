@@ -4,12 +4,13 @@
 #   benchmarks/peers/compare.sh benchmarks/results [BROKER...]
 #   ./herald bench --report benchmarks/results
 #
-# BROKER is one or more of the names in $all below; the default is all of them (about 15 minutes).
+# BROKER is one or more of the names in $all below; the default is all of them (about 25 minutes).
 # Needs Linux, Maven, a built Herald, and nsqd, nats-server and rabbitmq-server in PATH. Maven
 # downloads Kafka and the client libraries. Everything listens on 127.0.0.1.
 set -eu
 
 all="herald herald-process nsqd kafka rabbitmq nats nats-fsync herald3 kafka3 rabbitmq3 nats3"
+all="$all herald-sync rabbitmq-sync kafka-sync"
 here=$(cd "$(dirname "$0")" && pwd)
 : "${CHECKOUT:=$here/../..}"          # the Herald to measure
 : "${BENCH:=$CHECKOUT/herald bench}"  # its load generator
@@ -67,6 +68,9 @@ client_bench() { # NAME CLIENT PORT REPLICAS PID WARM_UP: measures through a Jav
     -cp "$classpath" ClientBench "$2" "$3" "$4" "$5" \
     "$LOADS" "$ROUNDS" "$ROUND_SECONDS" "${WARM_UP:-$6}" "$out/$1.json" 2>>"$WORK/logs/$broker.log"
 }
+sync_bench() { # CLIENT PORT: one synchronous publisher, with the same schedule for every cluster
+  LOADS=sync client_bench "$broker" "$1" "$2" 3 0 90
+}
 
 start_herald() { # NODE FLAG...
   local at=127.0.0.1:2$1 n=$1
@@ -74,6 +78,15 @@ start_herald() { # NODE FLAG...
   spawn "$CHECKOUT/herald" start --data-path="$data/$n" --node-name="n$n" --broadcast-address=127.0.0.1 \
     --tcp-address="${at}150" --http-address="${at}151" --lookup-tcp-address="${at}160" \
     --lookup-http-address="${at}161" --console-address="${at}171" "$@"
+}
+
+start_herald3() {
+  local n secret=$RANDOM$RANDOM$RANDOM$RANDOM$RANDOM$RANDOM$RANDOM$RANDOM
+  for n in 1 2 3; do
+    HERALD_CLUSTER_SECRET=$secret start_herald $n --store=replicated \
+      --cluster-address=127.0.0.1:2${n}550 --cluster-seed=127.0.0.1:2{1,2,3}550
+  done
+  await READY 3
 }
 
 start_kafka() { # NODES
@@ -160,17 +173,13 @@ measure() {
     rabbitmq) start_rabbitmq 1 && client_bench rabbitmq rabbitmq 21672 1 "$pid" 3 ;;
     nats) start_nats 1 "" && client_bench nats nats 21222 1 "$pid" 3 ;;
     nats-fsync) start_nats 1 "sync_interval: always" && client_bench nats-fsync nats 21222 1 "$pid" 2 ;;
-    herald3)
-      export HERALD_CLUSTER_SECRET=$RANDOM$RANDOM$RANDOM$RANDOM$RANDOM$RANDOM$RANDOM$RANDOM
-      for n in 1 2 3; do
-        start_herald $n --store=replicated --cluster-address=127.0.0.1:2${n}550 --cluster-seed=127.0.0.1:2{1,2,3}550
-      done
-      unset HERALD_CLUSTER_SECRET
-      await READY 3 && bench herald3 "" 19
-      ;;
+    herald3) start_herald3 && bench herald3 "" 19 ;;
     kafka3) start_kafka 3 && client_bench kafka3 kafka 21092 3 0 19 ;;
     rabbitmq3) start_rabbitmq 3 && client_bench rabbitmq3 rabbitmq 21672 3 0 3 ;;
     nats3) start_nats 3 "" && client_bench nats3 nats 21222 3 0 3 ;;
+    herald-sync) start_herald3 && sync_bench herald 21150 ;;
+    rabbitmq-sync) start_rabbitmq 3 && sync_bench rabbitmq 21672 ;;
+    kafka-sync) start_kafka 3 && sync_bench kafka-fsync 21092 ;;
     *) echo "unknown broker $broker; choose from: $all" >&2 && false ;;
   esac
 }
@@ -179,18 +188,18 @@ version() { grep -Eo '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1; }
 jar() { basename "$WORK/lib/$1"-[0-9]*.jar | sed "s/^$1//" | version; }
 broker=setup
 spawn epmd # otherwise rabbitmqctl leaves one running as a daemon
-cat >"$out/setup.json" <<END
+cat >"$WORK/setup.json" <<END
 {
   "date": "$(date +%F)",
   "commit": "$(git -C "$CHECKOUT" rev-parse --short HEAD)",
   "machine": "$(nproc) cores ($(sed -n 's/^model name.*: //p' /proc/cpuinfo | head -n 1)), $(free -g | awk '/^Mem/ { print $2 }') GiB, Linux $(uname -r | cut -d. -f1,2), $(findmnt -no FSTYPE -T "$WORK"), Java $(java -version 2>&1 | version)",
   "versions": {
-    "nsqd": "$(nsqd --version | version)",
+    "nsqd": "$(nsqd --version 2>/dev/null | version)",
     "Kafka": "$(jar kafka_2.13)",
     "RabbitMQ": "$(rabbitmqctl version | version)",
-    "NATS": "$(nats-server --version | version)",
-    "amqp-client": "$(jar amqp-client)",
-    "jnats": "$(jar jnats)"
+    "NATS": "$(nats-server --version 2>/dev/null | version)",
+    "jnats": "$(jar jnats)",
+    "amqp-client": "$(jar amqp-client)"
   }
 }
 END
@@ -201,6 +210,10 @@ for broker in ${*:-$all}; do
   echo "$(date +%T) $broker"
   mkdir -p "$data"
   rm -f "$out/$broker.json"
+  case $broker in # the two comparisons can be repeated separately
+    *-sync) grep -Ev '"(nsqd|NATS|jnats)"' "$WORK/setup.json" >"$out/setup-sync.json" ;;
+    *) cp "$WORK/setup.json" "$out" ;;
+  esac
   : >"$WORK/logs/$broker.log"
   measure || { status=1 && echo "$broker failed; see $WORK/logs/$broker.log" >&2; }
   stop

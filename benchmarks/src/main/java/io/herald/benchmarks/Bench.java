@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
@@ -27,7 +28,9 @@ import picocli.CommandLine.Parameters;
  */
 @Command(name = "herald bench")
 public final class Bench implements Callable<Integer> {
-  private static final long ROW_MILLIS = 10_000;
+  private static final double ROW_SECONDS = 10;
+  private static final double WARM_UP_SECONDS = 5;
+  private static final double CLUSTER_WARM_UP_SECONDS = 90;
   private static final long MESSAGES_MIN = 200;
 
   private final ObjectMapper mapper = new ObjectMapper();
@@ -47,8 +50,8 @@ public final class Bench implements Callable<Integer> {
   @Option(names = "--seconds")
   private double seconds;
 
-  @Option(names = "--warm-up", defaultValue = "5")
-  private double warmUpSeconds;
+  @Option(names = "--warm-up")
+  private Optional<Double> warmUpSeconds = Optional.empty();
 
   @Option(names = "--report")
   private Path report;
@@ -116,15 +119,19 @@ public final class Bench implements Callable<Integer> {
       throw new IllegalArgumentException("--rounds must be at least 1");
     }
     List<Target> targets = brokers.stream().map(Target::parse).toList();
-    var cluster = new Failover(targets, Duration.ofMillis((long) (ROW_MILLIS * scale)));
+    var cluster = new Failover(targets, duration(seconds > 0 ? seconds : ROW_SECONDS * scale));
     if (victim != null) {
       cluster.around(signal.name(), victim);
     } else if (isCluster) {
-      cluster.throughEachNode();
+      cluster.throughEachNode(duration(warmUpSeconds.orElse(CLUSTER_WARM_UP_SECONDS * scale)));
     } else {
       compare(targets);
     }
     return 0;
+  }
+
+  private static Duration duration(double seconds) {
+    return Duration.ofMillis((long) (seconds * 1000));
   }
 
   private void compare(List<Target> given) throws IOException, InterruptedException {
@@ -210,7 +217,7 @@ public final class Bench implements Callable<Integer> {
     }
     long start = System.nanoTime();
     Measurement latest = workload.run(target, MESSAGES_MIN);
-    while ((System.nanoTime() - start) / 1e9 < warmUpSeconds) {
+    while ((System.nanoTime() - start) / 1e9 < warmUpSeconds.orElse(WARM_UP_SECONDS)) {
       latest = workload.run(target, messagesIn(seconds / 2, latest));
     }
     return latest;

@@ -31,6 +31,7 @@ final class Failover {
   private static final int BODY_BYTES = 200;
   private static final int READY = 2500;
   private static final int TOPICS_TRIED = 50;
+  private static final int TURNS = 10;
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final Duration BEFORE_SIGNAL = Duration.ofSeconds(2);
 
@@ -46,13 +47,33 @@ final class Failover {
     this.time = time;
   }
 
-  /** Publishes at full speed through each node in turn, to a topic owned by the first node. */
-  void throughEachNode() throws Exception {
-    Target owner = nodes.get(0);
+  /**
+   * Publishes at full speed to topics that the first node leads, through each node, before and
+   * after a warm-up. The first rows are only cold if the cluster has just started.
+   */
+  void throughEachNode(Duration warmUp) throws Exception {
+    publishInTurns("cold", time);
+    if (warmUp.toMillis() > 0) {
+      publishInTurns("warm-up", warmUp.dividedBy(nodes.size()));
+    }
+    publishInTurns("warm", time);
+  }
+
+  /** Alternates between the nodes, so that all rows see an equally warm cluster. */
+  private void publishInTurns(String phase, Duration each) throws Exception {
+    Target leader = nodes.get(0);
+    List<Publisher> publishers = new ArrayList<>();
     for (Target node : nodes) {
-      Publisher publisher = new Publisher(node, owner);
-      publisher.run(time, Duration.ZERO);
+      publishers.add(new Publisher(node, leader));
+    }
+    for (int turn = 0; turn < TURNS; turn++) {
+      publishers.forEach(publisher -> publisher.run(each.dividedBy(TURNS), Duration.ZERO));
+    }
+    for (Publisher publisher : publishers) {
+      String position = publisher.through.equals(leader) ? "at the leader" : "forwarded";
+      String label = leader.runs(publisher.topic) ? position : "leader moved";
       publisher.consume();
+      System.out.printf("%-8s %-14s ", phase, label);
       publisher.report("");
     }
   }
@@ -164,7 +185,7 @@ final class Failover {
           LockSupport.parkNanos(PAUSE.toNanos());
         }
       }
-      seconds = (last - begun) / 1e9;
+      seconds += (last - begun) / 1e9;
       isDone = true;
     }
 

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -16,6 +17,7 @@ import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.HdrHistogram.Histogram;
 
@@ -28,6 +30,9 @@ final class LoadGenerator {
   private static final int READY = 2500;
 
   private static final String CHANNEL = "channel";
+
+  /** How many topics are created, verified or deleted concurrently. */
+  private static final int TOPICS_AT_ONCE = 16;
 
   /** Builds a backlog quickly and in order before the measurement. */
   private static final Publishing AHEAD = new Publishing(1, 200, 8);
@@ -92,6 +97,31 @@ final class LoadGenerator {
         channel.connect(target, 1, READY);
       }
       return checked(published, channels);
+    }
+  }
+
+  /** Publishes synchronously to many topics in turn, over connections that they share. */
+  Measurement publishAcrossTopics(int topicCount, int connections) throws Exception {
+    List<String> names = IntStream.range(0, topicCount).mapToObj(i -> topic + "-" + i).toList();
+    topics.addAll(names);
+    forEach(names, name -> target.createChannel(name, CHANNEL));
+    long each = Math.max(1, count / topicCount);
+    NumberedMessages messages = new NumberedMessages(each * topicCount);
+    Publishing how = new Publishing(connections, 1, 1);
+    List<LoadPublisher> publishers = new ArrayList<>();
+    for (int i = 0; i < connections; i++) {
+      publishers.add(new LoadPublisher(target, names, messages, how, okTimes));
+    }
+    try (LoadLoop loop = new LoadLoop(publishers)) {
+      Measurement published = measure(each * topicCount, List.of(loop));
+      forEach(
+          names,
+          name -> {
+            var channel = new ChannelConsumers(name, CHANNEL, Receipts.ofEvery(topicCount, each));
+            channel.connect(target, 1, READY);
+            checked(published, List.of(channel));
+          });
+      return published;
     }
   }
 
@@ -251,7 +281,7 @@ final class LoadGenerator {
     double cpuBefore = target.cpuSeconds();
     double generatorCpuBefore = generatorCpuSeconds();
     long start = System.nanoTime();
-    run(workers);
+    run(workers, workers.size());
     return new Measurement(
         messages,
         (System.nanoTime() - start) / 1e9,
@@ -272,9 +302,9 @@ final class LoadGenerator {
         / 1e9;
   }
 
-  private static void run(List<Callable<Void>> workers)
+  private static void run(List<Callable<Void>> workers, int threadCount)
       throws InterruptedException, ExecutionException {
-    ExecutorService threads = Executors.newFixedThreadPool(workers.size());
+    ExecutorService threads = Executors.newFixedThreadPool(threadCount);
     try {
       ExecutorCompletionService<Void> ended = new ExecutorCompletionService<>(threads);
       workers.forEach(ended::submit);
@@ -287,9 +317,24 @@ final class LoadGenerator {
   }
 
   void deleteTopics() throws Exception {
-    for (String each : topics) {
-      target.deleteTopic(each);
+    forEach(topics, target::deleteTopic);
+  }
+
+  private interface TopicStep {
+    void run(String topic) throws Exception;
+  }
+
+  private static void forEach(Collection<String> names, TopicStep step)
+      throws InterruptedException, ExecutionException {
+    List<Callable<Void>> steps = new ArrayList<>();
+    for (String name : names) {
+      steps.add(
+          () -> {
+            step.run(name);
+            return null;
+          });
     }
+    run(steps, TOPICS_AT_ONCE);
   }
 
   /**

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import io.herald.benchmarks.LoadGenerator.Publishing;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
+import java.util.List;
 import org.HdrHistogram.Histogram;
 
 /**
@@ -18,7 +18,7 @@ final class LoadPublisher extends LoadConnection {
   private static final int COMMAND_OVERHEAD = 100; // the command line and the size fields
   private static final int WRITE_BYTES = 128 * 1024;
 
-  private final byte[][] lines; // one for each key
+  private final byte[][] lines; // one for each key and topic
   private final NumberedMessages messages;
   private final Publishing how;
   private final Histogram okTimes;
@@ -33,12 +33,24 @@ final class LoadPublisher extends LoadConnection {
   LoadPublisher(
       Target target, String topic, NumberedMessages messages, Publishing how, Histogram okTimes)
       throws IOException {
+    this(target, List.of(topic), messages, how, okTimes);
+  }
+
+  /** Publishes message {@code n} to topic {@code n % topics.size()}. */
+  LoadPublisher(
+      Target target,
+      List<String> topics,
+      NumberedMessages messages,
+      Publishing how,
+      Histogram okTimes)
+      throws IOException {
     super(target, ANSWER_BYTES, outBytes(how));
-    String command = (how.batch() == 1 ? "PUB " : "MPUB ") + topic;
-    this.lines = new byte[Math.max(1, how.keys())][];
-    Arrays.setAll(
-        lines,
-        key -> (command + (how.keys() == 0 ? "" : " key=k" + key) + "\n").getBytes(US_ASCII));
+    String command = how.batch() == 1 ? "PUB " : "MPUB ";
+    this.lines = new byte[Math.max(1, how.keys()) * topics.size()][];
+    for (int i = 0; i < lines.length; i++) {
+      String key = how.keys() == 0 ? "" : " key=k" + i / topics.size();
+      lines[i] = (command + topics.get(i % topics.size()) + key + "\n").getBytes(US_ASCII);
+    }
     this.messages = messages;
     this.how = how;
     this.okTimes = okTimes;

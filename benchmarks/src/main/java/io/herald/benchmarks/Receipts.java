@@ -49,6 +49,16 @@ class Receipts {
     };
   }
 
+  /** Receipts for a topic that gets every {@code step}th message, {@code count} in all. */
+  static Receipts ofEvery(int step, long count) {
+    return new Receipts(count, false) {
+      @Override
+      void tick(long number) {
+        super.tick(number / step);
+      }
+    };
+  }
+
   /** Records the delivery of a message numbered from 0 to count - 1. */
   void tick(long number) {
     int word = (int) (number >> BITS);

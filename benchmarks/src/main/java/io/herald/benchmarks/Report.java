@@ -6,11 +6,12 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.math.MathContext;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
-import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -19,6 +20,8 @@ import java.util.StringJoiner;
 import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * {@code herald bench --report}: generates the tables of docs/performance.md and the throughput
@@ -92,6 +95,23 @@ final class Report {
     }
   }
 
+  /** A cluster in the comparison of synchronous publishing. */
+  private enum Cluster {
+    HERALD("Herald"),
+    RABBITMQ("RabbitMQ"),
+    KAFKA("Kafka");
+
+    final String title;
+
+    Cluster(String title) {
+      this.title = title;
+    }
+
+    String key() {
+      return name().toLowerCase(Locale.ROOT) + "-sync";
+    }
+  }
+
   /** The lowest and the highest value of all rounds. */
   record Range(double min, double max) {
     /** The widest range of ratios that the rounds allow. */
@@ -112,18 +132,22 @@ final class Report {
     }
   }
 
-  private final JsonNode setup;
-  private final Map<Broker, JsonNode> results = new EnumMap<>(Broker.class);
+  private final Map<String, JsonNode> files = new HashMap<>();
 
   Report(Path directory) throws IOException {
     ObjectMapper mapper = new ObjectMapper();
-    setup = mapper.readTree(directory.resolve("setup.json").toFile());
-    for (Broker broker : Broker.values()) {
-      Path file = directory.resolve(broker.key() + ".json");
-      if (Files.exists(file)) {
-        results.put(broker, mapper.readTree(file.toFile()));
+    try (DirectoryStream<Path> all = Files.newDirectoryStream(directory, "*.json")) {
+      for (Path file : all) {
+        files.put(file.getFileName().toString(), mapper.readTree(file.toFile()));
       }
     }
+    if (file("setup").isMissingNode()) {
+      throw new IllegalArgumentException(directory + " has no setup.json");
+    }
+  }
+
+  private JsonNode file(String name) {
+    return files.getOrDefault(name + ".json", MissingNode.getInstance());
   }
 
   /** Rewrites the page and the chart in this checkout. */
@@ -134,7 +158,7 @@ final class Report {
   }
 
   String chart() {
-    return new Chart(this).svg(setup.path("machine").asText().replaceAll(" \\(.*", ""));
+    return new Chart(this).svg(file("setup").path("machine").asText().replaceAll(" \\(.*", ""));
   }
 
   /** Returns the page with new results between its markers. */
@@ -147,14 +171,45 @@ final class Report {
     return page.substring(0, begin) + BEGIN + markdown() + page.substring(end);
   }
 
-  private String markdown() {
+  private static String describe(JsonNode setup) {
+    if (setup.isMissingNode()) {
+      return "Not measured.";
+    }
     StringJoiner versions = new StringJoiner(", ");
     for (Map.Entry<String, JsonNode> version : setup.path("versions").properties()) {
       versions.add(version.getKey() + " " + version.getValue().asText());
     }
+    return "Measured on %s with Herald at commit `%s`. Machine: %s. Peers and clients: %s."
+        .formatted(
+            setup.path("date").asText(),
+            setup.path("commit").asText(),
+            setup.path("machine").asText(),
+            versions);
+  }
+
+  private String markdown() {
     return """
 
-        Measured on %s with Herald at commit `%s`. Machine: %s. Peers and clients: %s.
+        ## One synchronous publisher on three replicas
+
+        All brokers fsync before they acknowledge, are driven by their Java clients and get the \
+        same warm-up ([method](#synchronous-publishing)). The rates are acknowledgments per \
+        second, from the slowest to the fastest round. Kafka clients always connect to the leader.
+
+        %s
+        %s
+
+        ## Four loads
+
+        The single nodes are grouped by durability. The clusters run with their default \
+        durability, after a short warm-up and wherever the leader happens to be \
+        ([method](#the-four-loads)). For one synchronous publisher on a cluster, use the table \
+        above instead.
+
+        %s
+
+        ![Throughput of Herald, nsqd, Kafka, RabbitMQ and NATS JetStream; the tables below \
+        contain the same data](pictures/throughput.svg)
 
         ### Throughput
 
@@ -179,15 +234,36 @@ final class Report {
         %s
         """
         .formatted(
-            setup.path("date").asText(),
-            setup.path("commit").asText(),
-            setup.path("machine").asText(),
-            versions,
+            synchronousTable(),
+            describe(file("setup-sync")),
+            describe(file("setup")),
             table(List.of(Load.values()), broker -> true, this::throughputCell),
             table(List.of(Load.values()), broker -> !broker.isHerald(), this::ratioCell),
             table(
                 List.of(Load.values()), broker -> broker.group != Group.REPLICATED, this::cpuCell),
             table(List.of(Load.PSYNC64, Load.PSYNC1), broker -> true, this::latencyCell));
+  }
+
+  private String synchronousTable() {
+    StringBuilder table = new StringBuilder("| Broker | Cold | Warm | Warm p99 latency (ms) |\n");
+    table.append("|---|---:|---:|---:|\n| *At the leader* ||||\n");
+    for (Cluster cluster : Cluster.values()) {
+      table.append(synchronousRow(cluster, "leader"));
+    }
+    return table
+        .append("| *Forwarded by another node* ||||\n")
+        .append(synchronousRow(Cluster.HERALD, "forwarded"))
+        .append(synchronousRow(Cluster.RABBITMQ, "forwarded"))
+        .toString();
+  }
+
+  private String synchronousRow(Cluster cluster, String position) {
+    return Stream.of(
+            range(cluster.key(), "cold-" + position, Report::perSecond),
+            range(cluster.key(), "warm-" + position, Report::perSecond),
+            range(cluster.key(), "warm-" + position, Report::p99Millis))
+        .map(cell -> cell.map(Range::toString).orElse(MISSING))
+        .collect(Collectors.joining(" | ", "| " + cluster.title + " | ", " |\n"));
   }
 
   private static String table(
@@ -227,17 +303,24 @@ final class Report {
   }
 
   private Optional<String> cpuCell(Broker broker, Load load) {
-    return range(broker, load, round -> 1e6 * divide(round, "cpuSeconds", "messages"))
+    return range(broker.key(), load.name(), round -> 1e6 * divide(round, "cpuSeconds", "messages"))
         .map(Range::toString);
   }
 
   private Optional<String> latencyCell(Broker broker, Load load) {
-    return range(broker, load, round -> round.path("okP99Micros").asDouble() / 1e3)
-        .map(Range::toString);
+    return range(broker.key(), load.name(), Report::p99Millis).map(Range::toString);
   }
 
   Optional<Range> throughput(Broker broker, Load load) {
-    return range(broker, load, round -> divide(round, "messages", "seconds"));
+    return range(broker.key(), load.name(), Report::perSecond);
+  }
+
+  private static double perSecond(JsonNode round) {
+    return divide(round, "messages", "seconds");
+  }
+
+  private static double p99Millis(JsonNode round) {
+    return round.path("okP99Micros").asDouble() / 1e3;
   }
 
   private static double divide(JsonNode round, String dividend, String divisor) {
@@ -245,11 +328,11 @@ final class Report {
   }
 
   /** Empty if the value was not measured, which the JSON records as 0 or not at all. */
-  private Optional<Range> range(Broker broker, Load load, ToDoubleFunction<JsonNode> value) {
+  private Optional<Range> range(String broker, String load, ToDoubleFunction<JsonNode> value) {
     DoubleSummaryStatistics rounds = new DoubleSummaryStatistics();
-    for (JsonNode result : results.getOrDefault(broker, MissingNode.getInstance()).path("loads")) {
-      if (result.path("load").asText().equalsIgnoreCase(load.name())) {
-        for (JsonNode round : result.path("brokers").path(broker.key())) {
+    for (JsonNode result : file(broker).path("loads")) {
+      if (result.path("load").asText().equalsIgnoreCase(load)) {
+        for (JsonNode round : result.path("brokers").path(broker)) {
           rounds.accept(value.applyAsDouble(round));
         }
       }

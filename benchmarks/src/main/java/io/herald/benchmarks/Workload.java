@@ -33,6 +33,10 @@ enum Workload {
       "PUB and wait for OK, 100 topics with a connection each",
       200_000,
       load -> load.publishToTopics(100)),
+  TOPICS1000(
+      "PUB and wait for OK, 1,000 topics in turn on 16 connections",
+      100_000,
+      load -> load.publishAcrossTopics(1000, 16)),
   HTTP16("POST /pub and wait for OK, 16 connections", 300_000, load -> load.publishOverHttp(16, 1)),
   HTTPMPUB4(
       "POST /mpub of 100 and wait for OK, 4 connections",

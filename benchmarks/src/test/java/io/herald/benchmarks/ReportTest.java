@@ -21,6 +21,23 @@ class ReportTest {
   }
 
   @Test
+  void synchronousResultsAreShownByPositionAndWarmUp(@TempDir Path results) throws Exception {
+    Files.writeString(results.resolve("setup.json"), "{}");
+    Files.writeString(
+        results.resolve("herald-sync.json"),
+        """
+        {"loads": [
+          {"load": "cold-leader", "brokers": {"herald-sync": [{"messages": 200, "seconds": 2}]}},
+          {"load": "warm-forwarded", "brokers": {"herald-sync": [
+            {"messages": 800, "seconds": 2, "okP99Micros": 4500}]}}]}
+        """);
+
+    assertThat(new Report(results).update(Report.BEGIN + Report.END))
+        .contains("*At the leader* ||||\n| Herald | 100 | not measured | not measured |")
+        .contains("another node* ||||\n| Herald | not measured | 400 | 4.5 |");
+  }
+
+  @Test
   void rangesSpanAllRoundsAndMissingResultsAreMarked(@TempDir Path results) throws Exception {
     Files.writeString(results.resolve("setup.json"), "{}");
     String json =
