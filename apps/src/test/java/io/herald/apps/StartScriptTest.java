@@ -104,6 +104,25 @@ echo "$@"
     assertThat(argumentFiles("topic list")).contains("short-lived.options");
   }
 
+  @Test
+  void aReplicatedNodeGetsItsArgumentFileWhereverTheStoreIsSet() throws Exception {
+    install();
+    Path config = Files.writeString(directory.resolve("a.conf"), "herald.store = replicated\n");
+    Path commentedOut = Files.writeString(directory.resolve("b.conf"), "# store = replicated\n");
+    String file = "replicated.options";
+    assertThat(argumentFiles("start --store=replicated")).contains(file);
+    assertThat(argumentFiles("nsqd -store replicated")).contains(file);
+    assertThat(argumentFiles("start --config " + config)).contains(file);
+    assertThat(argumentFiles("start")).doesNotContain(file);
+    assertThat(argumentFiles("start --config=" + commentedOut)).doesNotContain(file);
+    assertThat(argumentFiles("start --store=embedded --config=" + config)).doesNotContain(file);
+    var environment = Map.of("HERALD_STORE", "replicated");
+    try (Fork herald = Fork.start(directory, environment, List.of(script.toString(), "start"))) {
+      assertThat(herald.exitCode()).isZero();
+    }
+    assertThat(directory.resolve("java/bin/java.options")).content().contains(file);
+  }
+
   private List<String> argumentFiles(String line) throws Exception {
     assertThat(run(script, line.split(" ", -1))).containsExactly(line);
     List<String> names =
