@@ -57,6 +57,7 @@ class ManyTopicsTest {
     try (NsqConnection consumer = node.consumer("t98", "c", 2)) {
       assertThat(NodeUnderTest.next(consumer).body()).asString().isEqualTo("message 98");
       assertThat(NodeUnderTest.next(consumer).body()).asString().isEqualTo("later");
+      assertThat(node.get("/verify?idle=false").findValuesAsText("topic")).contains("t98");
     }
     node.stop();
   }

@@ -61,7 +61,8 @@ final class HealthMonitor {
           .gather(
               user,
               nodes.heralds(),
-              node -> nodes.ask(node, user.detached(), "GET", "/verify", Nodes.LONG_TIMEOUT))
+              node ->
+                  nodes.ask(node, user.detached(), "GET", "/verify?idle=false", Nodes.LONG_TIMEOUT))
           .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));
     }
     return last.unbalanced().stream().filter(user::maySee).toList();

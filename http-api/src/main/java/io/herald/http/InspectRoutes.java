@@ -37,6 +37,7 @@ import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.seek.SeekTarget;
+import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.config.NodeClock;
 import io.herald.http.response.HttpError;
@@ -73,6 +74,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /** Read-only queries of a topic's partitions, on whichever nodes they run. */
 record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndependentNodes) {
@@ -161,9 +163,17 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
 
   /** Runs the consistency check for the requested topic, or for all topics. */
   private CompletionStage<ConsistencyReport> verify(Exchange exchange) {
-    return exchange.query().find("topic").isPresent()
-        ? verify(List.of(exchange.topic()))
-        : broker.topics().thenCompose(topics -> verify(List.copyOf(topics)));
+    if (exchange.query().find("topic").isPresent()) {
+      return verify(List.of(exchange.topic()));
+    }
+    Predicate<TopicName> isWanted =
+        exchange.query().flag("idle", true) ? topic -> true : this::isRunning;
+    return broker.topics().thenCompose(topics -> verify(topics.stream().filter(isWanted).toList()));
+  }
+
+  private boolean isRunning(TopicName topic) {
+    TopicStats stats = broker.stats().topics().get(topic);
+    return stats != null && !stats.isIdle();
   }
 
   private CompletionStage<ConsistencyReport> verify(List<TopicName> topics) {

@@ -607,7 +607,9 @@ nsqd:
     role: read
     cluster: true
     summary: Check that every message is accounted for
-    query: {'topic?': TopicName The topic; defaults to all topics.}
+    query:
+      topic?: TopicName The topic; defaults to all topics.
+      idle?: boolean=true With `false` and no topic, checks only the topics that are running on this node, and starts no idle ones.
     returns: ConsistencyReport
     errors: *noTopic
   GET /verify/replicas:
