@@ -30,6 +30,7 @@ public final class DiskReserve {
   private static final long RESERVE_MAX = 1024 * MIB;
   private static final int RESERVE_DIVISOR = 20; // 5%
   private static final int SEGMENTS_MIN = 32;
+  private static final int MANY_PARTITIONS = 1_000;
 
   /** A disk that limits the retention is low again and again. */
   private static final long RECENT_NANOS = Duration.ofHours(1).toNanos();
@@ -80,6 +81,14 @@ public final class DiskReserve {
   /** Sets the test for whether passivated partitions are about to be started to free space. */
   public void idleSpace(BooleanSupplier isAvailable) {
     idleSpace = isAvailable;
+  }
+
+  /**
+   * The size below which one of this many partitions need not run to free space. Thousands of tiny
+   * ones would fill the heap, and together free less than a quarter of the reserve.
+   */
+  long negligibleBytes(int partitions) {
+    return partitions < MANY_PARTITIONS ? 0 : reserve / 4 / partitions;
   }
 
   boolean hasIdleSpace() {

@@ -60,6 +60,11 @@ public final class PartitionActivity {
     return Collections.unmodifiableSet(idle.keySet());
   }
 
+  /** The number of running and passivated partitions. */
+  public int count() {
+    return running.size() + idle.size();
+  }
+
   public int runningCount() {
     return running.size();
   }

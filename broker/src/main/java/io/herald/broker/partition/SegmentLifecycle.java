@@ -92,8 +92,11 @@ final class SegmentLifecycle {
             .reduce(log.tiering().nextWorkMillis(), Math::min);
   }
 
-  /** Whether any {@link DiskPressure} would have an effect. */
+  /** Whether any {@link DiskPressure} would have an effect that is worth running for. */
   boolean canFreeSpace() {
+    if (log.storedBytes() < log.shared.reserve().negligibleBytes(log.shared.activity().count())) {
+      return false;
+    }
     Plan plan = plan(DiskPressure.LOW, Optional.empty());
     return plan.seals() || !plan.reclaimable().isEmpty();
   }

@@ -61,7 +61,7 @@ final class IdleTopics implements TopicLoader.Activity {
     this.isShared = isShared;
     this.timeout = IdleTimeout.of(system);
     this.earlyTimeout = timeout.dividedBy(EARLY_DIVISOR);
-    shared.reserve().idleSpace(() -> shared.activity().canFreeSpace() && !shared.heap().isShort());
+    shared.reserve().idleSpace(this::mayFreeSpaceSoon);
   }
 
   @Override
@@ -77,19 +77,23 @@ final class IdleTopics implements TopicLoader.Activity {
     return shared.activity().due(archiveId, needsSpace());
   }
 
+  /** Without memory, topics may take too long to start for publishers to wait for them. */
+  private boolean mayFreeSpaceSoon() {
+    return shared.activity().canFreeSpace() && !shared.heap().isShort();
+  }
+
   private boolean needsSpace() {
-    return shared.reserve().wasLowRecently() && !shared.heap().isShort();
+    return shared.reserve().wasLowRecently();
   }
 
   @Override
   public boolean shouldYield() {
-    boolean isUrgent =
-        needsSpace() && shared.activity().canFreeSpace(); // publishers may be waiting
+    boolean isUrgent = needsSpace() && mayFreeSpaceSoon(); // publishers may be waiting
     return !isUrgent && areMany() && shared.activity().isAnyUsed(earlyTimeout);
   }
 
   private boolean areMany() {
-    return shared.activity().runningCount() + shared.activity().idle().size() > FEW;
+    return shared.activity().count() > FEW;
   }
 
   /** A few topics keep running after an election, because their consumers are likely to return. */
