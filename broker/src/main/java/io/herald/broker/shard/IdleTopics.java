@@ -36,6 +36,11 @@ final class IdleTopics implements TopicLoader.Activity {
   private static final int AT_ONCE = 32;
   private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(1);
 
+  /**
+   * After an election, the topics with waiting clients have the CPU to themselves for this long.
+   */
+  private static final Duration HEAD_START = Duration.ofSeconds(3);
+
   /** Leaves a stopping node enough time for the transfers themselves. */
   private static final Duration PREPARATION_MAX = Duration.ofSeconds(6);
 
@@ -65,10 +70,11 @@ final class IdleTopics implements TopicLoader.Activity {
   }
 
   @Override
-  public void found(List<TopicName> topics) {
+  public Duration found(List<TopicName> topics) {
     if (isShared) {
       shared.listener().topicsFound(topics);
     }
+    return isShared && topics.size() > FEW ? HEAD_START : Duration.ZERO;
   }
 
   @Override

@@ -56,8 +56,11 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
   /** The running and passivated topics of the node. */
   interface Activity {
-    /** Reports the stored topics of newly elected shards, before they start. */
-    void found(List<TopicName> topics);
+    /**
+     * Reports the stored topics of newly elected shards; returns how long to wait before starting
+     * them.
+     */
+    Duration found(List<TopicName> topics);
 
     /** The passivated partitions that must start. */
     List<TopicOrPartition> due();
@@ -88,6 +91,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     TICK,
     BATCH_LATE,
     RESTED,
+    HEAD_START,
     RETRY
   }
 
@@ -182,7 +186,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     } else if (command == Timer.RETRY) {
       failed.values().forEach(start -> add(due, start));
       failed.clear();
-    } else if (command != Timer.LIST && command != Timer.RESTED) {
+    } else if (command != Timer.LIST && command != Timer.RESTED && command != Timer.HEAD_START) {
       throw new AssertionError("unhandled " + command);
     }
     proceed();
@@ -251,11 +255,15 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     }
     listRetries = 0;
     List<TopicOrPartition> stored = listed.stored().stream().filter(this::leads).toList();
-    activity.found(
-        stored.stream()
-            .filter(TopicOrPartition::isTopic)
-            .map(key -> new TopicName(key.topic()))
-            .toList());
+    Duration delay =
+        activity.found(
+            stored.stream()
+                .filter(TopicOrPartition::isTopic)
+                .map(key -> new TopicName(key.topic()))
+                .toList());
+    if (!delay.isZero()) {
+      timers.startSingleTimer(Timer.HEAD_START, delay);
+    }
     stored.forEach(key -> add(unloaded, start(key, false)));
     for (TopicName topic : List.copyOf(unloaded.keySet())) {
       if (!leads(TopicOrPartition.of(topic))) {
@@ -299,7 +307,9 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   private void startBatch() {
     batchNanos = System.nanoTime();
     fillBatch(due, BATCH / 2);
-    fillBatch(unloaded, BATCH);
+    if (!timers.isTimerActive(Timer.HEAD_START)) {
+      fillBatch(unloaded, BATCH);
+    }
     fillBatch(due, BATCH);
     if (!batch.isEmpty()) {
       timers.startSingleTimer(Timer.BATCH_LATE, BATCH_TIMEOUT);

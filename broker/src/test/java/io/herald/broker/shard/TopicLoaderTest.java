@@ -155,7 +155,9 @@ class TopicLoaderTest {
 
   private final class Idle implements TopicLoader.Activity {
     @Override
-    public void found(List<TopicName> topics) {}
+    public Duration found(List<TopicName> topics) {
+      return Duration.ofMillis(1);
+    }
 
     @Override
     public List<TopicOrPartition> due() {
