@@ -336,9 +336,10 @@ final class Delivery {
 
   /**
    * Like {@link #nextWakeMillis} for a channel without consumers, for which only the TTL remains; 0
-   * if its stored cursor does not describe it fully. Brings the counters up to date.
+   * if its stored cursor does not describe it fully, unless it may forget the rest. Brings the
+   * counters up to date.
    */
-  long nextWorkMillis() {
+  long nextWorkMillis(boolean mayForget) {
     oldest.expedite();
     publishStats();
     boolean isInMemory =
@@ -346,16 +347,17 @@ final class Delivery {
             || ledger.parked().count() > 0
             || !batches.unreadDeferrals().isEmpty()
             || !batches.foreign().within(ledger.readOffset(), Long.MAX_VALUE).isEmpty()
-            || ledger.hasDeadLetters()
             || ledger.deadLetters().hasReasons()
             || giveUps.latest().length > 0;
-    if (isInMemory) {
+    if (ledger.hasDeadLetters() || (isInMemory && !mayForget)) {
       return 0;
     }
+    long due =
+        isInMemory ? Math.min(ledger.nextWakeMillis(), batches.nextDueMillis()) : Long.MAX_VALUE;
     return ledger.isPaused()
-        ? Long.MAX_VALUE
+        ? due
         : Math.min(
-            order.nextWakeMillis(),
+            Math.min(due, order.nextWakeMillis()),
             expiry.nextMillis(batches.hasUnread(), ledger.readyCount() > 0));
   }
 

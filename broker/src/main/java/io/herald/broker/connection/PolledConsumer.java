@@ -73,6 +73,9 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /** Timeout for the reply from a node that may have sent more messages. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
+  /** Time for an idle topic to start. A shorter wait begins only with the subscription. */
+  private static final Duration START_TIME = Duration.ofSeconds(2);
+
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
   /** Heap usage of one polled consumer, including its state in the channel. */
@@ -247,7 +250,11 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                 self.tell(Drain.INSTANCE);
               }
             });
-    timers.startSingleTimer(Timer.TOO_LATE, request.maxWait());
+    timers.startSingleTimer(Timer.TOO_LATE, isWaitShort() ? START_TIME : request.maxWait());
+  }
+
+  private boolean isWaitShort() {
+    return request.maxWait().compareTo(START_TIME) < 0;
   }
 
   /**
@@ -318,6 +325,9 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       deliver.slices().forEach(slice -> receive(deliver.partition(), slice));
       shares.delivered(deliver.partition(), messages.size() - before);
     } else if (message instanceof Subscribed subscribed) {
+      if (phase == Phase.RECEIVING && links.isEmpty() && isWaitShort()) {
+        timers.startSingleTimer(Timer.TOO_LATE, request.maxWait());
+      }
       links.put(subscribed.partition(), new Link(subscribed.channel()));
       shares.join(subscribed.partition());
       requestMessages(false);

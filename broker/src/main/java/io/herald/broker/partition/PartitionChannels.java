@@ -7,6 +7,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.pattern.StatusReply;
 import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.Countdown;
 import io.herald.broker.api.NeededMessages;
@@ -83,6 +84,7 @@ final class PartitionChannels {
   private long revision; // of the state that the channels match; see start
   private boolean isWriting;
   private boolean isEnding;
+  private boolean isMoving; // or being passivated
   private boolean awaitsDeletion; // an ephemeral topic has lost its last channel
   private Consumer<UnusedChannel> resumption = unused -> {}; // applied to the stored channels
   private long checkedRegistryVersion = -1;
@@ -514,7 +516,15 @@ final class PartitionChannels {
     whenSettled(
         Set.of(name),
         () -> subscribeNow(name, consumer),
-        failure -> refuse(consumer, failure.getMessage()));
+        failure -> {
+          if (isMoving) { // the connection retries, whereas a rejected first SUB would close it
+            consumer
+                .connection()
+                .tell(new ChannelMoved(id.index(), context.getSelf().unsafeUpcast()));
+          } else {
+            refuse(consumer, failure.getMessage());
+          }
+        });
   }
 
   private void subscribeNow(ChannelName name, Subscriber consumer) {
@@ -697,13 +707,13 @@ final class PartitionChannels {
   }
 
   /** The earliest reply to {@link ChannelProtocol.GetNextWork}; requires {@link #areQuiet}. */
-  CompletionStage<Long> nextChannelWork() {
+  CompletionStage<Long> nextChannelWork(boolean mayForget) {
     CompletionStage<Long> earliest = CompletableFuture.completedFuture(Long.MAX_VALUE);
     for (PartitionChannel channel : channels.values()) {
       CompletionStage<Long> next =
           AskPattern.ask(
               channel.actor,
-              ChannelProtocol.GetNextWork::new,
+              replyTo -> new ChannelProtocol.GetNextWork(mayForget, replyTo),
               NEEDED_LIMIT,
               context.getSystem().scheduler());
       earliest = earliest.thenCombine(next, Math::min);
@@ -783,6 +793,7 @@ final class PartitionChannels {
    * Replies when all channels have stored their progress and notified their consumers of the move.
    */
   void move(ActorRef<Done> replyTo) {
+    isMoving = true;
     abandon();
     tellRunning(replyTo, ChannelProtocol.Move::new);
   }

@@ -541,7 +541,10 @@ final class PartitionLog {
         stage, (value, failure) -> new TopicPartition.Resumed(() -> next.accept(value, failure)));
   }
 
-  /** Whether nothing is in progress, and the store has everything except {@link #writes}. */
+  /**
+   * Whether nothing is in progress, and the store has everything except {@link #writes} and {@link
+   * #deferrals}.
+   */
   boolean isQuiet() {
     return !isEphemeral
         && isWritable()
@@ -549,8 +552,7 @@ final class PartitionLog {
         && pendingStages == 0
         && !manifest.isWriting()
         && !manifest.isInDoubt()
-        && !cleaner.isDeleting()
-        && deferrals().isEmpty();
+        && !cleaner.isDeleting();
   }
 
   /** Saves a snapshot if the client that next starts the partition would wait for a long replay. */

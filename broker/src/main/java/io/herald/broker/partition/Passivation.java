@@ -124,7 +124,7 @@ final class Passivation {
       long asked = commands + 1;
       // Any command in between may have given a channel new work.
       log.when(
-          channels.nextChannelWork(),
+          channels.nextChannelWork(mayForget()),
           (due, failure) ->
               decide(
                   command, failure == null && (command.isQuery() || commands == asked) ? due : 0));
@@ -148,7 +148,15 @@ final class Passivation {
   }
 
   private boolean isQuiet() {
-    return partition.isQuiet() && log.isQuiet() && channels.areQuiet();
+    return partition.isQuiet()
+        && log.isQuiet()
+        && channels.areQuiet()
+        && (log.deferrals().isEmpty() || mayForget());
+  }
+
+  /** Details that are only in memory must not keep other topics from starting. */
+  private boolean mayForget() {
+    return log.shared.heap().isOverdrawn();
   }
 
   private long nextWork(long channelsDue) {

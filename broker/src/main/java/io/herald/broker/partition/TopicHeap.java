@@ -207,9 +207,7 @@ public final class TopicHeap {
     countIfOlder(COUNT_AGE_NANOS_MAX, now);
     long extra = (isForClient ? 1 : 2) * budget.minimumBytes();
     boolean isRunning = counted.getOrDefault(topic, Charge.NONE).releasableBytes() > 0;
-    if (!isRunning
-        && releasableBytes >= extra
-        && budget.bytes() - spareBytes >= budget.limitBytes() + extra) {
+    if (!isRunning && exceedsBy(extra)) {
       return false;
     }
     Map<Optional<ChannelName>, Grant> next = grants.computeIfAbsent(topic, any -> new HashMap<>());
@@ -218,6 +216,15 @@ public final class TopicHeap {
     channels.forEach(channel -> next.putIfAbsent(Optional.of(channel), grant));
     count(topic);
     return true;
+  }
+
+  private boolean exceedsBy(long extra) {
+    return releasableBytes >= extra && budget.bytes() - spareBytes >= budget.limitBytes() + extra;
+  }
+
+  /** Whether half of the room that {@link #tryStart} has for clients beyond the budget is taken. */
+  synchronized boolean isOverdrawn() {
+    return exceedsBy(budget.minimumBytes() / 2);
   }
 
   /** Logs that {@link #tryStart} keeps failing, and returns the error for the client. */

@@ -44,6 +44,10 @@ class PolledConsumerTest {
   }
 
   private ActorRef<Object> spawn() {
+    return spawn(Duration.ofHours(1));
+  }
+
+  private ActorRef<Object> spawn(Duration maxWait) {
     TestProbe<TopicsProtocol.Command> topics = kit.createTestProbe();
     var client = new ClientStats("test:1", ClientIdentity.unknown("test"), Instant.EPOCH);
     var request =
@@ -51,7 +55,7 @@ class PolledConsumerTest {
             new TopicName("t"),
             new ChannelName("c"),
             1,
-            Duration.ofHours(1),
+            maxWait,
             Optional.empty(),
             client,
             responded);
@@ -94,6 +98,14 @@ class PolledConsumerTest {
     }
     assertThat(written).isEqualTo(frame.length);
     assertThat(memory.bytes()).isLessThan(frame.length);
+  }
+
+  @Test
+  void aShortWaitLeavesAnIdleTopicTimeToStart() {
+    long start = System.nanoTime();
+    spawn(Duration.ofMillis(1));
+    assertThat(answer).succeedsWithin(TIMEOUT).isEqualTo(List.of());
+    assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofSeconds(1));
   }
 
   @Test

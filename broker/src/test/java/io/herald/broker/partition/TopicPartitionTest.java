@@ -8,6 +8,7 @@ import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.PartitionProtocol;
@@ -542,7 +543,7 @@ class TopicPartitionTest {
   }
 
   @Test
-  void anAppendBetweenHandOffAndStopIsRedirected() {
+  void appendsAndSubscriptionsBetweenHandOffAndStopAreRedirected() {
     world.open("c");
     TestProbe<Done> left = world.kit.createTestProbe();
     world.tell(new PartitionProtocol.HandOff(left.ref()));
@@ -550,7 +551,7 @@ class TopicPartitionTest {
     long token = world.append(0, List.of("late"));
     TestConsumer late = new TestConsumer(world, "c", LONG);
     world.tell(new PartitionProtocol.Subscribe(C, 0, late.consumer()));
-    assertThat(late.connection.receiveMessage(TIMEOUT)).isInstanceOf(SubscribeFailed.class);
+    assertThat(late.connection.receiveMessage(TIMEOUT)).isInstanceOf(ChannelMoved.class);
     world.stop();
     world.publisher.expectMessage(TIMEOUT, new AppendReply.TopicGone(token));
   }

@@ -50,6 +50,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.locks.LockSupport;
@@ -73,14 +74,18 @@ class PassivationTest {
   @TempDir private Path directory;
 
   private void start(boolean isShared, int partitions) {
+    start(isShared, partitions, "1s");
+  }
+
+  private void start(boolean isShared, int partitions, String delayMax) {
     world =
         PartitionWorld.embedded(
             directory,
             "unused",
             Limits.WIDE,
             ConfigFactory.parseString("herald.topic-idle-timeout = 100ms"),
-            "--max-defer-timeout=1s",
-            "--max-req-timeout=1s");
+            "--max-defer-timeout=" + delayMax,
+            "--max-req-timeout=" + delayMax);
     world.storeOn(disk);
     world.kit.spawn(UndeliveredResponder.create());
     shards =
@@ -176,6 +181,33 @@ class PassivationTest {
     awaitIdle();
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void deferredMessagesDoNotHoldMemoryThatOtherTopicsNeed(boolean isShared) {
+    start(isShared, 1, "2h");
+    long hour = Duration.ofHours(1).toMillis();
+    publish("requeued");
+    TestConsumer consumer = subscribe().ready(1);
+    consumer.requeue(consumer.next(), hour);
+    leave(consumer);
+    publish("deferred", hour);
+    Await.until(
+        "it is passivated",
+        () -> {
+          for (int n = 0; n < 5; n++) { // repeated, because grants expire
+            world
+                .shared
+                .heap()
+                .tryStart(new TopicName("huge" + n), 60_000, Set.of(), true, System.nanoTime());
+          }
+          return stats().isIdle();
+        });
+
+    publish("ready");
+    assertThat(subscribe().ready(3).next().body()).isEqualTo("ready");
+    Await.until("both are still deferred", () -> count(Count.DEFERRED) == 2);
+  }
+
   /** Each operation starts at a random moment of a passivation. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
@@ -258,9 +290,13 @@ class PassivationTest {
   }
 
   private void publish(String body) {
+    publish(body, 0);
+  }
+
+  private void publish(String body, long delayMillis) {
     var messages =
         FramedMessages.of(
-            List.of(body.getBytes(StandardCharsets.UTF_8)), 0, PublishMetadata.UNKNOWN);
+            List.of(body.getBytes(StandardCharsets.UTF_8)), delayMillis, PublishMetadata.UNKNOWN);
     this.<Published>ask(
         replyTo -> new TopicsProtocol.Publish(name, body, PartitionChoice.ANY, messages, replyTo));
   }
