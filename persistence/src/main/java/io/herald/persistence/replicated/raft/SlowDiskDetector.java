@@ -31,7 +31,7 @@ public final class SlowDiskDetector {
   private static final Backoff RECOVERY =
       new Backoff(Duration.ofMinutes(1), Duration.ofMinutes(16));
 
-  /** A busy node's writes also wait for the CPU, so only every third check counts against them. */
+  /** A busy node's writes also wait for the CPU, so only every third check counts. */
   private static final int BUSY_FACTOR = 3;
 
   private long checks;
@@ -58,7 +58,7 @@ public final class SlowDiskDetector {
     if (isLate) {
       score = Math.min(SCORE_MAX, score + weight);
     } else if (!wasLate) {
-      score = Math.max(0, score - 3);
+      score = Math.max(0, score - 3 * weight);
     }
     wasLate = isLate;
     if (hangs() || (isLate && score == SCORE_MAX)) {

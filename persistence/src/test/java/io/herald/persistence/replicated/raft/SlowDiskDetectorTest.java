@@ -46,7 +46,14 @@ class SlowDiskDetectorTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"_, 20, false", "_, 21, true", "L, 59, false", "L, 60, true"})
+  @CsvSource({
+    "_, 20, false",
+    "_, 21, true",
+    "L, 59, false",
+    "L, 60, true",
+    "LLLLLLLL.., 15, true",
+    "LLLL...., 1000, false"
+  })
   void aBusyNodeGetsThreeTimesAsLong(String checks, int times, boolean isSlow) {
     isBusy = true;
     assertThat(run(checks.repeat(times))).isEqualTo(isSlow);
