@@ -17,6 +17,7 @@ import io.herald.broker.partition.KnownChannels;
 import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.shard.MetricsBroadcaster;
+import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.statsd.StatsdPush;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.youzan.YouzanCommands;
@@ -187,11 +188,13 @@ final class Node {
       statsd = statsd(self);
       shutdown.drainWith(this::drain);
       serving.begins(shutdown::request, stopLimit());
+      List<TopicName> stored = List.of();
       if (isShared) {
         runTopics();
-        awaitListed(lookup);
+        stored = await("reading the stored topics", shutdown.unlessEnded(broker.storedTopics()));
+        awaitListed(stored);
       }
-      announce(self);
+      announce(self, stored.size());
     } catch (Exception failure) {
       Optional<Throwable> cause = shutdown.cause(); // later failures are only consequences
       stop();
@@ -263,10 +266,13 @@ final class Node {
   }
 
   /** Announces this node to consumers and other nodes once it can serve. */
-  private void announce(ProducerInfo self) throws Exception {
+  private void announce(ProducerInfo self, int sharedTopics) throws Exception {
     if (self.tcpPort() > 0) { // remote consumers cannot reach a Unix socket
       lookup.announce(self);
       lookupds.announce(self);
+    }
+    if (sharedTopics > 0 && sharedTopics <= LocalBroker.AWAITED_TOPICS_MAX) {
+      awaitLoaded();
     }
     await("announcing this node", shutdown.unlessEnded(lookup.started()));
     isReady = true;
@@ -274,6 +280,17 @@ final class Node {
         system,
         broker.stats().metricsHistory().orElseThrow(),
         () -> cluster.others(system.address()));
+  }
+
+  /** Waits until the statistics are complete, but not for a topic that cannot be read. */
+  private void awaitLoaded() {
+    long begun = System.nanoTime();
+    BrokerStats stats = broker.stats();
+    while ((stats.isLoading() || stats.loadedTopics().size() < stats.topics().size())
+        && System.nanoTime() - begun < LocalBroker.AWAITED_TOPICS_LIMIT.toNanos()
+        && !shutdown.ended().toCompletableFuture().isDone()) {
+      LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+    }
   }
 
   /** See {@link RunningNode.Starter#start}. */
@@ -507,10 +524,9 @@ final class Node {
    * Waits until all stored topics are listed, which takes a while after a full cluster restart. A
    * consumer that does not find its topic would not retry for a minute.
    */
-  private void awaitListed(LookupRegistry lookup) throws Exception {
+  private void awaitListed(List<TopicName> stored) {
     Set<String> missing = new HashSet<>();
-    await("reading the stored topics", shutdown.unlessEnded(broker.storedTopics()))
-        .forEach(topic -> missing.add(topic.value()));
+    stored.forEach(topic -> missing.add(topic.value()));
     long begun = System.nanoTime();
     long timeout = LISTED_WITHIN.toNanos();
     while (!missing.isEmpty() && System.nanoTime() - begun < timeout) {

@@ -492,6 +492,30 @@ class AdminCommandsTest {
     }
   }
 
+  @Test
+  void theStatisticsOfALoadingNodeAreReportedAsIncomplete() throws IOException {
+    byte[] stats = "{\"loading\":true,\"topics\":[]}".getBytes(UTF_8);
+    HttpServer server =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.createContext(
+        "/",
+        exchange -> {
+          exchange.sendResponseHeaders(200, stats.length);
+          exchange.getResponseBody().write(stats);
+          exchange.close();
+        });
+    server.start();
+    try {
+      for (String command : List.of("topic list", "channel list", "channel list t")) {
+        String line = command + " --server 127.0.0.1:" + server.getAddress().getPort();
+        assertThat(run(line.split(" ", -1))).as(command).isEqualTo(3);
+        assertThat(err.toString(UTF_8)).contains("still loading topics");
+      }
+    } finally {
+      server.stop(0);
+    }
+  }
+
   private static HttpServer failingOnce(int status, AtomicInteger requests) throws IOException {
     HttpServer server =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);

@@ -112,9 +112,10 @@ public final class LocalBroker implements Broker {
   private static final Duration LOADING_LIMIT = Duration.ofSeconds(1);
 
   /** This many topics load in a moment, so statistics wait for them instead of being incomplete. */
-  private static final int AWAITED_TOPICS_MAX = 32;
+  public static final int AWAITED_TOPICS_MAX = 32;
 
-  private static final Duration AWAITED_TOPICS_LIMIT = Duration.ofSeconds(10);
+  /** The longest wait for those topics. */
+  public static final Duration AWAITED_TOPICS_LIMIT = Duration.ofSeconds(10);
 
   /** A sweep for deleted partitions lists all persistence IDs, so it runs less often. */
   private static final int CHECKS_PER_SWEEP = 10;

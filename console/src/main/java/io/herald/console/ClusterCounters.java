@@ -276,6 +276,7 @@ record ClusterCounters(
       long connections,
       Disk disk,
       String archiveError,
+      boolean isLoading,
       double publishedPerSecond,
       double finishedPerSecond) {
     private static NodeRow of(
@@ -298,6 +299,7 @@ record ClusterCounters(
           isLimited && !nodeCounters.archiveError().isEmpty()
               ? ArchiveStats.UNSPECIFIC_ERROR
               : nodeCounters.archiveError(),
+          nodeCounters.loading(),
           isKnown ? topics.stream().mapToDouble(TopicRow::publishedPerSecond).sum() : UNKNOWN,
           isKnown ? topics.stream().mapToDouble(TopicRow::finishedPerSecond).sum() : UNKNOWN);
     }

@@ -224,6 +224,9 @@ final class HealthAlerts {
       String reason = node.health().replace("NOK - ", "");
       found.add(urgent(path, "Node %s is unhealthy: %s.", name, reason));
     }
+    if (node.isLoading()) {
+      found.add(other(path, "Node %s is still loading topics, which are not shown yet.", name));
+    }
     if (!node.archiveError().isEmpty()) {
       found.add(urgent(path, "Node %s has an archive error: %s.", name, node.archiveError()));
     }

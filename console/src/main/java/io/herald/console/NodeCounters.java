@@ -23,6 +23,7 @@ import java.util.function.Function;
  *
  * @param startTime when the node started, in Unix seconds
  * @param archiveError why requests to the archive are failing; empty if they are not
+ * @param loading whether stored topics may be missing
  */
 record NodeCounters(
     String version,
@@ -31,7 +32,8 @@ record NodeCounters(
     List<TopicCounters> topics,
     Connections connections,
     Disk disk,
-    String archiveError) {
+    String archiveError,
+    boolean loading) {
   NodeCounters {
     version = version == null ? "" : version;
     archiveError = archiveError == null ? "" : archiveError;
@@ -136,6 +138,7 @@ record NodeCounters(
         stats.loadedTopics().stream().map(TopicCounters::of).toList(),
         new Connections(stats.connectionCounters().open()),
         new Disk(disk.freeBytes(), disk.minFreeBytes()),
-        stats.archive().error().orElse(""));
+        stats.archive().error().orElse(""),
+        stats.isLoading());
   }
 }

@@ -459,7 +459,7 @@ final class Views {
     }
     String holders = String.join(" or ", holders(topic));
     if (nodes.topics().contains(topic) && !holders(topic).isEmpty()) {
-      String text = "%s may be on node %s, which is not responding";
+      String text = "%s may be on node %s, which is not responding or has not loaded it yet";
       return new HttpError(502, Nodes.SILENT, text.formatted(topic, holders));
     }
     return new HttpError(404, "TOPIC_NOT_FOUND");

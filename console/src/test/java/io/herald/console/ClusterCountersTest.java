@@ -58,7 +58,7 @@ class ClusterCountersTest {
 
   private static NodeCounters node(TopicCounters... topics) {
     return new NodeCounters(
-        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "");
+        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", false);
   }
 
   private static ClusterCounters snapshot(Map<Node, Observation> seen, Problem... problems) {
@@ -221,7 +221,7 @@ class ClusterCountersTest {
   @Test
   void anUnhealthyNodeIsNamedWithItsReason() {
     assertThat(
-            concerns(new NodeCounters("", "NOK - the disk is full", 0, null, null, null, ""))
+            concerns(new NodeCounters("", "NOK - the disk is full", 0, null, null, null, "", false))
                 .text())
         .isEqualTo("Node one:4151 is unhealthy: the disk is full.");
   }
@@ -282,10 +282,10 @@ class ClusterCountersTest {
   void lowDiskSpaceIsUrgentOnceMessagesAreDeletedEarly() {
     NodeCounters low =
         new NodeCounters(
-            "", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20), "");
+            "", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20), "", false);
     NodeCounters full =
         new NodeCounters(
-            "", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20), "");
+            "", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20), "", false);
     assertThat(concerns(low).isUrgent()).isFalse();
     assertThat(concerns(full).isUrgent()).isTrue();
     assertThat(concerns(full).text()).isEqualTo("Node one:4151 has only 1 MiB of disk space left.");
@@ -293,9 +293,17 @@ class ClusterCountersTest {
 
   @Test
   void aFailingArchiveIsUrgent() {
-    Alert alert = concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied"));
+    Alert alert =
+        concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied", false));
     assertThat(alert.isUrgent()).isTrue();
     assertThat(alert.text()).isEqualTo("Node one:4151 has an archive error: access denied.");
+  }
+
+  @Test
+  void aLoadingNodeIsReported() {
+    Alert alert = concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "", true));
+    assertThat(alert.isUrgent()).isFalse();
+    assertThat(alert.text()).startsWith("Node one:4151 is still loading topics");
   }
 
   private static Alert concerns(NodeCounters node) {

@@ -143,9 +143,17 @@ public final class HttpProbe {
     return ports;
   }
 
-  /** The topic's object in /stats, or a missing node. */
+  /** The topic's object in /stats, or a missing node. Waits while the node may be loading it. */
   public JsonNode topicStats(String topic) throws IOException, InterruptedException {
-    return get("/stats?format=json&topic=" + topic.replace("#", "%23")).json().at("/topics/0");
+    long begun = System.nanoTime();
+    while (true) {
+      JsonNode stats = get("/stats?format=json&topic=" + topic.replace("#", "%23")).json();
+      boolean isPending = stats.path("topics").isEmpty() && stats.has("loading");
+      if (!isPending || System.nanoTime() - begun > TIMEOUT.toNanos()) {
+        return stats.at("/topics/0");
+      }
+      Await.pass(Duration.ofMillis(50));
+    }
   }
 
   /** The channel's object in /stats, or a missing node. */

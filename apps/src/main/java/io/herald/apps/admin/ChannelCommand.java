@@ -70,7 +70,11 @@ public final class ChannelCommand extends CommandGroup {
         out,
         Map.of("channels", traffic.channels()),
         rows.isEmpty() ? List.of("no channels") : table.lines());
-    traffic.responses().requireAll();
+    if (subject == null) {
+      traffic.responses().requireAllTopics();
+    } else {
+      traffic.responses().requireAll();
+    }
   }
 
   private record Listed(String name, @JsonUnwrapped Traffic.Channel channel) {}

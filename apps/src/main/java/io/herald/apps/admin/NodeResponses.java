@@ -52,6 +52,16 @@ final class NodeResponses {
     return records;
   }
 
+  /** Like {@link #requireAll}, but also fails if a node's {@code /stats} may omit topics. */
+  void requireAllTopics() throws NodeException {
+    requireAll();
+    for (Map.Entry<String, JsonNode> stats : byNode.entrySet()) {
+      if (stats.getValue().path("loading").asBoolean()) {
+        throw NodeException.incomplete(stats.getKey() + ": still loading topics");
+      }
+    }
+  }
+
   boolean isComplete() {
     return problems.isEmpty();
   }

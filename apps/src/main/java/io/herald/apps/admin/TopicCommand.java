@@ -74,7 +74,7 @@ public final class TopicCommand extends CommandGroup {
         out,
         Map.of("topics", traffic.topics()),
         traffic.topics().isEmpty() ? List.of("no topics") : table.lines());
-    traffic.responses().requireAll();
+    traffic.responses().requireAllTopics();
   }
 
   @Command(name = "create", description = "Create a topic if it does not exist.")

@@ -253,7 +253,7 @@ final class Traffic {
   /** Fails if no node has reported the topic or channel. */
   void requireKnown(NodeOptions node, Subject subject) throws NodeException {
     if (topics.isEmpty()) {
-      responses.requireAll();
+      responses.requireAllTopics();
       throw node.missing(subject);
     }
   }

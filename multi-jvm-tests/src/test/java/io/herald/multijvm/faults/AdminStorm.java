@@ -21,6 +21,7 @@ import java.util.concurrent.Future;
 record AdminStorm(ClusterShape shape) implements Fault {
   private static final int ACTORS = 3;
   private static final int REQUESTS = 150;
+  private static final Duration LOADING_LIMIT = Duration.ofSeconds(30);
   private static final Duration LOOKUP_LIMIT = Duration.ofSeconds(10);
 
   @Override
@@ -54,6 +55,9 @@ record AdminStorm(ClusterShape shape) implements Fault {
             node.kill9();
             node.start();
           });
+      for (AdminModel model : models) { // /stats omits the topics that are still loading
+        var unused = Await.isMetWithin(LOADING_LIMIT, () -> model.differencesFromStats().isEmpty());
+      }
     }
     for (AdminModel model : models) {
       check(stage, model);
