@@ -39,6 +39,9 @@ public final class FairScheduler {
   /** The maximum charge per task; anything longer is assumed to be a process pause. */
   private static final long CHARGE_MAX = TimeUnit.MILLISECONDS.toNanos(100);
 
+  /** How long other tasks may run before the waiting owners catch up with them. */
+  private static final long OWED_MAX = TimeUnit.MILLISECONDS.toNanos(20);
+
   private static final FastThreadLocal<FairScheduler> OF_LOOP = new FastThreadLocal<>();
 
   private static final class Account {
@@ -70,6 +73,8 @@ public final class FairScheduler {
   private Account charged; // for the running task; null = none
   private long endedAt;
   private long nextTurnAt;
+  private long owed; // how much longer other tasks have run than those of the backlog
+
   private boolean isTurnPlanned;
   private boolean haveOthersRun;
 
@@ -167,9 +172,23 @@ public final class FairScheduler {
     if (account == null || (!account.isBacklogged && account.used < allowed)) {
       haveOthersRun = true;
       execute(account, task, now);
+      catchUp(endedAt - now);
     } else {
       account.waiting.add(task);
       planTurn(account);
+    }
+  }
+
+  /**
+   * A saturated event loop reaches a planned turn only rarely, so a stream of new owners, who all
+   * have credit, would starve the backlog.
+   */
+  private void catchUp(long taskNanos) {
+    owed = backlog.isEmpty() ? 0 : Math.min(CHARGE_MAX, owed + taskNanos);
+    if (owed >= OWED_MAX && endedAt - nextTurnAt >= 0) {
+      while (owed > 0 && !backlog.isEmpty()) {
+        serveNext(endedAt);
+      }
     }
   }
 
@@ -186,6 +205,10 @@ public final class FairScheduler {
   }
 
   private void takeTurn() {
+    if (backlog.isEmpty()) {
+      isTurnPlanned = false;
+      return;
+    }
     long began = nanoTime.getAsLong();
     boolean isTooEarly = haveOthersRun && began - nextTurnAt < 0;
     haveOthersRun = false;
@@ -193,6 +216,11 @@ public final class FairScheduler {
       later.execute(this::takeTurn);
       return;
     }
+    isTurnPlanned = false;
+    serveNext(began);
+  }
+
+  private void serveNext(long began) {
     Account account = backlog.remove();
     allowed = Math.max(allowed, account.used + TURN);
     endedAt = began;
@@ -200,8 +228,8 @@ public final class FairScheduler {
       execute(account, account.waiting.remove(), endedAt);
     }
     nextTurnAt = endedAt + Math.min(CHARGE_MAX, endedAt - began);
+    owed = Math.max(0, owed - (endedAt - began));
     account.isBacklogged = false;
-    isTurnPlanned = false;
     planTurn(account);
   }
 

@@ -175,8 +175,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** Stored topics that have not been opened since startup. */
   private final Set<TopicName> unopened = new HashSet<>();
 
-  /** The other topics of the embedded store that are not running. */
-  private final Set<TopicName> passivated = new HashSet<>();
+  /** Topics of the embedded store that exist even without an entry, also after a rejected start. */
+  private final Set<TopicName> stored = new HashSet<>();
 
   /** The number of publishes without an NSQ connection. */
   private long publishes;
@@ -250,7 +250,6 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       onClosed(closed.topic());
     } else if (command instanceof Failed failed) {
       onFailed(failed.topic());
-
     } else if (command instanceof Drain drain) {
       onDrain(drain);
     } else {
@@ -398,18 +397,13 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   /** The entry of an existing topic; null if it is known not to exist. */
   private TopicEntry existing(TopicName name) {
-    return isShared || isStopped(name)
+    return isShared || stored.contains(name)
         ? entries.computeIfAbsent(name, topic -> start(topic, false, TopicSpec.UNSPECIFIED))
         : entries.get(name);
   }
 
-  private boolean isStopped(TopicName name) {
-    return unopened.contains(name) || passivated.contains(name);
-  }
-
   private TopicEntry start(TopicName name, boolean mayCreate, TopicSpec spec) {
     unopened.remove(name);
-    passivated.remove(name);
     shared.heap().unopened(unopened.size());
     return new TopicEntry(
         router
@@ -432,7 +426,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     if (isDraining) {
       return EXITING;
     }
-    if (entries.containsKey(topic) || isStopped(topic)) {
+    if (entries.containsKey(topic) || stored.contains(topic)) {
       return null;
     }
     int partitions = topic.isEphemeral() ? 1 : spec.orDefault(defaultPartitions).partitions();
@@ -715,6 +709,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onClosed(TopicName name) {
+    stored.remove(name);
     shared.directory().remove(name);
     shared.stats().traffic().closed(name);
     TopicEntry entry = entries.remove(name);
@@ -898,6 +893,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   private void onStored(List<TopicName> names) {
     names.stream().filter(name -> !entries.containsKey(name)).forEach(unopened::add);
+    stored.addAll(unopened);
     shared.heap().unopened(unopened.size());
     unopened.forEach(shared.listener()::topicOpened); // clients may look them up immediately
   }
@@ -922,12 +918,12 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onPassivated(TopicName name) {
+    stored.add(name);
     TopicEntry entry = entries.get(name);
     if (entry != null && entry.hasClients()) {
       var unused = start(name, true, TopicSpec.UNSPECIFIED); // they keep waiting in the old entry
     } else {
       entries.remove(name);
-      passivated.add(name);
     }
   }
 

@@ -66,6 +66,14 @@ class FairSchedulerTest {
   }
 
   @Test
+  void aStreamOfNewOwnersDoesNotStarveOneWithoutCredit() {
+    IntStream.range(0, 5000).forEach(n -> repeat("busy", 1, 1));
+    IntStream.range(0, 5000).forEach(n -> repeat("new-" + n, 5, 1));
+    run(4_000);
+    assertThat(usedMillis.get("busy")).isBetween(1_800L, 2_200L);
+  }
+
+  @Test
   void waitingTasksKeepTheirOrderAndAreAwaited() {
     List<Integer> ran = new ArrayList<>();
     IntStream.range(0, 100)

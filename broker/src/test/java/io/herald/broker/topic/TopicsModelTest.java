@@ -170,6 +170,25 @@ class TopicsModelTest {
     kit.stop(topics);
   }
 
+  @Test
+  void aStoredTopicStillExistsAfterItsStartWasRejected() {
+    TopicName name = NAMES.get(0);
+    directory = new TopicDirectory();
+    List<TopicName> starts = new ArrayList<>();
+    Topics.Router router =
+        (topic, mayCreate, spec, user) -> {
+          starts.add(topic);
+          user.tell(new TopicsProtocol.NotCreated(topic, "too many requests are waiting"));
+          return Optional.empty();
+        };
+    topics = kit.spawn(Topics.create(context(), router, false, 1, message -> {}));
+    topics.tell(new TopicsProtocol.Passivated(name));
+    topics.tell(new TopicsProtocol.DeleteTopic(name, kit.system().ignoreRef()));
+    topics.tell(new TopicsProtocol.DeleteTopic(name, kit.system().ignoreRef()));
+    assertThat(starts).containsExactly(name, name);
+    kit.stop(topics);
+  }
+
   private void run(long seed) {
     random =
         new Random(
