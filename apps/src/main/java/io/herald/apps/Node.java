@@ -86,6 +86,12 @@ final class Node {
    */
   private static final Duration NEXT_LISTED_WITHIN = Duration.ofSeconds(4);
 
+  /** Extends both waits for each missing topic, because a leader lists a whole shard at once. */
+  private static final Duration LISTING_PER_TOPIC = Duration.ofMillis(4);
+
+  /** Polls become rarer with every this many topics, because each one copies all names. */
+  private static final int TOPICS_PER_POLL = 500;
+
   /** The time that a new leader gets to register its topics with external nsqlookupds. */
   private static final Duration REGISTERED_WITHIN = Duration.ofSeconds(1);
 
@@ -191,7 +197,7 @@ final class Node {
       List<TopicName> stored = List.of();
       if (isShared) {
         runTopics();
-        stored = await("reading the stored topics", shutdown.unlessEnded(broker.storedTopics()));
+        stored = await("reading the stored topics", shutdown.unlessEnded(broker.topicsAtStart()));
         awaitListed(stored);
       }
       announce(self, stored.size());
@@ -535,9 +541,11 @@ final class Node {
       }
       if (missing.removeAll(Set.copyOf(lookup.topics()))) {
         long sofar = System.nanoTime() - begun;
-        timeout = Math.min(LISTED_WITHIN.toNanos(), sofar + NEXT_LISTED_WITHIN.toNanos());
+        timeout =
+            Math.min(LISTED_WITHIN.toNanos(), sofar + NEXT_LISTED_WITHIN.toNanos())
+                + LISTING_PER_TOPIC.toNanos() * missing.size();
       } else {
-        LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+        LockSupport.parkNanos(POLL_INTERVAL.toNanos() * (1 + stored.size() / TOPICS_PER_POLL));
       }
     }
     if (!missing.isEmpty()) {

@@ -105,6 +105,7 @@ public final class TrainingRun {
       request(node.http(), "POST /pub?topic=training", "hello");
       request(node.http(), "POST /topic/create?topic=created", "");
       request(node.http(), "GET /stats?format=json", "");
+      request(node.http(), "GET /metrics", "");
       request(node.console().orElseThrow(), "GET /", "");
       request(node.lookupHttp(), "GET /lookup?topic=training", "");
       useTools(node.http());

@@ -111,6 +111,9 @@ public final class LocalBroker implements Broker {
   /** How long statistics wait for a store that is slow to load a cursor. */
   private static final Duration LOADING_LIMIT = Duration.ofSeconds(1);
 
+  /** How long statistics wait for fresh counters if there are too many topics to wait for. */
+  private static final Duration MANY_TOPICS_LIMIT = Duration.ofMillis(200);
+
   /** This many topics load in a moment, so statistics wait for them instead of being incomplete. */
   public static final int AWAITED_TOPICS_MAX = 32;
 
@@ -138,7 +141,7 @@ public final class LocalBroker implements Broker {
   private final TopicRequests topicRequests;
   private final Publisher publisher;
   private final Publisher loopPublisher;
-  private volatile int storedAtStart; // topics; 0 with a shared store
+  private volatile int storedAtStart; // topics
   private volatile CompletionStage<Done> recovered =
       CompletableFuture.completedFuture(Done.getInstance());
 
@@ -339,7 +342,17 @@ public final class LocalBroker implements Broker {
             });
   }
 
-  public CompletionStage<List<TopicName>> storedTopics() {
+  /** Lists the topics of a shared store once, during startup. */
+  public CompletionStage<List<TopicName>> topicsAtStart() {
+    return storedTopics()
+        .thenApply(
+            names -> {
+              storedAtStart = names.size();
+              return names;
+            });
+  }
+
+  private CompletionStage<List<TopicName>> storedTopics() {
     return persistenceIds()
         .thenApply(
             ids -> ids.stream().filter(TopicState::isTopic).map(TopicState::topicName).toList());
@@ -375,8 +388,9 @@ public final class LocalBroker implements Broker {
     if (topic.isPresent()) {
       return loaded(topic.get()).thenCompose(done -> caughtUp());
     }
-    if (stats.isLoading() && Math.max(storedAtStart, stats.topics().size()) > AWAITED_TOPICS_MAX) {
-      return CompletableFuture.completedFuture(Done.getInstance());
+    if (Math.max(storedAtStart, stats.isLoading() ? stats.topics().size() : 0)
+        > AWAITED_TOPICS_MAX) {
+      return within(MANY_TOPICS_LIMIT, caughtUp());
     }
     return within(AWAITED_TOPICS_LIMIT, recovered).thenCompose(done -> caughtUp());
   }
