@@ -461,7 +461,7 @@ public final class ClientBench {
         for (int node = port; ; node += NODE_PORTS) { // fails after the last node
           String stats = "http://%s:%d/stats?format=json&local=true&topic=%s";
           try (var in = URI.create(stats.formatted(HOST, node + 1, name)).toURL().openStream()) {
-            if (new String(in.readAllBytes()).contains(name)) {
+            if (new String(in.readAllBytes()).contains("\"topic_name\"")) {
               return OptionalInt.of(node);
             }
           }

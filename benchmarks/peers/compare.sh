@@ -129,7 +129,7 @@ start_rabbitmq() { # NODES
       echo "cluster_formation.peer_discovery_backend = classic_config"
       for m in $(seq "$1"); do echo "cluster_formation.classic_config.nodes.$m = n$m@localhost"; done
     } >"$data/$n.conf"
-    spawn env HOME="$data" RABBITMQ_ERLANG_COOKIE=benchmark RABBITMQ_NODENAME="n$n@localhost" \
+    spawn env HOME="$data/$n" RABBITMQ_ERLANG_COOKIE=benchmark RABBITMQ_NODENAME="n$n@localhost" \
       RABBITMQ_DIST_PORT="2${n}673" RABBITMQ_CONFIG_FILE="$data/$n.conf" RABBITMQ_LOGS=- \
       RABBITMQ_MNESIA_BASE="$data/$n" RABBITMQ_LOG_BASE="$data/$n" RABBITMQ_PID_FILE="$data/$n.pid" \
       RABBITMQ_ENABLED_PLUGINS_FILE="$data/no-plugins" rabbitmq-server

@@ -115,7 +115,7 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
   /** Whether this cluster node owns the topic. */
   boolean runs(String topic) throws IOException, InterruptedException {
     HttpRequest stats = request("/stats?format=json&local=true&topic=" + topic).build();
-    return HTTP.send(stats, BodyHandlers.ofString()).body().contains(topic);
+    return HTTP.send(stats, BodyHandlers.ofString()).body().contains("\"topic_name\"");
   }
 
   /** The address of the HTTP port; fails if it is unknown. */
