@@ -226,7 +226,7 @@ public final class RegistryView {
   /** Whether a topic of this node's broker is listed as such. */
   boolean isOwn(TopicName topic) {
     TopicRows rows = parts.topic(topic.value());
-    return rules.everyNodeServes() && !topic.isEphemeral()
+    return (rules.everyNodeServes() && !topic.isEphemeral())
         ? rows.isStored()
         : rows.isRegistered(ProducerId.broker(nodes.self()), TopicRows.TOPIC);
   }
