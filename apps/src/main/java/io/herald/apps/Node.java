@@ -567,7 +567,11 @@ final class Node {
     Duration limit = settings.broker().drainTimeout();
     LOG.info("Stopping within {}", GoDuration.format(stopLimit()));
     if (cluster.hasSuccessor()) {
-      broker.prepareHandOff().toCompletableFuture().join();
+      broker
+          .prepareHandOff()
+          .toCompletableFuture()
+          .completeOnTimeout(Done.getInstance(), limit.toMillis() / 2, TimeUnit.MILLISECONDS)
+          .join();
     }
     long begun = System.nanoTime();
     statsd.ifPresent(StatsdPush::close);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
+import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
@@ -20,7 +21,8 @@ class ManyTopicsOnReplicatedTest extends ManyTopicsFailoverScenario {
 
   @Override
   TestCluster start() throws Exception {
-    return TestCluster.start(ClusterShape.THREE_REPLICATED.with(FLAGS));
+    return TestCluster.start(
+        ClusterShape.THREE_REPLICATED.with(FLAGS).with(List.of("--drain-timeout=30s")));
   }
 
   /**

@@ -128,8 +128,9 @@ final class NodeLoad implements AutoCloseable {
 
   /** The number of unfinished messages in all channels; at least 1 until all channels exist. */
   private static long unfinished(HttpProbe http) throws Exception {
-    long count = 0;
-    JsonNode topics = http.get("/stats?format=json&include_clients=false").json().get("topics");
+    JsonNode stats = http.get("/stats?format=json&include_clients=false").json();
+    JsonNode topics = stats.get("topics");
+    long count = (topics.isEmpty() || stats.path("loading").asBoolean()) ? 1 : 0;
     for (JsonNode topic : topics) {
       count += topic.get("depth").asLong() + (topic.get("channels").isEmpty() ? 1 : 0);
       for (JsonNode channel : topic.get("channels")) {

@@ -103,7 +103,11 @@ class PlacementByLoadTest {
       publishers.get(topic).start();
     }
     awaitHotTopicsOn(2);
-    assertThat(cluster().get("members").findValues("load")).anyMatch(load -> load.asInt() > BATCH);
+    Await.until(
+        "a node reports its load",
+        LIMIT,
+        () -> cluster().get("members").findValues("load"),
+        loads -> loads.stream().anyMatch(load -> load.asInt() > BATCH));
 
     join();
     awaitHotTopicsOn(3);

@@ -284,7 +284,12 @@ class InspectFailoverTest {
       assertThat(bodies(dead)).as("seen by %s", asked).containsExactlyElementsOf(bad);
       assertThat(partitions(dead)).containsExactly(0, 1);
     }
-    long count = letters.left(survivor, "redrive");
+    long count =
+        Await.until(
+            "the dead letters are counted",
+            LIMIT,
+            () -> letters.left(survivor, "redrive"),
+            left -> left >= 0);
     System.out.println(
         (count - bad.size()) + " of " + bad.size() + " were dead-lettered more than once");
     assertThat(redrive(topic.name(), "true")).isEqualTo(count);

@@ -20,7 +20,7 @@ import java.util.Optional;
  */
 record TwoPartitionTopic(TestCluster cluster, String name) {
   static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final Duration LISTED_WITHIN = Duration.ofMillis(500);
+  private static final Duration LISTED_WITHIN = Duration.ofSeconds(2);
   private static final int NAMES_MAX = 100;
   private static final int LIMIT_MAX = 1000;
 

@@ -51,8 +51,9 @@ record LeaderTransfers(
     if (!better.isEmpty() && group.leads()) {
       List<RaftMember> targets =
           better.stream().filter(group.nodes()::contains).map(group::member).toList();
+      boolean isStarting = contacts.isStarting();
       String reason =
-          contacts.isStarting()
+          isStarting
               ? "this node is still starting"
               : "that node has contact with more nodes than this one";
       var unused =
@@ -60,7 +61,7 @@ record LeaderTransfers(
               .async(() -> leadership.tryTransfer(group.number(), targets, false, reason))
               .thenAccept(
                   hasMoved -> {
-                    if (hasMoved) {
+                    if (hasMoved && !isStarting) {
                       leadership.damper().onShardLost();
                     }
                   });
