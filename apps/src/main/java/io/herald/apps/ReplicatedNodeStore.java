@@ -102,6 +102,7 @@ final class ReplicatedNodeStore implements NodeStore {
         cluster.clusterSeed(),
         directory.resolve(ClusterDetachCommand.RAFT_DIRECTORY),
         cluster.clusterFailureAfter(),
+        Duration.ofMinutes(10),
         changeBytesMax(settings.broker()),
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
         Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::refused)));

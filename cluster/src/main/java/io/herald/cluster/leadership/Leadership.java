@@ -9,9 +9,16 @@ import java.util.concurrent.CompletionStage;
 /**
  * Elects one leader for each shard. A shard is a fixed set of topics and partitions, and they run
  * on its leader. All methods are thread-safe and do not block.
+ *
+ * <p>A shard can split: its leader resigns, and some of its keys move to a new shard with the next
+ * number. Nodes learn of this at different times, even while they are still stopping the shard's
+ * topics. Epochs increase for each key, also across a split.
  */
 public interface Leadership {
-  /** The number of shards, which is the same on all nodes; 0 until a new node knows its cluster. */
+  /**
+   * The number of shards that this node knows of, which never decreases; 0 until a new node knows
+   * its cluster.
+   */
   int shards();
 
   /**
@@ -26,6 +33,14 @@ public interface Leadership {
    * @return empty during an election, and while this node is cut off from the shard's leader
    */
   Optional<Leader> leader(int shard);
+
+  /**
+   * Why a shard will have no leader until nodes return or an operator acts, as a message for
+   * clients and operators. Requests for it should fail at once. Empty during an ordinary election.
+   */
+  default Optional<String> unavailableReason(int shard) {
+    return Optional.empty();
+  }
 
   /** Sets the only listener, and reports the shards that this node leads from now on. */
   void listen(Listener listener);
@@ -83,7 +98,12 @@ public interface Leadership {
       return CompletableFuture.completedFuture(Done.getInstance());
     }
 
-    /** The result of {@link Leadership#leader} has changed. */
+    /** The number of shards has grown, so {@link Leadership#shardOf} has changed for some keys. */
+    default void shardsChanged() {}
+
+    /**
+     * The result of {@link Leadership#leader} or {@link Leadership#unavailableReason} has changed.
+     */
     void leaderChanged(int shard);
   }
 }

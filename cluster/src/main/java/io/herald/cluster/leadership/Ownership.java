@@ -10,6 +10,14 @@ public interface Ownership {
   long epoch();
 
   /**
+   * When the shard was last recovered from a lost majority, in epoch milliseconds; 0 = never. Its
+   * newest writes may have been lost then, as in a restore.
+   */
+  default long recoveredMillis() {
+    return 0;
+  }
+
+  /**
    * Whether the store itself rejects the writes of a former leader. If not, events are stamped with
    * the epoch so that readers can skip late ones.
    */

@@ -619,6 +619,18 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return connections.async(() -> admittedMembers().remove(node));
   }
 
+  /** The nodes and groups. Does not block. */
+  public io.herald.cluster.membership.ClusterLayout layout() {
+    return io.herald.cluster.membership.ClusterLayout.NONE;
+  }
+
+  /** Recovers the groups that have lost their quorum. */
+  public CompletionStage<io.herald.cluster.membership.RecoveryReport> recover(
+      Set<Endpoint> lost, boolean isDryRun) {
+    return CompletableFuture.failedFuture(
+        new IllegalStateException("recovery is not available yet"));
+  }
+
   private GroupMembership admittedMembers() {
     requireAdmitted();
     return members;

@@ -113,6 +113,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
                 members,
                 directory.resolve("raft"),
                 failureAfter,
+                Duration.ZERO,
                 changeBytesMax,
                 logBytes,
                 Optional.empty())));

@@ -17,6 +17,7 @@ import java.util.Optional;
  *     likewise for {@code listen}
  * @param directory for the Raft logs
  * @param failureAfter the time within which a silent leader is usually replaced
+ * @param replaceAfter the silence after which a node's replicas are rebuilt elsewhere; 0 = never
  * @param changeBytesMax the largest store change
  * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes; each
  *     group's log is one to two times this size, or as large as a store that is being copied
@@ -30,6 +31,7 @@ public record ReplicaSettings(
     List<Endpoint> members,
     Path directory,
     Duration failureAfter,
+    Duration replaceAfter,
     int changeBytesMax,
     long keptLogBytes,
     Optional<RaftTls> tls) {
