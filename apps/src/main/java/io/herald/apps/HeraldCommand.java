@@ -3,7 +3,7 @@ package io.herald.apps;
 import io.herald.apps.admin.BackupCommand;
 import io.herald.apps.admin.ChannelCommand;
 import io.herald.apps.admin.ClusterCommand;
-import io.herald.apps.admin.ClusterDetachCommand;
+import io.herald.apps.admin.ClusterRecoverCommand;
 import io.herald.apps.admin.Confirmation;
 import io.herald.apps.admin.DeadLettersCommand;
 import io.herald.apps.admin.MessageCommand;
@@ -90,6 +90,14 @@ final class HeraldCommand implements Runnable {
 
   /** The commands whose subcommands call a node. */
   private static final Set<String> GROUPS = Set.of("topic", "channel", "message", "cluster");
+
+  /** What to do instead of each former command. */
+  private static final Map<String, String> REPLACED =
+      Map.of(
+          "cluster forget", "use herald cluster remove NODE",
+          "cluster replace", "start the new node, and then run herald cluster remove OLD",
+          "cluster detach",
+              "use herald cluster recover, with --standalone to get an embedded store");
 
   /** Flags of {@code herald start} that picocli handles and that are not settings. */
   private static final List<String> NOT_SETTINGS =
@@ -274,7 +282,7 @@ final class HeraldCommand implements Runnable {
         "cluster",
         () ->
             remoteCommand(new ClusterCommand(out))
-                .addSubcommand(remoteCommand(new ClusterDetachCommand(out)))
+                .addSubcommand(remoteCommand(new ClusterRecoverCommand(out)))
                 .addSubcommand(
                     helpful(new LocalClusterCommand(out, err))
                         .setUnmatchedOptionsArePositionalParams(true)));
@@ -437,6 +445,10 @@ final class HeraldCommand implements Runnable {
   private static String unknown(CommandLine command, UnmatchedArgumentException unmatched) {
     String given = String.join(" ", unmatched.getUnmatched());
     String first = unmatched.getUnmatched().get(0);
+    String name = command.getCommandName() + " " + first;
+    if (REPLACED.containsKey(name)) {
+      return name + " no longer exists; " + REPLACED.get(name);
+    }
     boolean hasCommands = !command.getSubcommands().isEmpty();
     String what =
         hasCommands

@@ -467,8 +467,10 @@ final class Node {
             "store", broker::writeFailureReason,
             "replication", () -> isReady ? store.laggingBecause() : Optional.empty(),
             "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
+    var admin = new ClusterAdmin(cluster, store.replication(), lookup::topicsIn);
+    admin.start(system);
     return new LocalNodeStatus(
-        NodeActors.of(system), readiness, cluster, shutdown::request, backlog::await, store);
+        NodeActors.of(system), readiness, admin, shutdown::request, backlog::await, store::backup);
   }
 
   private ClusterView.NodeProfile profile() {

@@ -12,7 +12,9 @@ import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.replicated.Replicas;
 import java.io.IOException;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -22,7 +24,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** The configured store; opened before the ActorSystem and closed after it. */
-interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
+interface NodeStore extends AutoCloseable {
   /** Opens the configured store; exceptions have a one-line message for the operator. */
   static NodeStore of(Settings settings, DataDirectory directory, Optional<ClusterKeys> keys)
       throws Exception {
@@ -77,6 +79,14 @@ interface NodeStore extends LocalNodeStatus.StoreAdmin, AutoCloseable {
 
   default Duration recoveryLimit() {
     return Node.START_DEADLINE;
+  }
+
+  /** See {@link io.herald.http.NodeStatus#backup}. */
+  InputStream backup(Set<String> topics);
+
+  /** Empty unless the store is replicated. */
+  default Optional<Replicas> replication() {
+    return Optional.empty();
   }
 
   /** This node's replicas; empty unless the store is replicated. */

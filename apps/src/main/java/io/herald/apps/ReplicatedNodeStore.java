@@ -5,7 +5,7 @@ import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.apps.admin.ClusterDetachCommand;
+import io.herald.apps.admin.StandaloneRecovery;
 import io.herald.broker.BrokerStore;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaSummary;
@@ -70,10 +70,10 @@ final class ReplicatedNodeStore implements NodeStore {
    * is.
    */
   ReplicatedNodeStore(Settings settings, DataDirectory directory, ClusterKeys keys) {
-    Path copies = directory.path().resolve(ClusterDetachCommand.RAFT_DIRECTORY);
+    Path copies = directory.path().resolve(StandaloneRecovery.RAFT_DIRECTORY);
     if (Detachment.hasBegun(copies)) {
       throw new IllegalStateException(
-          "herald cluster detach was interrupted after modifying "
+          "herald cluster recover --standalone was interrupted after modifying "
               + directory.path()
               + ". Run it again, or move the directory away, before you start this node");
     }
@@ -100,9 +100,9 @@ final class ReplicatedNodeStore implements NodeStore {
         zone(settings.broker()),
         cluster.listenAddress(),
         cluster.clusterSeed(),
-        directory.resolve(ClusterDetachCommand.RAFT_DIRECTORY),
+        directory.resolve(StandaloneRecovery.RAFT_DIRECTORY),
         cluster.clusterFailureAfter(),
-        Duration.ofMinutes(10),
+        cluster.replaceAfter(),
         changeBytesMax(settings.broker()),
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
         Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::refused)));
@@ -133,10 +133,10 @@ final class ReplicatedNodeStore implements NodeStore {
    * writes.
    */
   static void rejectReplica(DataDirectory directory) {
-    if (Files.exists(directory.path().resolve(ClusterDetachCommand.RAFT_DIRECTORY))) {
+    if (Files.exists(directory.path().resolve(StandaloneRecovery.RAFT_DIRECTORY))) {
       throw new IllegalStateException(
           ("%1$s belongs to a replicated store: start with --store=replicated. To"
-                  + " leave the cluster permanently, run: herald cluster detach"
+                  + " leave the cluster permanently, run: herald cluster recover --standalone"
                   + " --data-path=%1$s")
               .formatted(directory.path()));
     }
@@ -211,23 +211,8 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
-  public List<Endpoint> replicaNodes() {
-    return replicas.nodes();
-  }
-
-  @Override
-  public CompletionStage<Boolean> removeMember(Endpoint node) {
-    return replicas.removeMember(node);
-  }
-
-  @Override
-  public CompletionStage<Integer> remove(Endpoint node) {
-    return replicas.remove(node);
-  }
-
-  @Override
-  public List<String> warnings() {
-    return replicas.staleSeeds().stream().toList();
+  public Optional<Replicas> replication() {
+    return Optional.of(replicas);
   }
 
   @Override

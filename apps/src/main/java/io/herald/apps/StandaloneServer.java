@@ -119,10 +119,12 @@ final class StandaloneServer {
     return new LocalNodeStatus(
         NodeActors.of(system),
         Map.of("drain", shutdown::drainingBecause),
-        cluster,
+        new ClusterAdmin(cluster, Optional.empty(), shard -> List.of()),
         shutdown::request,
         shutdown::request,
-        new LocalNodeStatus.StoreAdmin() {});
+        topics -> {
+          throw new IllegalStateException("this node stores nothing");
+        });
   }
 
   private HttpListener listen(Endpoint address, Function<HttpRuntime, HttpSite> site)

@@ -75,7 +75,7 @@ class NodeHttpTest {
               tombstone,
               "/topic/delete?cluster=true&topic=t&name_only=true",
               "/cluster/drain",
-              "/cluster/forget?cluster=true")) {
+              "/cluster/remove?cluster=true")) {
         HttpRequest plain =
             request("http", node.http(), change, "").POST(BodyPublishers.noBody()).build();
         assertThat(client.send(plain, BodyHandlers.ofString()).body()).contains("TLS_REQUIRED");

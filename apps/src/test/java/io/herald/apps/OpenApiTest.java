@@ -9,8 +9,11 @@ import com.networknt.schema.JsonSchema;
 import com.networknt.schema.JsonSchemaFactory;
 import com.networknt.schema.SchemaValidatorsConfig;
 import com.networknt.schema.SpecVersion;
+import io.herald.cluster.membership.ClusterLayout;
+import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import io.herald.testkit.Await;
@@ -26,6 +29,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -197,9 +201,8 @@ class OpenApiTest {
         port.call(200, "GET /" + path, "");
       }
       port.call(400, "POST /cluster/drain?until=never", "");
-      port.call(404, "POST /cluster/forget?node=none", "");
-      port.call(404, "POST /cluster/replace?node=none", "");
-      port.call(409, "POST /cluster/remove?node=none", "");
+      port.call(404, "POST /cluster/remove?node=none", "");
+      port.call(409, "POST /cluster/recover?lost=none&execute=true", "");
     }
     for (String route : lookup.operations.keySet()) {
       if (!nsqd.operations.containsKey(route)) {
@@ -239,7 +242,18 @@ class OpenApiTest {
     var difference = new ReplicaReport.Difference("a:1", "t", 0, "log", 1, 2, 3, 4, "missing");
     nsqd.checkRecord("ReplicaReport", new ReplicaReport(true, List.of("b:1"), List.of(difference)));
     lookup.checkRecord("Replica", new ReplicaSummary(0, "leader", 1, "a:1", 2, 0, 1, true, 0));
-    lookup.checkRecord("RemovalProgress", new RemovalProgress(1));
+    lookup.checkRecord("RemovalProgress", new RemovalProgress(1, true, List.of("no space")));
+    var replica = new ClusterLayout.Replica("a:1", ClusterLayout.ReplicaState.ADDING, true, 5);
+    var group =
+        new ClusterLayout.Group(
+            1, true, Optional.empty(), List.of(replica), 9, Optional.of("lost"));
+    lookup.checkRecord("RaftGroup", GroupResponse.of(group, List.of("t")));
+    lookup.checkRecord(
+        "StoreNode",
+        new ClusterLayout.Node("a:1", "", ClusterLayout.NodeState.ACTIVE, true, 0, 1, 2));
+    var recovered =
+        new RecoveryReport.Group(1, true, "a:1", RecoveryReport.Source.NONE, List.of("t"));
+    lookup.checkRecord("RecoveryReport", new RecoveryReport(List.of(recovered), 1));
   }
 
   private void both(String request) throws Exception {

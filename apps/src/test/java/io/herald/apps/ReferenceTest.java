@@ -63,7 +63,7 @@ class ReferenceTest {
   private static final Pattern METRIC_BUILDER =
       Pattern.compile(
           "(\\w+?)(?:Snapshot|WithCallback)?\\.builder\\(\\)\\s*"
-              + "\\.name\\(\"(\\w+)\"\\)\\s*\\.help\\(\"([^\"]*)\"\\)");
+              + "\\.name\\(\"(\\w+)\"\\)\\s*\\.help\\(\\s*\"([^\"]*)\"\\)");
 
   /** Metric types by the name of the declaring method or builder. */
   private static final Map<String, String> METRIC_TYPES =

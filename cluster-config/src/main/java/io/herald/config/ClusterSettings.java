@@ -22,13 +22,12 @@ public record ClusterSettings(
     String clusterName,
     Duration clusterJoinTimeout,
     Duration clusterFailureAfter,
+    Duration replaceAfter,
     int defaultPartitions,
     Duration rebalanceInterval,
     String clusterSecret,
     boolean clusterOpen,
     String clusterTlsPath) {
-  /** The maximum cluster size with {@code --store=replicated}. */
-  public static final int REPLICATED_NODES_MAX = 9;
 
   private static final Duration YEAR = Duration.ofDays(365);
 
@@ -39,9 +38,10 @@ public record ClusterSettings(
           .describedAs(
               "Address that this node advertises to other Herald nodes; must include a"
                   + " host name or an IP address. Port 0 picks a free port. The replicated"
-                  + " store also uses the next port. If empty: with --store=replicated, the"
-                  + " --cluster-seed that refers to this machine; with the embedded store and"
-                  + " no seeds, no address; otherwise a free port on 127.0.0.1.");
+                  + " store also uses the next port. If empty: the --cluster-seed that refers to"
+                  + " this node, or else the local IP address that reaches the seeds, with port 4550"
+                  + " plus --port-offset. The other stores do this only with a seed on another machine"
+                  + " and a secret, certificate or --cluster-open, and otherwise use 127.0.0.1.");
 
   static final Setting<Optional<Endpoint>> CLUSTER_BIND_ADDRESS =
       Setting.of("cluster-bind-address", ENDPOINT_OR_NONE, Optional.empty())
@@ -85,8 +85,8 @@ public record ClusterSettings(
           .describedAs(
               "Herald node to join, written exactly as that node's --cluster-address; may"
                   + " be repeated. This node starts even if the seed"
-                  + " is down. With --store=replicated, list all three to nine nodes,"
-                  + " including this one.");
+                  + " is down. One running node is enough to join a cluster. To bootstrap a new"
+                  + " cluster with --store=replicated, list its three or more nodes on each of them.");
 
   static final Setting<String> CLUSTER_NAME =
       Setting.of("cluster-name", TEXT, "herald")
@@ -107,6 +107,14 @@ public record ClusterSettings(
           .describedAs(
               "How long a node can be unresponsive before the others consider it"
                   + " unreachable.");
+
+  static final Setting<Duration> REPLACE_AFTER =
+      Setting.of("replace-after", DURATION, Duration.ofMinutes(10))
+          .within(Duration.ZERO, YEAR)
+          .describedAs(
+              "How long a node can be unresponsive before its replicas are rebuilt on other nodes"
+                  + " (replicated store only); 0 = never. The node can still return. Use the same"
+                  + " value on all nodes.");
 
   static final Setting<Integer> DEFAULT_PARTITIONS =
       Setting.of("default-partitions", COUNT, 1)

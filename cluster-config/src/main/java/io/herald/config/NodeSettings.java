@@ -13,6 +13,9 @@ public record NodeSettings(
   /** The largest {@code --port-offset}, which keeps every default port below 65,536. */
   public static final int PORT_OFFSET_MAX = 60_000;
 
+  /** The file in the data directory that records the node's last cluster address. */
+  public static final String ADDRESS_FILE = "cluster-address";
+
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,63}");
 
   static final Setting<String> NODE_NAME =
@@ -34,7 +37,7 @@ public record NodeSettings(
           .describedAs(
               "Number added to every default port, for several nodes on one machine: with 100,"
                   + " clients use 4250 and 4251. It is also appended to the default node name, and"
-                  + " selects this node among the local seeds of a replicated store (port 4650).");
+                  + " moves the default port of --cluster-address (to 4650).");
 
   static final Setting<LogLevel> LOG_LEVEL =
       Setting.ofNsqd("log-level", ValueType.words(LogLevel.class), LogLevel.INFO)

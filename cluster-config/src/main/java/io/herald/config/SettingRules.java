@@ -10,8 +10,6 @@ import java.util.function.Function;
 
 /** Rules that involve more than one setting. */
 final class SettingRules {
-  /** The minimum cluster size with {@code --store=replicated}. */
-  private static final int NODES_MIN = 3;
 
   private static final String NEEDS_CERTIFICATE = "needs --tls-cert and --tls-key";
 
@@ -109,14 +107,14 @@ final class SettingRules {
     if (settings.store().store() != StoreSettings.Kind.REPLICATED) {
       return;
     }
-    int nodes = Set.copyOf(seeds).size();
-    if (nodes != seeds.size()
-        || nodes < NODES_MIN
-        || nodes > ClusterSettings.REPLICATED_NODES_MAX) {
+    if (seeds.isEmpty()) {
       throw reject(
           StoreSettings.STORE,
-          "needs three to nine different --cluster-seed addresses: all nodes of the"
-              + " cluster, including this one");
+          "needs --cluster-seed: any running node to join a cluster, or three or more nodes,"
+              + " including this one, to bootstrap a new one");
+    }
+    if (Set.copyOf(seeds).size() != seeds.size()) {
+      throw reject(ClusterSettings.CLUSTER_SEED, "lists a node twice");
     }
     for (Endpoint seed : seeds) {
       Endpoint raft = seed.withPort(seed.port() + 1);
@@ -127,6 +125,10 @@ final class SettingRules {
                 .formatted(raft, seed));
       }
     }
+    checkOwnAddress(seeds);
+  }
+
+  private void checkOwnAddress(List<Endpoint> seeds) {
     if (cluster.clusterAddress().isEmpty() && mayBecomeClear(seeds)) {
       throw new SettingException(
           "cannot tell yet which --cluster-seed is this node; set --cluster-address"
@@ -134,18 +136,29 @@ final class SettingRules {
               + Endpoint.unresolvedAmong(seeds),
           settings);
     }
-    if (!seeds.contains(cluster.advertisedAddress())) {
+    if (cluster.clusterAddress().isEmpty()) {
       throw reject(
           StoreSettings.STORE,
-          "needs --cluster-address, because it is not clear which --cluster-seed is"
-              + " this node");
+          "needs --cluster-address, because it is not clear at which address the other nodes"
+              + " can reach this one");
+    }
+    Endpoint own = cluster.advertisedAddress();
+    if (own.port() == 0) {
+      throw reject(ClusterSettings.CLUSTER_ADDRESS, "needs a fixed port with --store=replicated");
+    }
+    if (seeds.contains(own.withPort(own.port() + 1))
+        || seeds.contains(own.withPort(own.port() - 1))) {
+      throw reject(
+          ClusterSettings.CLUSTER_ADDRESS,
+          "overlaps with a seed, because each node also uses the next port, for Raft");
     }
   }
 
   /** Whether a later DNS lookup may show which seed is this machine. */
   private static boolean mayBecomeClear(List<Endpoint> seeds) {
     return !Endpoint.unresolvedAmong(seeds).isEmpty()
-        || seeds.stream().filter(Endpoint::isHere).count() == 1;
+        || (seeds.size() >= OwnAddress.BOOTSTRAP_SEEDS
+            && seeds.stream().filter(Endpoint::isHere).count() == 1);
   }
 
   /**

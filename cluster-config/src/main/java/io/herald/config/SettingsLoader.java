@@ -85,6 +85,7 @@ public final class SettingsLoader {
       loader.bindConsoleToHttpHost();
       loader.applyPortOffset();
       loader.applyReplicatedDefaults();
+      loader.deriveClusterAddress();
       loader.announceClusterAddress();
     }
     if (program == Program.NSQD) {
@@ -192,24 +193,32 @@ public final class SettingsLoader {
     return address.withPort(address.port() + portOffset());
   }
 
-  /**
-   * Applies the defaults for a replicated store: a node finds its own address among the seeds, and
-   * timeouts are shorter than with Cassandra.
-   */
+  private boolean isReplicated() {
+    return valuesByName.get(StoreSettings.STORE.name()) == StoreSettings.Kind.REPLICATED;
+  }
+
   private void applyReplicatedDefaults() {
-    if (valuesByName.get(StoreSettings.STORE.name()) != StoreSettings.Kind.REPLICATED) {
-      return;
+    if (isReplicated()) {
+      putDefault(ClusterSettings.REBALANCE_INTERVAL, Duration.ofSeconds(2));
     }
-    List<?> seeds = (List<?>) valuesByName.get(ClusterSettings.CLUSTER_SEED.name());
-    List<Endpoint> own = seeds.stream().map(Endpoint.class::cast).filter(Endpoint::isHere).toList();
-    if (own.size() > 1) {
-      own =
-          own.stream().filter(seed -> seed.port() == Endpoint.CLUSTER_PORT + portOffset()).toList();
+  }
+
+  /**
+   * Only the replicated store always needs a fixed address. The others stay on the loopback
+   * interface unless they are configured to join another machine.
+   */
+  private void deriveClusterAddress() {
+    ClusterSettings cluster = (ClusterSettings) group(ClusterSettings.class);
+    Path data = (Path) valuesByName.get(NodeSettings.DATA_PATH.name());
+    var own = new OwnAddress(cluster.clusterSeed(), Endpoint.CLUSTER_PORT + portOffset(), data);
+    boolean mayBeReached = cluster.isAuthenticated() || cluster.clusterOpen();
+    if (cluster.clusterAddress().isEmpty()
+        && (isReplicated() || (mayBeReached && own.hasRemoteSeed()))) {
+      boolean isTranslated = cluster.clusterBindAddress().isPresent(); // as behind NAT
+      putDefault(
+          ClusterSettings.CLUSTER_ADDRESS,
+          isTranslated ? own.amongSeeds() : own.amongSeeds().or(own::besideSeeds));
     }
-    if (own.size() == 1) {
-      putDefault(ClusterSettings.CLUSTER_ADDRESS, Optional.of(own.get(0)));
-    }
-    putDefault(ClusterSettings.REBALANCE_INTERVAL, Duration.ofSeconds(2));
   }
 
   /**

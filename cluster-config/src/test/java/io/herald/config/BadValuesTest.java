@@ -65,6 +65,7 @@ class BadValuesTest {
         "--cassandra=db1 | host:port with a port from 0 to 65535 (0 picks a free port)",
         "--cassandra-keyspace=My-Keyspace | 1 to 48 lowercase letters, digits and underscores,"
             + " starting with a letter",
+        "--replace-after=-1s | a duration such as 250ms, 1h30m or 7d from 0s to 8760h",
         "--lease-duration=1s | a duration such as 250ms, 1h30m or 7d from 2s to 5m",
       })
   void rejectsABadFlag(String flags, String range) {
@@ -100,7 +101,12 @@ class BadValuesTest {
         "--cluster-bind-address=:1 | --cluster-bind-address=0.0.0.0:1 (flag): also needs"
             + " --cluster-address, which other nodes use to reach this one",
         "--store=replicated --cluster-seed=a --cluster-seed=b --cluster-seed=a |"
-            + " --store=replicated (flag): needs three to nine different --cluster-seed addresses: all nodes of the cluster, including this one",
+            + " --cluster-seed=a:4550,b:4550,a:4550 (flag): lists a node twice",
+        "--store=replicated --cluster-seed=127.0.0.1 --cluster-address=127.0.0.1:0 |"
+            + " --cluster-address=127.0.0.1:0 (flag): needs a fixed port with --store=replicated",
+        "--store=replicated --cluster-seed=127.0.0.1 --cluster-address=127.0.0.1:4551 |"
+            + " --cluster-address=127.0.0.1:4551 (flag): overlaps with a seed, because each node also"
+            + " uses the next port, for Raft",
         "--cluster-secret=short | --cluster-secret=******** (flag): must be at least 16 characters"
             + " long and hard to guess, without repetitions, sequences or common words. Generate one with: openssl rand -hex 16",
         "--http-auth=token | --http-auth=token (flag): also needs --http-auth-file",
@@ -206,7 +212,8 @@ class BadValuesTest {
         .hasMessage(
             "cannot tell yet which --cluster-seed is this node; set --cluster-address to specify it. Not yet resolvable in DNS: a.invalid, b.invalid, c.invalid")
         .matches(refused -> ((SettingException) refused).isTemporary());
-    assertThatThrownBy(() -> Settings.ofFlags(split(copies)))
+    assertThatThrownBy(() -> Settings.ofFlags("--store=replicated"))
+        .hasMessageContaining("needs --cluster-seed")
         .matches(refused -> !((SettingException) refused).isTemporary());
   }
 

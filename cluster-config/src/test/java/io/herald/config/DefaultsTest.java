@@ -30,6 +30,7 @@ class DefaultsTest {
     assertThat(settings.cluster().clusterAddress()).isEmpty();
     assertThat(settings.cluster().clusterBindAddress()).isEmpty();
     assertThat(settings.cluster().clusterSeed()).isEmpty();
+    assertThat(settings.cluster().replaceAfter()).hasMinutes(10);
   }
 
   @Test

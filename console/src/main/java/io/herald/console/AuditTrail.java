@@ -58,7 +58,8 @@ final class AuditTrail {
           Map.entry("enable", new Verb("trace", "traced", "%s")),
           Map.entry("disable", new Verb("stop", "stopped", "tracing %s")),
           Map.entry("log_level", new Verb("set", "set", "the log level")),
-          Map.entry("forget", new Verb("remove", "removed", "a node from the cluster")),
+          Map.entry("recover", new Verb("recover", "recovered", "Raft groups without a quorum")),
+          Map.entry("remove", new Verb("remove", "removed", "a node from the cluster")),
           Map.entry("drain", new Verb("stop", "stopped", "a node")));
 
   private AuditTrail() {}
@@ -89,6 +90,9 @@ final class AuditTrail {
      */
     private boolean isPreview() {
       try {
+        if (what.equals("POST /cluster/recover")) {
+          return !QueryParameters.parse(query).isTrue("execute");
+        }
         return what.matches("POST /(channel/(create|seek|setoffset|redrive)|topic/skip-lost)")
             && QueryParameters.parse(query).isTrue("dry_run");
       } catch (HttpError malformed) {

@@ -60,7 +60,8 @@ record Changes(
   private static final Set<String> ON_ONE = Set.of("pub", "topic/create");
 
   /** Cluster or registry changes, which any node can apply for all. */
-  private static final Set<String> OF_CLUSTER = Set.of("cluster/forget", "topic/tombstone");
+  private static final Set<String> OF_CLUSTER =
+      Set.of("cluster/remove", "cluster/recover", "topic/tombstone");
 
   private static final int NOT_FOUND = 404;
 
@@ -84,6 +85,9 @@ record Changes(
       ConsoleUser user, String method, String path, QueryParameters query, byte[] body) {
     String raw = user.rawQuery();
     String target = "/" + path + "?" + raw;
+    if (path.equals("cluster/recover") && nodes.isStandalone()) { // not once per nsqlookupd
+      return all(List.of(nodes.self()), user, method, target, body);
+    }
     if (OF_CLUSTER.contains(path)) {
       return one(user, nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
     }

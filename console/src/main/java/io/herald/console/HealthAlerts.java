@@ -90,6 +90,7 @@ final class HealthAlerts {
           urgent(
               topic(topic), "The consistency check failed for %s: run herald verify %1$s.", topic));
     }
+    cluster.replicationAlerts().forEach(text -> found.add(urgent(NODES, "%s", text)));
     Set<String> silent = new HashSet<>();
     for (Problem each : snapshot.problems()) {
       silent.add(each.node());
@@ -99,8 +100,7 @@ final class HealthAlerts {
     members.stream()
         .filter(member -> !silent.contains(member.httpAddress())) // already reported
         .forEach(member -> addMember(member, found));
-    cluster.stallWarnings().forEach(text -> found.add(urgent(NODES, "%s", text)));
-    cluster.underReplicationWarning().ifPresent(text -> found.add(urgent(NODES, "%s", text)));
+
     for (NodeRow node : snapshot.nodes()) {
       addNode(node, names.getOrDefault(node.node(), node.node()), found);
     }
@@ -211,7 +211,7 @@ final class HealthAlerts {
       String what =
           switch (status) {
             case "lost" -> "has crashed or is cut off from the cluster";
-            case "away" -> "is not in the cluster, so some messages are under-replicated";
+            case "away" -> "is not running";
             default -> "is unreachable from the other nodes";
           };
       found.add(urgent(NODES, "Node %s %s.", name, what));

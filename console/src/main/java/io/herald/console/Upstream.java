@@ -328,7 +328,13 @@ final class Upstream implements Directory, HttpSite {
             members.add(member(name, node.producer()));
           }
         });
-    return new ClusterResponse("", "", leader, members);
+    ClusterResponse store =
+        known.clusters.stream()
+            .filter(each -> !each.groups().isEmpty())
+            .findFirst()
+            .orElse(new ClusterResponse("", "", "", List.of()));
+    return new ClusterResponse(
+        "", "", leader, members, store.nodes(), store.groups(), store.warnings());
   }
 
   private static MemberResponse member(String name, ProducerInfo node) {

@@ -6,6 +6,7 @@ import akka.http.javadsl.model.HttpRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.broker.stats.Count;
+import io.herald.cluster.membership.ClusterLayout;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.console.AuditTrail.Action;
@@ -24,6 +25,7 @@ import io.herald.console.Nodes.Problem;
 import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
@@ -161,6 +163,10 @@ final class Views {
         .orElse(0);
   }
 
+  private ClusterResponse clusterFor(ConsoleUser user) {
+    return user.caller().isLimited() ? cluster.get().withoutTopics() : cluster.get();
+  }
+
   private Optional<MemberResponse> member(String node) {
     return cluster.get().members().stream()
         .filter(member -> member.httpAddress().equals(node))
@@ -243,7 +249,7 @@ final class Views {
       List<Problem> problems) {}
 
   private CompletionStage<Overview> overview(ConsoleUser user, QueryParameters query) {
-    ClusterResponse members = cluster.get();
+    ClusterResponse members = clusterFor(user);
     return snapshot(user)
         .thenCompose(
             snapshot ->
@@ -587,10 +593,13 @@ final class Views {
       String leader,
       List<NodeRow> nodes,
       List<MemberResponse> members,
+      List<ClusterLayout.Node> storeNodes,
+      List<GroupResponse> groups,
+      List<String> alerts,
       List<Problem> problems) {}
 
   private CompletionStage<NodeList> nodes(ConsoleUser user, QueryParameters query) {
-    ClusterResponse members = cluster.get();
+    ClusterResponse members = clusterFor(user);
     return snapshot(user)
         .thenApply(
             snapshot ->
@@ -599,6 +608,9 @@ final class Views {
                     members.leader(),
                     snapshot.nodes(),
                     members.members(),
+                    members.nodes(),
+                    members.withoutTopics().groups(),
+                    members.replicationAlerts(),
                     snapshot.problems()));
   }
 

@@ -182,7 +182,7 @@ class ClusterCountersTest {
   }
 
   @Test
-  void reportsAStalledReplicaAndWarnsAgainstStoppingAnotherNode() {
+  void reportsAStalledReplica() {
     List<MemberResponse> members =
         Stream.of(
                 new ReplicaSummary(1, "leader", 2, "n:1", 900, 0, 1, true, 0),
@@ -214,8 +214,7 @@ class ClusterCountersTest {
         .extracting(Alert::text)
         .containsExactly(
             "The replica of Raft group 1 on node n has made no progress for 75 s (lag: 500 entries):"
-                + " see its log.",
-            "Some messages may have only 2 of 3 replicas: do not stop another node.");
+                + " see its log.");
   }
 
   @Test

@@ -7,7 +7,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpResponse;
-import io.herald.cluster.membership.RemovalResult;
+import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.node.NodeActors;
 import io.herald.http.NodeStatus.HealthResult;
 import io.herald.http.response.HttpError;
@@ -16,6 +16,8 @@ import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
+import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -23,6 +25,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Endpoints for operating a node and its cluster, which nsqd and nsqlookupd do not have. */
 final class ClusterRoutes {
@@ -60,26 +63,12 @@ final class ClusterRoutes {
 
   /** Adds the cluster endpoints, which the lookup port serves. */
   static void addTo(RouteTable routes, NodeStatus node) {
-    String unknown = "no node has this name or address";
-    String noCopy = "no node with this name or address holds a replica";
+
     routes
         .addOwn("GET", "/cluster", READ_NODE, any -> completedFuture(node.cluster()))
         .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
-        .addOwn(
-            "POST",
-            "/cluster/forget",
-            ADMIN_NODE,
-            exchange -> removed(node.forget(node(exchange)), unknown))
-        .addOwn(
-            "POST",
-            "/cluster/replace",
-            ADMIN_NODE,
-            exchange -> removed(orCannotLeave(node.removeMember(node(exchange))), noCopy))
-        .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node));
-  }
-
-  private static String node(Exchange exchange) {
-    return exchange.query().require("node", "MISSING_ARG_NODE");
+        .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node))
+        .addOwn("POST", "/cluster/recover", ADMIN_NODE, exchange -> recover(exchange, node));
   }
 
   private record Ready(boolean ready, SortedMap<String, String> problems) {}
@@ -103,30 +92,37 @@ final class ClusterRoutes {
    * Starts moving a node's replicas to other nodes; repeating the request reports how many remain.
    */
   private static CompletionStage<RemovalProgress> remove(Exchange exchange, NodeStatus node) {
-    return orCannotLeave(node.remove(node(exchange))).thenApply(RemovalProgress::new);
+    String name = exchange.query().require("node", "MISSING_ARG_NODE");
+    return explained(node.remove(name), "CANNOT_LEAVE", false);
   }
 
-  private static <T> CompletionStage<T> orCannotLeave(CompletionStage<T> change) {
-    return change.exceptionally(
+  private static CompletionStage<RecoveryReport> recover(Exchange exchange, NodeStatus node) {
+    List<String> lost =
+        exchange.query().all("lost").stream()
+            .flatMap(names -> Stream.of(names.split(",", -1)))
+            .map(String::strip)
+            .filter(name -> !name.isEmpty())
+            .toList();
+    boolean isDryRun = !exchange.query().isTrue("execute");
+    return explained(node.recover(lost, isDryRun), "CANNOT_RECOVER", isDryRun);
+  }
+
+  private static <T> CompletionStage<T> explained(
+      CompletionStage<T> request, String refusalCode, boolean isQuery) {
+    return request.exceptionally(
         failure -> {
-          if (HttpError.rootOf(failure) instanceof IllegalStateException refusal) {
-            throw new HttpError(409, "CANNOT_LEAVE", refusal.getMessage());
+          Throwable cause = HttpError.rootOf(failure);
+          if (cause instanceof IllegalStateException) {
+            throw new HttpError(409, refusalCode, cause.getMessage());
+          }
+          if (cause instanceof IOException) {
+            String message = cause.getMessage() + "; it is safe to try again";
+            throw isQuery
+                ? new HttpError(503, "NOT_AVAILABLE", message)
+                : new HttpError(504, "OUTCOME_UNKNOWN", message);
           }
           throw new CompletionException(failure);
         });
-  }
-
-  private static CompletionStage<Done> removed(
-      CompletionStage<RemovalResult> result, String unknown) {
-    return result.thenApply(
-        how ->
-            switch (how) {
-              case DONE -> Done.getInstance();
-              case UNKNOWN -> throw new HttpError(404, "NODE_NOT_FOUND", unknown);
-              case REACHABLE ->
-                  throw new HttpError(
-                      409, "NODE_IS_REACHABLE", "the node is running; stop it first");
-            });
   }
 
   private static CompletionStage<Record> health(

@@ -1,8 +1,10 @@
 package io.herald.http;
 
-import io.herald.cluster.membership.RemovalResult;
+import io.herald.cluster.membership.RecoveryReport;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.InputStream;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
@@ -19,27 +21,20 @@ public interface NodeStatus {
   ClusterResponse cluster();
 
   /**
-   * Removes a node that is permanently lost from every node's member list.
+   * Removes a node from the cluster, after moving its replicas to other nodes if it has any.
    *
    * @param node its name or its cluster address
+   * @return fails with an HttpError, with an IllegalStateException for the operator if the store
+   *     refuses, or with an IOException if a retry may help
    */
-  CompletionStage<RemovalResult> forget(String node);
+  CompletionStage<RemovalProgress> remove(String node);
 
   /**
-   * Removes a permanently lost node from the Raft groups in which it held replicas.
+   * Restarts the Raft groups that have lost their quorum. Fails like {@link #remove}.
    *
-   * @param node its name or its cluster address
+   * @param lost the names or cluster addresses of the nodes that will never return
    */
-  CompletionStage<RemovalResult> removeMember(String node);
-
-  /**
-   * Moves a node's replicas to other nodes, so that it can be shut down.
-   *
-   * @param node its name or its cluster address
-   * @return completes with the number of replicas that remain on it; fails with an
-   *     IllegalStateException with a message for the operator if they cannot be moved
-   */
-  CompletionStage<Integer> remove(String node);
+  CompletionStage<RecoveryReport> recover(List<String> lost, boolean isDryRun);
 
   /**
    * A backup of all stored data, which starts on the first read. Blocks.

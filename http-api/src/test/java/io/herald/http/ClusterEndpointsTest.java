@@ -2,12 +2,7 @@ package io.herald.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.HttpProbe.Reply;
-import io.herald.http.response.ClusterResponse;
-import io.herald.http.response.MemberResponse;
-import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -55,50 +50,8 @@ class ClusterEndpointsTest {
                 + "{\"name\":\"\",\"address\":\"h2:1\",\"status\":\"down\",\"roles\":[],"
                 + "\"reachable\":false,\"version\":\"\",\"tcp_address\":\"\","
                 + "\"http_address\":\"\",\"lookup_tcp_address\":\"\",\"lookup_http_address\":\"\","
-                + "\"partitions\":-1,\"load\":-1,\"replicas\":[]}]}");
-  }
-
-  @Test
-  void aStoppedNodeIsListedAsAwayIfItHoldsReplicas() {
-    ClusterResponse four =
-        new ClusterResponse(
-            "", "", "", Stream.of("a:1", "b:1", "c:1", "d:1").map(this::keeper).toList());
-    assertThat(four.withAway(List.of("a:1", "b:1", "c:1", "d:1")).underReplicationWarning())
-        .isEmpty();
-
-    ClusterResponse without = four.withAway(List.of("a:1", "b:1", "c:1", "d:1", "e:1"));
-    assertThat(without.inSyncReplicas()).hasValue(2);
-    assertThat(without.members()).last().extracting(MemberResponse::status).isEqualTo("away");
-  }
-
-  @Test
-  void aLostNodeIsListedOnlyWhileItHoldsReplicas() {
-    var lost =
-        new MemberResponse(
-            "", "d:1", "lost", List.of(), false, "", "", "", "", "", 0, 0, List.of());
-    var cluster =
-        new ClusterResponse("", "", "", List.of(keeper("a:1"), keeper("b:1"), keeper("c:1"), lost));
-
-    assertThat(cluster.withAway(List.of("a:1", "b:1", "c:1", "d:1")).inSyncReplicas()).hasValue(2);
-    assertThat(cluster.withAway(List.of("a:1", "b:1", "c:1")).inSyncReplicas()).hasValue(3);
-    assertThat(cluster.withAway(List.of()).members()).contains(lost);
-  }
-
-  private MemberResponse keeper(String address) {
-    return new MemberResponse(
-        "",
-        address,
-        "up",
-        List.of(),
-        true,
-        "",
-        "",
-        "",
-        "",
-        "",
-        0,
-        0,
-        List.of(new ReplicaSummary(0, "follower", 1, "a:1", 9, 0, 1, true, 0)));
+                + "\"partitions\":-1,\"load\":-1,\"replicas\":[]}],"
+                + "\"nodes\":[],\"groups\":[],\"warnings\":[]}");
   }
 
   @Test
@@ -123,7 +76,7 @@ class ClusterEndpointsTest {
   @Test
   void removeReportsRemainingReplicasOrWhyItIsImpossible() {
     assertThat(nsqlookupd.probe().post("/cluster/remove?node=h1:1", "").text())
-        .isEqualTo("{\"remaining_replicas\":2}");
+        .isEqualTo("{\"remaining_replicas\":2,\"reachable\":true,\"warnings\":[]}");
     assertThat(nsqlookupd.probe().post("/cluster/remove?node=h2:1", "").text())
         .contains("CANNOT_LEAVE", "there would be 2");
   }
@@ -131,5 +84,16 @@ class ClusterEndpointsTest {
   @Test
   void theNsqdSiteHasNoClusterEndpoints() {
     assertThat(nsqd.probe().get("/cluster").code()).isEqualTo(404);
+  }
+
+  @Test
+  void aRecoveryIsADryRunUnlessItIsExecuted() {
+    assertThat(nsqlookupd.probe().post("/cluster/recover?lost=a,b&lost=c", "").text())
+        .isEqualTo(
+            "{\"groups\":[{\"number\":1,\"holds_messages\":true,\"address\":\"h1:1\","
+                + "\"source\":\"complete\",\"topics\":[\"a\",\"b\",\"c\"]}],\"remaining_nodes\":1}");
+    assertThat(nsqlookupd.probe().post("/cluster/recover?execute=true", "").text())
+        .contains("OUTCOME_UNKNOWN", "h1:1 did not respond");
+    assertThat(nsqlookupd.probe().post("/cluster/recover?execute=yes", "").code()).isEqualTo(400);
   }
 }

@@ -2,11 +2,13 @@ package io.herald.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.cluster.membership.RemovalResult;
+import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.MemberResponse;
+import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.ByteArrayInputStream;
+import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
@@ -57,25 +59,19 @@ final class FixedStatus implements NodeStatus {
   }
 
   @Override
-  public CompletionStage<RemovalResult> forget(String node) {
-    return CompletableFuture.completedFuture(
-        switch (node) {
-          case "one", "h1:1" -> RemovalResult.REACHABLE;
-          case "h2:1" -> RemovalResult.DONE;
-          default -> RemovalResult.UNKNOWN;
-        });
-  }
-
-  @Override
-  public CompletionStage<RemovalResult> removeMember(String node) {
-    return forget(node);
-  }
-
-  @Override
-  public CompletionStage<Integer> remove(String node) {
+  public CompletionStage<RemovalProgress> remove(String node) {
     return node.equals("h1:1")
-        ? CompletableFuture.completedFuture(2)
+        ? CompletableFuture.completedFuture(new RemovalProgress(2, true, List.of()))
         : CompletableFuture.failedFuture(new IllegalStateException("there would be 2"));
+  }
+
+  /** Reports the lost nodes as topics in a dry run, and fails otherwise. */
+  @Override
+  public CompletionStage<RecoveryReport> recover(List<String> lost, boolean isDryRun) {
+    var group = new RecoveryReport.Group(1, true, "h1:1", RecoveryReport.Source.COMPLETE, lost);
+    return isDryRun
+        ? CompletableFuture.completedFuture(new RecoveryReport(List.of(group), 1))
+        : CompletableFuture.failedFuture(new IOException("h1:1 did not respond"));
   }
 
   @Override

@@ -136,16 +136,16 @@ class ClusterMembersTest {
           () -> member(watcher, 2),
           node -> !isReachable(node));
     }
-    assertThat(forget("node1")).as("it is running").isEqualTo(409);
+    assertThat(remove("node1")).as("it is running").isEqualTo(409);
     Await.until(
         "lookup has given it up",
         LIMIT,
         () -> status(member(0, 2)),
         status -> status.equals("lost"));
     assertThat(metric(0, "herald_cluster_unreachable_members")).isEqualTo("1.0");
-    assertThat(forget("node2")).isEqualTo(200);
+    assertThat(remove("node2")).isEqualTo(200);
     expectMembers(0, 1);
-    assertThat(forget("node2")).as("no node knows it").isEqualTo(404);
+    assertThat(remove("node2")).as("no node knows it").isEqualTo(404);
 
     start(2, 0);
     expectMembers(0, 1, 2);
@@ -199,8 +199,8 @@ class ClusterMembersTest {
     expectMembers(0, 1, 2);
   }
 
-  private int forget(String node) throws Exception {
-    return lookup(0).post("/cluster/forget?node=" + node).status();
+  private int remove(String node) throws Exception {
+    return lookup(0).post("/cluster/remove?node=" + node).status();
   }
 
   private void startUnchecked(int node, int seed) {

@@ -117,7 +117,8 @@ class OldDataTest {
   void aReplicaIsRead() throws Exception {
     unpack("replicated");
     HeraldTool.Result detached =
-        HeraldTool.result("cluster", "detach", "--data-path", directory.toString());
+        HeraldTool.result(
+            "cluster", "recover", "--standalone", "--data-path", directory.toString());
     assertThat(detached.exitCode()).as(detached.output()).isZero();
     expectAll(options(directory));
   }

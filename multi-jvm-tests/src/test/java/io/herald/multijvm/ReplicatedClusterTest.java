@@ -190,28 +190,32 @@ class ReplicatedClusterTest {
     nodes[1].kill9();
     publish(0, "the second machine is gone");
 
-    HttpProbe lookup = new HttpProbe(nodes[2].lookupHttp());
-    await(nodes[2], () -> lookup.post("/cluster/replace?node=" + seeds.get(1)).status() == 200);
-    seeds.set(1, seed()); // replaced by a machine with another address
+    String lost = seeds.set(1, seed()); // replaced by a machine with another address
     WorkDirectory.delete(nodes[1].dataPath());
     start(1);
+    remove(lost);
 
     seeds.add(seed());
     start(NODES);
     publish(NODES, "a fourth machine serves clients");
-    await(
-        nodes[2],
-        () ->
-            lookup
-                .post("/cluster/remove?node=" + seeds.get(0))
-                .text()
-                .contains("\"remaining_replicas\":0"));
+    remove(seeds.get(0));
     nodes[0].kill9();
     publish(NODES, "the first machine is switched off");
 
     assertAllArrive(NODES);
     await(nodes[1], () -> inSyncReplicas() == NODES);
     assertSoundCopy(0);
+  }
+
+  /** A dead node is no longer listed once its replicas are rebuilt. */
+  private void remove(String node) throws Exception {
+    HttpProbe lookup = new HttpProbe(nodes[2].lookupHttp());
+    await(
+        nodes[2],
+        () -> {
+          HttpProbe.Response answer = lookup.post("/cluster/remove?node=" + node);
+          return answer.status() == 404 || answer.text().contains("\"remaining_replicas\":0");
+        });
   }
 
   private void assertAllArrive(int through) throws Exception {

@@ -20,7 +20,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
 /** {@code herald status}: a summary of a node or cluster on one screen. */
-@Command(name = "status", description = "Show the health, size and traffic of a node or cluster.")
+@Command(
+    name = "status",
+    description = {
+      "Show the health, size and traffic of a node or cluster.",
+      "The exit status is also 1 if a Raft group has no quorum."
+    })
 public final class StatusCommand implements Callable<Integer> {
   /** The most topics and channels to warn about. */
   private static final int WARNINGS_MAX = 10;
@@ -63,6 +68,7 @@ public final class StatusCommand implements Callable<Integer> {
       double outRate,
       long bytes,
       List<NodeRow> nodes,
+      List<Integer> unavailableGroups,
       List<String> warnings) {}
 
   @Override
@@ -70,8 +76,15 @@ public final class StatusCommand implements Callable<Integer> {
     Traffic traffic = interval.measure(node, null);
     Status status = status(traffic, cluster());
     node.print(out, status, lines(status));
+    if (!status.unavailableGroups().isEmpty()) {
+      throw new NodeException("the cluster is unhealthy: " + outage(status));
+    }
     traffic.responses().requireAll();
     return 0;
+  }
+
+  private static String outage(Status status) {
+    return "no quorum in " + TextTable.count(status.unavailableGroups().size(), "Raft group");
   }
 
   /** Empty for an nsqd, and for a token that is limited to some topics. */
@@ -124,6 +137,7 @@ public final class StatusCommand implements Callable<Integer> {
         totalRate(traffic.topics(), Topic::outRate),
         total(traffic.topics(), Topic::bytes),
         nodes,
+        cluster.map(ClusterResponse::unavailableGroups).orElse(List.of()),
         warnings);
   }
 
@@ -149,8 +163,7 @@ public final class StatusCommand implements Callable<Integer> {
         warnings.add("Node " + member.displayName() + " is unreachable.");
       }
     }
-    warnings.addAll(cluster.stallWarnings());
-    cluster.underReplicationWarning().ifPresent(warnings::add);
+    warnings.addAll(cluster.replicationAlerts());
     return warnings;
   }
 
@@ -196,7 +209,8 @@ public final class StatusCommand implements Callable<Integer> {
     int hidden = warnings.size() - WARNINGS_MAX;
     if (hidden > 0) {
       warnings.subList(WARNINGS_MAX, warnings.size()).clear();
-      warnings.add("There are " + hidden + " more; see herald channel list.");
+      warnings.add(
+          "Omitted " + TextTable.count(hidden, "more warning") + "; see herald channel list.");
     }
     return warnings;
   }
@@ -233,6 +247,9 @@ public final class StatusCommand implements Callable<Integer> {
                     List.of("Dead letters", Long.toString(status.deadLetters())),
                     List.of("Per second", rates),
                     List.of("Stored", Human.size(status.bytes())))));
+    if (!status.unavailableGroups().isEmpty()) {
+      lines.add(0, "UNHEALTHY: " + outage(status) + ", whose topics are not counted below.");
+    }
     lines.add("");
     lines.addAll(
         TextTable.of(status.nodes().stream().map(Shown::of).toList())

@@ -56,6 +56,7 @@ public final class ClusterView {
   private volatile TransferDamper damper = TransferDamper.detached();
   private volatile Supplier<NodeProfile> profile = () -> NodeProfile.UNKNOWN;
   private volatile Optional<PublishUsage.Exchange> usage = Optional.empty();
+  private volatile Supplier<Set<Endpoint>> registered = Set::of;
   private volatile List<Member> others = List.of();
   private volatile Set<Endpoint> reachable = Set.of();
 
@@ -80,7 +81,8 @@ public final class ClusterView {
                     synced,
                     this::update,
                     () -> damper.isSettled(),
-                    areOthersSettled)),
+                    areOthersSettled,
+                    () -> registered.get())),
             Peers.NAME,
             Props.empty().withDispatcherFromConfig("herald.heartbeat-dispatcher"));
   }
@@ -170,6 +172,16 @@ public final class ClusterView {
         : Optional.of(Peers.noResponseFrom(tried, settings.cluster()));
   }
 
+  /**
+   * Limits lookups to the nodes that a replicated store has registered. Those are also contacted if
+   * no seed knows them.
+   *
+   * @param nodes empty while they are unknown; must not block
+   */
+  public void follow(Supplier<Set<Endpoint>> nodes) {
+    registered = nodes;
+  }
+
   /** Starts announcing this node's profile, which is read for each heartbeat. */
   public void announce(Supplier<NodeProfile> own) {
     profile = own;
@@ -226,7 +238,7 @@ public final class ClusterView {
   /** This node. */
   public Member self() {
     String own = endpoint(self.address());
-    return new Member(own, HeraldVersion.HERALD_VERSION, profile.get(), true, false);
+    return new Member(own, HeraldVersion.HERALD_VERSION, profile.get(), true, false, false);
   }
 
   /** All nodes including this one, sorted by endpoint. */
@@ -251,9 +263,17 @@ public final class ClusterView {
     return at < 0 ? "" : address.substring(at + 1);
   }
 
-  /** A node. It counts as lost once it has been unreachable long enough for lookup to omit it. */
+  /**
+   * A node. It counts as lost once it has been unreachable long enough for lookup to omit it, or
+   * has left in a graceful shutdown.
+   */
   public record Member(
-      String endpoint, String version, NodeProfile profile, boolean isReachable, boolean isLost) {}
+      String endpoint,
+      String version,
+      NodeProfile profile,
+      boolean isReachable,
+      boolean isLost,
+      boolean hasLeft) {}
 
   /**
    * The information that a node announces about itself.

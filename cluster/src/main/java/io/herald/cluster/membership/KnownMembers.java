@@ -3,6 +3,7 @@ package io.herald.cluster.membership;
 import io.herald.cluster.membership.ClusterView.NodeProfile;
 import io.herald.cluster.node.NodeId;
 import io.herald.config.Endpoint;
+import io.herald.config.NodeSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +27,6 @@ import org.slf4j.LoggerFactory;
 final class KnownMembers {
   private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
   private static final String FILE = "cluster-members";
-  private static final String OWN_FILE = "cluster-address";
 
   private KnownMembers() {}
 
@@ -57,7 +57,7 @@ final class KnownMembers {
    * identified by its data directory.
    */
   static Optional<String> moved(Path directory, NodeId self) {
-    Path file = directory.resolve(OWN_FILE);
+    Path file = directory.resolve(NodeSettings.ADDRESS_FILE);
     try {
       String[] before = (Files.exists(file) ? Files.readString(file).strip() : "").split("#", 2);
       Files.writeString(file, self + "\n");

@@ -40,6 +40,7 @@ final class Peer {
   private Peers.Greeting greeting; // the latest; null if the peer has not responded since startup
   private boolean isListed;
   private boolean isRefused;
+  private boolean hasLeft;
   private long heardAt;
   private long gapNanos;
   private long gapAt;
@@ -85,7 +86,7 @@ final class Peer {
     return greeting != null;
   }
 
-  /** Whether the peer was admitted and has not left since. */
+  /** Whether the peer was admitted. */
   boolean isMember() {
     return profile != null;
   }
@@ -172,6 +173,7 @@ final class Peer {
     heardAt = at;
     isListed = true;
     isRefused = false;
+    hasLeft = false;
     return isNew;
   }
 
@@ -194,6 +196,16 @@ final class Peer {
     isListed = false;
     isRefused = true;
     return isNews;
+  }
+
+  /** Records a graceful shutdown. */
+  void leave() {
+    unlist();
+    hasLeft = true;
+  }
+
+  boolean hasLeft() {
+    return hasLeft;
   }
 
   /** Removes the peer from the lists until it returns. */

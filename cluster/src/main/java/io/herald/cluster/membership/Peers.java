@@ -44,8 +44,9 @@ import org.slf4j.event.Level;
  * stops because of another. Each node greets all known nodes twice a second, lists those that greet
  * it, and keeps retrying those that do not respond.
  *
- * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, and from the previous
- * run ({@link KnownMembers}). The greetings also drive {@link LookupGossip}.
+ * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, from a replicated
+ * store, and from the previous run ({@link KnownMembers}). The greetings also drive {@link
+ * LookupGossip}.
  *
  * <p>This actor has its own thread, and messages to it have their own queue and connection, so a
  * greeting never waits behind data.
@@ -147,6 +148,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param publish receives the listed nodes whenever they change, and periodically
    * @param isSettled whether this node allows balancing
    * @param areOthersSettled set to whether all nodes that this one hears allow it
+   * @param registered see {@link ClusterView#follow}
    */
   record Setup(
       NodeId self,
@@ -159,7 +161,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       CompletableFuture<Done> synced,
       Consumer<List<Member>> publish,
       BooleanSupplier isSettled,
-      AtomicBoolean areOthersSettled) {}
+      AtomicBoolean areOthersSettled,
+      Supplier<Set<Endpoint>> registered) {}
 
   private final Setup setup;
   private final TimerScheduler<Command> timers;
@@ -173,6 +176,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private final Set<String> unreachable = new HashSet<>(); // as logged
   private final Optional<String> former;
   private Set<NodeId> serving = Set.of();
+  private Set<String> registered = Set.of();
   private Map<Endpoint, ClusterView.NodeProfile> remembered;
   private CompletableFuture<?> written = CompletableFuture.completedFuture(null);
   private long changedAt;
@@ -384,7 +388,13 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     Peer peer = peers.get(from.address());
     if (peer != null && peer.is(from)) {
       LOG.info("{} has left the cluster", describe(peer.greeting()));
-      remove(from.address());
+      if (registered.contains(from.address())) {
+        peer.leave(); // the operator can still refer to it by name
+        unreachable.remove(from.address());
+        publish();
+      } else {
+        remove(from.address());
+      }
     }
   }
 
@@ -417,7 +427,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
     if (peer != null && (peer.isMember() || !peer.isSeed())) {
       LOG.info(
-          "Forgot the node at {}: it was removed by herald cluster forget, or has a new address",
+          "Forgot the node at {}: it was removed from the cluster, or has a new address",
           ClusterView.endpoint(address));
       remove(address);
     }
@@ -439,6 +449,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
     if (hasChanged || now - greetedAt >= greetingInterval.minus(tick.dividedBy(2)).toNanos()) {
       dropSilent();
+      followStore();
       greetAll();
       leaveFormerAddress();
       publish();
@@ -468,12 +479,28 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     return !setup.gossip().status().hasSameMembers(before);
   }
 
+  /** Contacts the nodes that the store has registered, and forgets the others once they stop. */
+  private void followStore() {
+    registered = setup.registered().get().stream().map(this::address).collect(Collectors.toSet());
+    registered.forEach(address -> add(address, false, null));
+    for (String address : List.copyOf(peers.keySet())) {
+      if (!isRegistered(address) && peers.get(address).isMember()) {
+        forget(new Forget(address));
+      }
+    }
+  }
+
+  /** False for a node that a replicated store has not admitted yet, or has removed. */
+  private boolean isRegistered(String address) {
+    return registered.isEmpty() || registered.contains(address);
+  }
+
   private void dropSilent() {
     for (Peer peer : peers.values()) {
       if (peer.isListed() && peer.isSilentFor(listedFor, now)) {
         LOG.warn(
             "{} has been unreachable for {}; /lookup and /nodes omit it until it"
-                + " returns. If it is permanently lost, remove it with herald cluster forget",
+                + " returns. If it is permanently lost, remove it with herald cluster remove",
             describe(peer.greeting()),
             GoDuration.format(listedFor));
         peer.unlist();
@@ -587,16 +614,23 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     peers.forEach(
         (address, peer) -> {
           boolean isPresent = isPresent(address, peer);
-          if (isPresent) {
+          if (isPresent && isRegistered(address)) {
             present.add(peer.greeting().from());
           }
-          if (isReachable(peer)) {
+          if (isReachable(peer) && isRegistered(address)) {
             reachable.add(peer.greeting().from());
           }
           if (peer.isMember()) {
             String endpoint = ClusterView.endpoint(address);
             String version = peer.isKnown() ? peer.greeting().version() : "";
-            nodes.add(new Member(endpoint, version, peer.profile(), isReachable(peer), !isPresent));
+            nodes.add(
+                new Member(
+                    endpoint,
+                    version,
+                    peer.profile(),
+                    isReachable(peer),
+                    !isPresent,
+                    peer.hasLeft()));
             toRemember.put(Endpoint.parse(endpoint), peer.profile().withoutLoad());
           }
           logReachability(address, peer);

@@ -1,6 +1,10 @@
 package io.herald.cluster.membership;
 
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.IntFunction;
 
 /**
  * What {@code herald cluster recover} has done, or would do in a dry run. Addresses are cluster
@@ -11,6 +15,23 @@ import java.util.List;
  *     requests only once it has a second replica
  */
 public record RecoveryReport(List<Group> groups, int remainingNodes) {
+  /** Adds topics by group number, because a surviving replica may not know all of them. */
+  public RecoveryReport withTopics(IntFunction<List<String>> known) {
+    List<Group> merged = new ArrayList<>();
+    for (Group group : groups) {
+      Set<String> topics = new TreeSet<>(group.topics());
+      topics.addAll(known.apply(group.number()));
+      merged.add(
+          new Group(
+              group.number(),
+              group.holdsMessages(),
+              group.address(),
+              group.source(),
+              List.copyOf(topics)));
+    }
+    return new RecoveryReport(merged, remainingNodes);
+  }
+
   /** The quality of a group's best surviving replica. */
   public enum Source {
     /** Only the newest changes may be missing. */

@@ -1,6 +1,6 @@
 package io.herald.cluster.membership;
 
-/** The result of permanently removing a node with {@code POST /cluster/forget}. */
+/** The result of {@link ClusterView#forget}. */
 public enum RemovalResult {
   /** The node did not respond and has been removed from all member lists. */
   DONE,

@@ -51,7 +51,8 @@ class PeersTest {
             new CompletableFuture<>(),
             members -> {},
             () -> true,
-            new AtomicBoolean());
+            new AtomicBoolean(),
+            Set::of);
     var left = kit.<Done>createTestProbe();
     ActorRef<Peers.Command> peers = kit.spawn(Peers.create(setup));
 

@@ -282,7 +282,7 @@ public final class NodeMetrics {
       gauge(
           "herald_cluster_unreachable_members",
           "Cluster members that are not responding. They count until they return or"
-              + " are forgotten.",
+              + " are removed.",
           view.members().stream().filter(member -> !member.reachable()).count());
       view.inSyncReplicas()
           .ifPresent(

@@ -2,6 +2,7 @@ package io.herald.http.metrics;
 
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.GroupResponse;
 import io.herald.http.response.MemberResponse;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
@@ -9,21 +10,43 @@ import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ToLongFunction;
 
-/** The metrics of this node's replicas, with the label {@code group}. */
+/** The metrics of the Raft groups and of this node's replicas, with the label {@code group}. */
 record RaftMetrics(List<ReplicaSummary> replicas) {
-  /** The metrics of this node's replicas; empty unless the store is replicated. */
+  /** Empty unless the store is replicated. A node without replicas still reports on all groups. */
   static List<MetricSnapshot> of(ClusterResponse cluster) {
-    List<ReplicaSummary> own =
-        cluster.members().stream()
-            .filter(member -> member.address().equals(cluster.self()))
-            .map(MemberResponse::replicas)
-            .filter(replicas -> !replicas.isEmpty())
-            .findFirst()
-            .orElse(List.of());
-    return own.isEmpty() ? List.of() : new RaftMetrics(own).all();
+    List<MetricSnapshot> metrics = new ArrayList<>();
+    cluster
+        .member(cluster.self())
+        .map(MemberResponse::replicas)
+        .filter(own -> !own.isEmpty())
+        .ifPresent(own -> metrics.addAll(new RaftMetrics(own).all()));
+    if (!cluster.groups().isEmpty()) {
+      metrics.add(unavailable(cluster));
+    }
+    return metrics;
+  }
+
+  /** The labels give an alert what the operator needs. */
+  private static MetricSnapshot unavailable(ClusterResponse cluster) {
+    GaugeSnapshot.Builder gauge =
+        GaugeSnapshot.builder()
+            .name("herald_raft_group_unavailable")
+            .help("1 without a quorum; the labels topics, survivors and silent then have details.");
+    for (GroupResponse group : cluster.groups()) {
+      boolean isUnavailable = group.problem().isPresent();
+      Labels labels =
+          Labels.of("group", Integer.toString(group.number()))
+              .add("topics", group.topicSummary())
+              .add("survivors", isUnavailable ? String.join(",", group.survivors()) : "")
+              .add("silent", isUnavailable ? String.join(",", cluster.silentNodes()) : "");
+      gauge.dataPoint(
+          GaugeDataPointSnapshot.builder().labels(labels).value(isUnavailable ? 1 : 0).build());
+    }
+    return gauge.build();
   }
 
   private List<MetricSnapshot> all() {

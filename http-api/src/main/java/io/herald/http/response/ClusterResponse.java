@@ -1,10 +1,14 @@
 package io.herald.http.response;
 
+import io.herald.cluster.membership.ClusterLayout;
+import io.herald.cluster.membership.ClusterLayout.ReplicaState;
 import io.herald.cluster.membership.ReplicaSummary;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -13,65 +17,181 @@ import java.util.stream.Stream;
  * @param self address of the responding node; empty if it is standalone
  * @param leader with a shared store, the lowest address of a reachable node, which cleans up the
  *     lookup registry; otherwise empty. Shards have their own leaders
+ * @param nodes the members as the replicated store sees them; empty with other stores and until
+ *     this node knows its cluster, like {@code groups}
+ * @param warnings about repairs or removals that cannot proceed
  */
 public record ClusterResponse(
-    String cluster, String self, String leader, List<MemberResponse> members) {
+    String cluster,
+    String self,
+    String leader,
+    List<MemberResponse> members,
+    List<ClusterLayout.Node> nodes,
+    List<GroupResponse> groups,
+    List<String> warnings) {
   private static final int REPLICATION_FACTOR = 3;
   private static final int STALLED_SECONDS = 60;
 
   public ClusterResponse {
     members = List.copyOf(members);
+    // An older node omits these.
+    nodes = nodes == null ? List.of() : nodes;
+    groups = groups == null ? List.of() : groups;
+    warnings = warnings == null ? List.of() : warnings;
+  }
+
+  /** Describes a cluster without Raft groups. */
+  public ClusterResponse(String cluster, String self, String leader, List<MemberResponse> members) {
+    this(cluster, self, leader, members, List.of(), List.of(), List.of());
   }
 
   /**
-   * Adds the nodes that hold replicas but have left the cluster for a planned stop, and omits lost
-   * nodes that hold none, such as a removed node that was powered off.
+   * Adds a replicated store's layout, which also decides who the other members are.
    *
-   * @param replicaNodes the nodes that hold replicas; empty if they are unknown or the store is not
-   *     replicated
+   * @param topics returns the sorted topics of a group that has a problem
    */
-  public ClusterResponse withAway(List<String> replicaNodes) {
-    if (replicaNodes.isEmpty()) {
+  public ClusterResponse with(ClusterLayout layout, IntFunction<List<String>> topics) {
+    if (layout.groups().isEmpty()) {
       return this;
     }
-    Stream<MemberResponse> relevant =
-        members.stream()
-            .filter(node -> !node.status().equals("lost") || replicaNodes.contains(node.address()));
-    List<String> present = members.stream().map(MemberResponse::address).toList();
-    Stream<MemberResponse> away =
-        replicaNodes.stream().filter(node -> !present.contains(node)).map(MemberResponse::away);
-    return new ClusterResponse(cluster, self, leader, Stream.concat(relevant, away).toList());
+    List<MemberResponse> registered =
+        Stream.concat(Stream.of(self), layout.nodes().stream().map(ClusterLayout.Node::address))
+            .distinct()
+            .sorted()
+            .map(address -> member(address).orElseGet(() -> MemberResponse.away(address)))
+            .toList();
+    List<GroupResponse> described = new ArrayList<>();
+    for (ClusterLayout.Group group : layout.groups()) {
+      boolean hasProblem = group.problem().isPresent();
+      described.add(GroupResponse.of(group, hasProblem ? topics.apply(group.number()) : List.of()));
+    }
+    return new ClusterResponse(
+        cluster, self, leader, registered, layout.nodes(), described, layout.warnings());
   }
 
-  /**
-   * A lower bound on the number of in-sync replicas of any message; empty if the store is not
-   * replicated. Any node with out-of-sync replicas may hold one of a message's three replicas.
-   */
+  /** This response for a caller that may not see all topics. */
+  public ClusterResponse withoutTopics() {
+    List<GroupResponse> bare = groups.stream().map(GroupResponse::withoutTopics).toList();
+    return new ClusterResponse(cluster, self, leader, members, nodes, bare, warnings);
+  }
+
+  /** The member at a cluster address. */
+  public Optional<MemberResponse> member(String address) {
+    return members.stream().filter(each -> each.address().equals(address)).findFirst();
+  }
+
+  /** The name of the node at a cluster address, or the address unless the name is unique. */
+  public String nameOf(String address) {
+    return member(address)
+        .map(MemberResponse::displayName)
+        .filter(name -> members.stream().filter(each -> each.name().equals(name)).count() == 1)
+        .orElse(address);
+  }
+
+  /** What a node reports about its replica; empty if it has none or is unreachable. */
+  public Optional<ReplicaSummary> replica(String address, int group) {
+    return member(address).filter(MemberResponse::reachable).stream()
+        .flatMap(member -> member.replicas().stream())
+        .filter(each -> each.group() == group)
+        .findFirst();
+  }
+
+  /** The cluster addresses of the nodes that a recovery must name as lost. */
+  public List<String> silentNodes() {
+    return nodes.stream()
+        .filter(node -> !node.responsive())
+        .map(ClusterLayout.Node::address)
+        .toList();
+  }
+
+  /** The numbers of the groups without a quorum. */
+  public List<Integer> unavailableGroups() {
+    return groups.stream()
+        .filter(group -> group.problem().isPresent())
+        .map(GroupResponse::number)
+        .toList();
+  }
+
+  /** The fewest in-sync replicas of any message, up to three; empty without Raft groups. */
   public OptionalInt inSyncReplicas() {
-    int complete = (int) members.stream().filter(MemberResponse::allReplicasInSync).count();
-    return members.stream().allMatch(member -> member.replicas().isEmpty())
-        ? OptionalInt.empty()
-        : OptionalInt.of(
-            Math.max(0, Math.min(complete, REPLICATION_FACTOR - (members.size() - complete))));
+    return groups.stream()
+        .filter(GroupResponse::holdsMessages)
+        .mapToInt(group -> Math.min(REPLICATION_FACTOR, inSyncReplicas(group)))
+        .min();
   }
 
-  /** A warning while some messages may be under-replicated. */
-  public Optional<String> underReplicationWarning() {
-    OptionalInt complete = inSyncReplicas();
-    return complete.isEmpty() || complete.getAsInt() >= REPLICATION_FACTOR
+  /** Without a leader, there is nothing to be in sync with, and every surviving replica counts. */
+  private int inSyncReplicas(GroupResponse group) {
+    Predicate<String> isInSync =
+        address ->
+            group.leader().map(address::equals).orElse(true)
+                || replica(address, group.number()).filter(ReplicaSummary::inSync).isPresent();
+    return (int) group.survivors().stream().filter(isInSync).count();
+  }
+
+  /** What is wrong with the replicas, most urgent first, as sentences for the operator. */
+  public List<String> replicationAlerts() {
+    List<String> alerts = new ArrayList<>();
+    groups.forEach(group -> group.outage().ifPresent(alerts::add));
+    warnings.forEach(warning -> alerts.add(sentence(warning)));
+    alerts.addAll(stallWarnings());
+    underReplicationWarning().ifPresent(alerts::add);
+    return alerts;
+  }
+
+  /** Why the replicas of a node that is being removed are not moving; empty if they are. */
+  public List<String> removalObstacles(String address) {
+    List<GroupResponse> held = groups.stream().filter(group -> group.isOn(address)).toList();
+    List<String> obstacles = new ArrayList<>();
+    held.forEach(group -> group.outage().ifPresent(obstacles::add));
+    // Moves are limited in number, so this node's may be waiting for those of other groups.
+    boolean isCopying =
+        groups.stream()
+            .filter(group -> group.problem().isEmpty())
+            .flatMap(group -> group.replicas().stream())
+            .anyMatch(each -> each.state() == ReplicaState.ADDING && each.online());
+    if (!held.isEmpty() && !isCopying) {
+      warnings.forEach(warning -> obstacles.add(sentence(warning)));
+    }
+    return obstacles;
+  }
+
+  static String sentence(String text) {
+    return Character.toUpperCase(text.charAt(0))
+        + text.substring(1)
+        + (text.endsWith(".") ? "" : ".");
+  }
+
+  private Optional<String> underReplicationWarning() {
+    List<String> numbers =
+        groups.stream()
+            .filter(group -> group.problem().isEmpty() && !hasSpareReplica(group))
+            .map(group -> Integer.toString(group.number()))
+            .toList();
+    String subject = numbers.size() == 1 ? "Raft group %s is" : "Raft groups %s are";
+    return numbers.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            "Some messages may have only %d of %d replicas: do not stop another node."
-                .formatted(complete.getAsInt(), REPLICATION_FACTOR));
+            subject.formatted(String.join(", ", numbers))
+                + " under-replicated: do not stop another node.");
+  }
+
+  /** Whether a majority of the group's voters would still be in sync after losing one. */
+  private boolean hasSpareReplica(GroupResponse group) {
+    int voters = group.holdsMessages() ? REPLICATION_FACTOR : group.voters().size();
+    return inSyncReplicas(group) - 1 > voters / 2;
   }
 
   /** A warning for each replica that is out of sync and has made no progress for a minute. */
-  public List<String> stallWarnings() {
-    List<String> warnings = new ArrayList<>();
+  private List<String> stallWarnings() {
+    List<Integer> unavailable = unavailableGroups();
+    List<String> stalls = new ArrayList<>();
     for (MemberResponse member : members) {
       for (ReplicaSummary replica : member.replicas()) {
-        if (member.reachable() && replica.stalledSeconds() >= STALLED_SECONDS) {
-          warnings.add(
+        if (member.reachable()
+            && replica.stalledSeconds() >= STALLED_SECONDS
+            && !unavailable.contains(replica.group())) {
+          stalls.add(
               "The replica of Raft group %d on node %s has made no progress for %d s (%s): see its log."
                   .formatted(
                       replica.group(),
@@ -83,6 +203,6 @@ public record ClusterResponse(
         }
       }
     }
-    return warnings;
+    return stalls;
   }
 }

@@ -9,8 +9,8 @@ import java.util.List;
  *
  * @param name its {@code --node-name}
  * @param address its cluster address, {@code host:port}; empty if it is standalone
- * @param status up; lost if it stopped without leaving, until it returns or is forgotten; away if
- *     it holds replicas but was stopped or has never joined
+ * @param status up; lost if it stopped without leaving, until it returns or is removed; away if it
+ *     holds replicas but was stopped or has never joined
  * @param reachable whether the responding node has two-way contact with it
  * @param tcpAddress the address for NSQ clients
  * @param httpAddress the address of the nsqd HTTP API
@@ -41,9 +41,9 @@ public record MemberResponse(
     replicas = List.copyOf(replicas);
   }
 
-  /** Whether the node is reachable and has replicas, all of which are in sync. */
+  /** Whether the node is reachable, and none of its replicas is out of sync. */
   public boolean allReplicasInSync() {
-    return reachable && !replicas.isEmpty() && replicas.stream().allMatch(ReplicaSummary::inSync);
+    return reachable && replicas.stream().allMatch(ReplicaSummary::inSync);
   }
 
   /** The node's name, or its address if the name is unknown. */

@@ -454,6 +454,8 @@ public final class ResponseBodies {
    * The response to {@code POST /cluster/remove}.
    *
    * @param remainingReplicas the number of replicas that remain on the node
+   * @param reachable whether the node is still running
+   * @param warnings why the removal cannot proceed; empty if it can
    */
-  public record RemovalProgress(int remainingReplicas) {}
+  public record RemovalProgress(int remainingReplicas, boolean reachable, List<String> warnings) {}
 }

@@ -796,26 +796,28 @@ lookup:
     relayed: true
     summary: Drain this node and stop it
     query: {'until?': enum(empty) Wait until consumers have finished all its messages.}
-  POST /cluster/forget: &removal
-    id: forgetNode
+  POST /cluster/remove:
+    id: removeNode
     tag: Cluster
     role: admin
     relayed: true
-    summary: Remove a stopped node from the member list
-    query: &member {node: string The node's name or cluster address.}
-    errors: {404: NODE_NOT_FOUND, 409: NODE_IS_REACHABLE}
-  POST /cluster/replace:
-    <<: *removal
-    id: replaceNode
-    summary: Rebuild the replicas of a permanently lost node on other nodes
-    errors: {404: NODE_NOT_FOUND, 409: NODE_IS_REACHABLE CANNOT_LEAVE}
-  POST /cluster/remove:
-    <<: *removal
-    id: removeNode
-    summary: Move a running node's replicas to other nodes
-    description: Repeat the request to see how many replicas remain.
+    summary: Remove a node from the cluster
+    description: With the replicated store, the node may be running or dead, and its replicas move to other nodes first. Repeat the request to see how many remain. With the other stores, the node must have stopped. Once it is no longer listed, the response is 404.
+    query: {node: string The node's name or cluster address.}
     returns: RemovalProgress
-    errors: {409: CANNOT_LEAVE}
+    errors: {404: NODE_NOT_FOUND, 409: NODE_IS_REACHABLE CANNOT_LEAVE}
+  POST /cluster/recover:
+    id: recoverCluster
+    tag: Cluster
+    role: admin
+    relayed: true
+    summary: Restart the Raft groups that have lost their quorum
+    description: Each group restarts from its best surviving replica, and may lose acknowledged messages. Without `execute=true`, this is a dry run.
+    query:
+      lost?: string The names or cluster addresses of all unresponsive nodes, separated by commas. Their disks can never rejoin.
+      execute?: boolean=false Carry out the recovery.
+    returns: RecoveryReport
+    errors: {404: NODE_NOT_FOUND, 409: CANNOT_RECOVER}
 
   GET /info:
     id: getInfo
@@ -1458,6 +1460,34 @@ schemas:
       self: string The cluster address of the responding node; empty if it is standalone.
       leader: string With a shared store, the node that cleans up the registry. Shards have their own leaders.
       members: Member[]
+      nodes: StoreNode[] The members as the replicated store sees them; empty with other stores.
+      groups: RaftGroup[] Empty unless the store is replicated.
+      warnings: string[] Why repairs or removals cannot proceed.
+  StoreNode:
+    fields:
+      address: string The cluster address.
+      zone: string
+      state: enum(active,replaced,leaving) A node is `replaced` after `--replace-after`, until it returns.
+      responsive: boolean
+      silent_seconds: int64
+      free_bytes: int64 0 if unknown.
+      total_bytes: int64 0 if unknown.
+  RaftGroup:
+    fields:
+      number: integer
+      holds_messages: boolean False for the metadata group.
+      leader?: string The leader's cluster address.
+      replicas: GroupReplica[]
+      bytes: int64 The approximate size of one replica.
+      problem?: string Why the group is unavailable, and what helps.
+      topics: string[] If it has a problem, the first 1000 of its topics that the lookup registry knows.
+      topic_count: integer The number of those topics, without the limit.
+  GroupReplica:
+    fields:
+      address: string The node's cluster address.
+      state: enum(member,adding,removing) Its part in a move.
+      online: boolean
+      copied_percent: integer Below 100 while it is being copied.
   Member:
     fields:
       name: string
@@ -1485,4 +1515,18 @@ schemas:
       in_sync: boolean
       stalled_seconds: int64 How long it has been out of sync without progress.
   RemovalProgress:
-    fields: {remaining_replicas: integer}
+    fields:
+      remaining_replicas: integer
+      reachable: boolean Whether the node is still running.
+      warnings: string[] Why the removal cannot proceed.
+  RecoveryReport:
+    fields:
+      groups: RecoveredGroup[]
+      remaining_nodes: integer A recovered group serves requests once it has two replicas.
+  RecoveredGroup:
+    fields:
+      number: integer
+      holds_messages: boolean False for the metadata group.
+      address: string The node on which the group restarts.
+      source: enum(complete,incomplete,none) Its best replica may lack the newest messages, may also lack older ones, or does not exist.
+      topics: string[] The affected topics. Very recently created ones may be missing.

@@ -39,8 +39,7 @@ class GeneratorTest {
           Map.entry("/message/trace/disable", "sets trace-one-in, which is generated"),
           Map.entry("/topic/tombstone", "changes only the responses of /lookup"),
           Map.entry("/cluster/drain", MEMBERSHIP),
-          Map.entry("/cluster/forget", MEMBERSHIP),
-          Map.entry("/cluster/replace", MEMBERSHIP),
+          Map.entry("/cluster/recover", MEMBERSHIP),
           Map.entry("/cluster/remove", MEMBERSHIP));
 
   @Test

@@ -16,45 +16,23 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.concurrent.Callable;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 
-/** {@code herald cluster detach}: converts a replica into a standalone store. */
-@Command(
-    name = "detach",
-    description = {
-      "Convert a stopped node's replica (--store=replicated) into a standalone" + " store.",
-      "The store contains everything that was replicated to this node. Run this"
-          + " on one node only, and on a copy of the data directory if you may need the"
-          + " other nodes again."
-    })
-public final class ClusterDetachCommand implements Callable<Integer> {
+/** Converts the replicas of a stopped node into an embedded store. */
+public final class StandaloneRecovery {
   /** The subdirectory of the data directory that holds the Raft logs. */
   public static final String RAFT_DIRECTORY = "raft";
 
   private final PrintStream out;
+  private final Path dataPath;
+  private final boolean acceptsDamage;
 
-  @Option(
-      names = "--data-path",
-      required = true,
-      paramLabel = "DIR",
-      description = "The data directory of the stopped node.")
-  private Path dataPath;
-
-  @Option(
-      names = "--accept-damage",
-      description =
-          "Use the readable part of damaged logs. Only for when no other node has"
-              + " intact logs.")
-  private boolean acceptsDamage;
-
-  public ClusterDetachCommand(PrintStream out) {
+  StandaloneRecovery(PrintStream out, Path dataPath, boolean acceptsDamage) {
     this.out = out;
+    this.dataPath = dataPath;
+    this.acceptsDamage = acceptsDamage;
   }
 
-  @Override
-  public Integer call() throws NodeException, InterruptedException {
+  void run() throws NodeException, InterruptedException {
     Path copies = dataPath.resolve(RAFT_DIRECTORY);
     if (Files.notExists(copies)) {
       throw new NodeException(dataPath + " does not contain a replicated store");
@@ -64,7 +42,7 @@ public final class ClusterDetachCommand implements Callable<Integer> {
       out.println(
           ("%s is complete (%s from the Raft log). Start the node without" + " --store=replicated.")
               .formatted(dataPath, TextTable.count(changes, "change")));
-      return 0;
+
     } catch (IllegalStateException refusal) {
       throw new NodeException(refusal.getMessage());
     } catch (IOException failure) {

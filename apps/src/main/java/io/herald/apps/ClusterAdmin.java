@@ -1,0 +1,213 @@
+package io.herald.apps;
+
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.DispatcherSelector;
+import io.herald.cluster.membership.ClusterLayout;
+import io.herald.cluster.membership.ClusterView;
+import io.herald.cluster.membership.RecoveryReport;
+import io.herald.cluster.membership.RemovalResult;
+import io.herald.config.Endpoint;
+import io.herald.http.NodeStatus;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.GroupResponse;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.response.ResponseBodies.RemovalProgress;
+import io.herald.persistence.replicated.Replicas;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Describes and changes the cluster for operators. It combines the member list, the replicated
+ * store's layout and the lookup registry's topics. Thread-safe.
+ */
+final class ClusterAdmin {
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterAdmin.class);
+
+  /** How often outages are checked for, and the topics of an unavailable group are collected. */
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
+
+  private final ClusterView view;
+  private final Optional<Replicas> replicas;
+  private final IntFunction<List<String>> topicsInShard;
+
+  /** The topics of each unavailable group. Collecting them for each request would be too slow. */
+  private final Map<Integer, List<String>> unavailableTopics = new ConcurrentHashMap<>();
+
+  private final Set<Integer> loggedGroups = ConcurrentHashMap.newKeySet();
+
+  /** Creates the instance; {@code replicas} is empty unless the store is replicated. */
+  ClusterAdmin(
+      ClusterView view, Optional<Replicas> replicas, IntFunction<List<String>> topicsInShard) {
+    this.view = view;
+    this.replicas = replicas;
+    this.topicsInShard = topicsInShard;
+  }
+
+  /** Starts to keep the member list in line with a replicated store, and to log its outages. */
+  void start(ActorSystem<?> system) {
+    if (replicas.isPresent()) {
+      view.follow(
+          () ->
+              layout().nodes().stream()
+                  .map(node -> Endpoint.parse(node.address()))
+                  .collect(Collectors.toSet()));
+      var executor = system.dispatchers().lookup(DispatcherSelector.blocking());
+      system
+          .scheduler()
+          .scheduleWithFixedDelay(CHECK_INTERVAL, CHECK_INTERVAL, this::logOutages, executor);
+    }
+  }
+
+  private ClusterLayout layout() {
+    return replicas.map(Replicas::layout).orElse(ClusterLayout.NONE);
+  }
+
+  /** The store logs the reason, but does not know the topics. */
+  private void logOutages() {
+    unavailableTopics.clear();
+    for (GroupResponse group : describe().groups()) {
+      if (group.problem().isEmpty()) {
+        loggedGroups.remove(group.number());
+      } else if (group.topicCount() > 0 && loggedGroups.add(group.number())) {
+        LOG.warn(
+            "These topics are unavailable until Raft group {} has a quorum: {}. See herald cluster status",
+            group.number(),
+            group.topicSummary());
+      }
+    }
+  }
+
+  /** See {@link NodeStatus#cluster}. */
+  ClusterResponse describe() {
+    List<MemberResponse> all = view.members().stream().map(ClusterAdmin::response).toList();
+    String first =
+        all.stream().filter(MemberResponse::reachable).findFirst().orElseThrow().address();
+    return new ClusterResponse(
+            view.name(), view.self().endpoint(), view.isStoreShared() ? first : "", all)
+        .with(layout(), group -> unavailableTopics.computeIfAbsent(group, topicsInShard::apply));
+  }
+
+  private static MemberResponse response(ClusterView.Member node) {
+    boolean isLost = node.isLost();
+    ClusterView.NodeProfile profile = isLost ? node.profile().withoutLoad() : node.profile();
+    return new MemberResponse(
+        profile.name(),
+        node.endpoint(),
+        node.hasLeft() ? "away" : isLost ? "lost" : "up",
+        isLost ? List.of() : List.of("broker"),
+        !isLost && node.isReachable(),
+        isLost ? "" : node.version(),
+        profile.tcp(),
+        profile.http(),
+        profile.lookupTcp(),
+        profile.lookupHttp(),
+        profile.partitions(),
+        profile.load(),
+        profile.replicas());
+  }
+
+  /** See {@link NodeStatus#remove}. */
+  CompletionStage<RemovalProgress> remove(String node) {
+    if (replicas.isEmpty()) {
+      return forget(node);
+    }
+    Endpoint address = find(node).orElseThrow(() -> notFound(node));
+    return replicas.get().remove(address).thenApply(left -> progress(address.toString(), left));
+  }
+
+  private RemovalProgress progress(String address, int left) {
+    ClusterResponse cluster = describe();
+    return new RemovalProgress(
+        left,
+        cluster.member(address).filter(MemberResponse::reachable).isPresent(),
+        left == 0 ? List.of() : cluster.removalObstacles(address));
+  }
+
+  private CompletionStage<RemovalProgress> forget(String node) {
+    List<MemberResponse> meant = matching(node);
+    return view.forget(meant.size() == 1 ? meant.get(0).address() : node)
+        .thenApply(
+            result -> {
+              if (result == RemovalResult.DONE) {
+                return new RemovalProgress(0, false, List.of());
+              }
+              throw meant.isEmpty()
+                  ? notFound(node)
+                  : new HttpError(
+                      409,
+                      "NODE_IS_REACHABLE",
+                      node + " is running; drain or stop it, and it leaves the cluster by itself");
+            });
+  }
+
+  /** See {@link NodeStatus#recover}. */
+  CompletionStage<RecoveryReport> recover(List<String> lost, boolean isDryRun) {
+    if (replicas.isEmpty()) {
+      return CompletableFuture.failedFuture(
+          new IllegalStateException("only --store=replicated has Raft groups to recover"));
+    }
+    Set<Endpoint> addresses = new HashSet<>();
+    for (String node : lost) {
+      // After an interrupted recovery, a lost node may no longer be listed.
+      addresses.add(
+          find(node)
+              .or(() -> parse(node).filter(any -> node.contains(":")))
+              .orElseThrow(() -> notFound(node)));
+    }
+    // The recovery removes lost topics from the registry.
+    Map<Integer, List<String>> known = new HashMap<>();
+    describe().unavailableGroups().forEach(group -> known.put(group, topicsInShard.apply(group)));
+    return replicas
+        .get()
+        .recover(addresses, isDryRun)
+        .thenApply(
+            report ->
+                report.withTopics(group -> known.computeIfAbsent(group, topicsInShard::apply)));
+  }
+
+  /** The cluster address of a member; fails with 400 if several have this name. */
+  private Optional<Endpoint> find(String node) {
+    List<String> addresses = matching(node).stream().map(MemberResponse::address).toList();
+    if (addresses.size() > 1) {
+      throw HttpError.invalid(
+          "%s: several nodes have this name; use %s"
+              .formatted(node, String.join(" or ", addresses)));
+    }
+    return addresses.stream().findFirst().map(Endpoint::parse);
+  }
+
+  private List<MemberResponse> matching(String node) {
+    String address = parse(node).map(Endpoint::toString).orElse(node);
+    return describe().members().stream()
+        .filter(each -> each.displayName().equals(node) || each.address().equals(address))
+        .toList();
+  }
+
+  private static Optional<Endpoint> parse(String node) {
+    try {
+      return Optional.of(Endpoint.parseNode(node));
+    } catch (IllegalArgumentException notAnAddress) {
+      return Optional.empty();
+    }
+  }
+
+  private static HttpError notFound(String node) {
+    return new HttpError(
+        404,
+        "NODE_NOT_FOUND",
+        "no node has the name or address " + node + "; herald cluster status lists the nodes");
+  }
+}

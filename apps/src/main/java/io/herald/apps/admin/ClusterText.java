@@ -1,0 +1,137 @@
+package io.herald.apps.admin;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.herald.cluster.membership.ClusterLayout;
+import io.herald.cluster.membership.ClusterLayout.NodeState;
+import io.herald.cluster.membership.ClusterLayout.ReplicaState;
+import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.GroupResponse;
+import io.herald.http.response.MemberResponse;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** The output of {@code herald cluster status}. Healthy replicas take no rows of their own. */
+record ClusterText(ClusterResponse cluster) {
+  private record StoreRow(
+      String name,
+      String zone,
+      NodeState state,
+      long replicas,
+      long leads,
+      long freeBytes,
+      Optional<Duration> silent) {}
+
+  private record NodeRow(@JsonUnwrapped MemberResponse member, boolean inSync) {}
+
+  private record GroupRow(
+      int group, String leader, String size, Optional<Long> term, String replicas) {}
+
+  private record ReplicaRow(int group, String replica, String state) {}
+
+  /** Problems come last, where they stay on the screen. */
+  List<String> lines() {
+    List<String> lines = new ArrayList<>(List.of("cluster " + cluster.cluster()));
+    TextTable members =
+        TextTable.of(
+            cluster.members().stream()
+                .map(member -> new NodeRow(member, member.allReplicasInSync()))
+                .toList());
+    lines.addAll(members.only(columns()).lines());
+    List<List<String>> sections = new ArrayList<>();
+    sections.add(
+        members
+            .only(
+                "NAME",
+                "TCP=TCP ADDRESS",
+                "HTTP=HTTP ADDRESS",
+                "LOOKUP=LOOKUP HTTP ADDRESS",
+                "ROLES")
+            .lines());
+    sections.add(
+        TextTable.of(cluster.nodes().stream().map(this::storeRow).toList())
+            .only("NAME", "ZONE", "STATE", "REPLICAS", "LEADS", "DISK FREE=FREE BYTES", "SILENT")
+            .filled()
+            .lines());
+    sections.add(TextTable.of(cluster.groups().stream().map(this::groupRow).toList()).lines());
+    sections.add(
+        TextTable.of(cluster.groups().stream().flatMap(this::replicaRows).toList()).lines());
+    cluster.replicationAlerts().forEach(alert -> sections.add(TextTable.wrapped(alert)));
+    for (List<String> section : sections) {
+      if (!section.isEmpty()) {
+        lines.add("");
+        lines.addAll(section);
+      }
+    }
+    return lines;
+  }
+
+  private String[] columns() {
+    return Stream.of("NAME", "ADDRESS", "STATUS", "REACHABLE", "PARTITIONS", "LOAD", "IN SYNC")
+        .filter(column -> !cluster.groups().isEmpty() || !column.equals("IN SYNC"))
+        .toArray(String[]::new);
+  }
+
+  private StoreRow storeRow(ClusterLayout.Node node) {
+    String address = node.address();
+    return new StoreRow(
+        cluster.nameOf(address),
+        node.zone(),
+        node.state(),
+        cluster.groups().stream().filter(group -> group.isOn(address)).count(),
+        cluster.groups().stream()
+            .flatMap(group -> group.leader().stream())
+            .filter(address::equals)
+            .count(),
+        node.totalBytes() == 0 ? -1 : node.freeBytes(),
+        node.responsive()
+            ? Optional.empty()
+            : Optional.of(Duration.ofSeconds(node.silentSeconds())));
+  }
+
+  private GroupRow groupRow(GroupResponse group) {
+    return new GroupRow(
+        group.number(),
+        group.problem().isPresent() ? "NO QUORUM" : group.leader().map(cluster::nameOf).orElse(""),
+        group.holdsMessages() ? Human.size(group.bytes()) : "metadata",
+        group
+            .leader()
+            .flatMap(leader -> cluster.replica(leader, group.number()))
+            .map(ReplicaSummary::term),
+        group.voters().stream()
+            .map(each -> cluster.nameOf(each.address()) + (each.online() ? "" : " (offline)"))
+            .collect(Collectors.joining(", ")));
+  }
+
+  /** The replicas that are moving or behind. */
+  private Stream<ReplicaRow> replicaRows(GroupResponse group) {
+    return group.replicas().stream()
+        .map(
+            each ->
+                new ReplicaRow(
+                    group.number(), cluster.nameOf(each.address()), activity(group, each)))
+        .filter(row -> !row.state().isEmpty());
+  }
+
+  private String activity(GroupResponse group, ClusterLayout.Replica replica) {
+    String copied = replica.copiedPercent() + "% copied";
+    if (replica.state() != ReplicaState.MEMBER) {
+      String move = replica.state() == ReplicaState.ADDING ? "adding, " + copied : "removing";
+      return group.problem().isPresent() ? move + " (blocked: no quorum)" : move;
+    }
+    if (!replica.online() || group.leader().isEmpty()) {
+      return "";
+    }
+    return replica.copiedPercent() < 100
+        ? "catching up, " + copied
+        : cluster
+            .replica(replica.address(), group.number())
+            .filter(each -> !each.inSync())
+            .map(each -> "out of sync, lag " + each.lag())
+            .orElse("");
+  }
+}

@@ -1,0 +1,75 @@
+package io.herald.http.response;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.herald.cluster.membership.ClusterLayout;
+import io.herald.cluster.membership.ClusterLayout.ReplicaState;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A Raft group in the {@code /cluster} response; see {@link ClusterLayout.Group}.
+ *
+ * @param topics the first 1000 of its known topics, sorted; empty unless it has a problem
+ * @param topicCount the number of those topics, without the limit
+ */
+@JsonInclude(JsonInclude.Include.NON_ABSENT)
+public record GroupResponse(
+    int number,
+    boolean holdsMessages,
+    Optional<String> leader,
+    List<ClusterLayout.Replica> replicas,
+    long bytes,
+    Optional<String> problem,
+    List<String> topics,
+    int topicCount) {
+  private static final int LISTED_TOPICS_MAX = 1000;
+  private static final int NAMED_TOPICS_MAX = 10;
+
+  /** Describes a group with all of its known topics, which are sorted. */
+  public static GroupResponse of(ClusterLayout.Group group, List<String> topics) {
+    return new GroupResponse(
+        group.number(),
+        group.holdsMessages(),
+        group.leader(),
+        group.replicas(),
+        group.bytes(),
+        group.problem(),
+        topics.stream().limit(LISTED_TOPICS_MAX).toList(),
+        topics.size());
+  }
+
+  GroupResponse withoutTopics() {
+    return new GroupResponse(number, holdsMessages, leader, replicas, bytes, problem, List.of(), 0);
+  }
+
+  /** The replicas that count toward the quorum. */
+  public List<ClusterLayout.Replica> voters() {
+    return replicas.stream().filter(each -> each.state() != ReplicaState.ADDING).toList();
+  }
+
+  /** The cluster addresses of the voters that are online. */
+  public List<String> survivors() {
+    return voters().stream()
+        .filter(ClusterLayout.Replica::online)
+        .map(ClusterLayout.Replica::address)
+        .toList();
+  }
+
+  /** Whether the node at this cluster address has a replica or is building one. */
+  public boolean isOn(String address) {
+    return replicas.stream().anyMatch(each -> each.address().equals(address));
+  }
+
+  /** The first ten topics and the number of others, for a message. */
+  public String topicSummary() {
+    String named = String.join(", ", topics.subList(0, Math.min(topics.size(), NAMED_TOPICS_MAX)));
+    int others = topicCount - NAMED_TOPICS_MAX;
+    return others > 0 ? named + " and " + others + " more" : named;
+  }
+
+  /** The problem and the affected topics, as sentences; empty if the group is available. */
+  public Optional<String> outage() {
+    String affected = topics.isEmpty() ? "" : " Unavailable topics: " + topicSummary() + ".";
+    return problem.map(reason -> ClusterResponse.sentence(reason) + affected);
+  }
+}
