@@ -2,6 +2,7 @@ package io.herald.broker.api;
 
 import akka.actor.typed.ActorRef;
 import io.herald.broker.request.BrokerException;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.persistence.topic.TopicSpec;
@@ -10,9 +11,9 @@ import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -21,7 +22,8 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class TopicDirectory {
   private final Map<TopicName, Entry> topics = new ConcurrentHashMap<>();
-  private final Set<ActorRef<PartitionProtocol.Command>> running = ConcurrentHashMap.newKeySet();
+  private final Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition> running =
+      new ConcurrentHashMap<>();
   private volatile ActorRef<TopicsProtocol.Command> opener;
   private volatile boolean isDraining;
   private volatile String refusal; // null while clients may publish
@@ -166,13 +168,14 @@ public final class TopicDirectory {
    * The partitions that run on this node, including those that clients reach only through other
    * nodes.
    */
-  public List<ActorRef<PartitionProtocol.Command>> localPartitions() {
-    return List.copyOf(running);
+  public Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition> localPartitions() {
+    return new HashMap<>(running);
   }
 
   /** Records whether a partition has recovered and is still running. */
-  public void runs(ActorRef<PartitionProtocol.Command> partition, boolean isRunning) {
-    var unused = isRunning ? running.add(partition) : running.remove(partition);
+  public void runs(
+      ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key, boolean isRunning) {
+    var unused = isRunning ? running.put(partition, key) : running.remove(partition);
   }
 
   /** Whether the node is stopping and accepts no more requests. */

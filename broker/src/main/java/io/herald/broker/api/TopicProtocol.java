@@ -59,9 +59,17 @@ public final class TopicProtocol {
   /** A partition's last channel was removed. */
   public record ChannelsGone(int partition) implements Command, NodeMessage {}
 
-  /** A node starts to use the topic and receives {@link Notice}s from now on. */
-  public record Attach(boolean create, TopicSpec spec, ActorRef<Notice> user)
-      implements Command, NodeMessage {}
+  /**
+   * A node starts to use the topic and receives {@link Notice}s from now on.
+   *
+   * @param needsSpace whether a full disk prevents its creation
+   */
+  public record Attach(boolean create, TopicSpec spec, ActorRef<Notice> user, boolean needsSpace)
+      implements Command, NodeMessage {
+    public Attach(boolean create, TopicSpec spec, ActorRef<Notice> user) {
+      this(create, spec, user, false);
+    }
+  }
 
   /** A partition that is starting on some node requests a description of the topic. */
   public record Describe(int partition, ActorRef<Description> replyTo)

@@ -11,24 +11,31 @@ import io.herald.broker.partition.DiskPressure.Reclaimable;
 import io.herald.broker.partition.DiskPressure.Step;
 import io.herald.broker.partition.TopicPartition.DiskLow;
 import io.herald.broker.stats.DiskStats;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 
 /**
- * Reports {@link DiskPressure} to the partitions while a disk has less than its {@link
+ * Reports {@link DiskPressure} to the partitions on a disk that has less than its {@link
  * DiskReserve}. It raises the pressure one step at a time, and within a step by age, so that all
- * topics of the node give up their oldest segments first and no more than necessary. When no
+ * topics on that disk give up their oldest segments first and no more than necessary. When no
  * partition's plan can free space, it rejects publishes, unless the topics can fail over to
  * replicas that have space.
  *
@@ -58,7 +65,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
    * Frees space for a partition that cannot write. The partition receives {@link
    * TopicPartition.DiskChecked} afterwards, whether or not any space was freed.
    */
-  record FreeSpace(ActorRef<PartitionProtocol.Command> partition) implements Command {}
+  record FreeSpace(ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key)
+      implements Command {}
 
   /**
    * The result of a partition's plan.
@@ -72,6 +80,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   record Report(
       int round,
       ActorRef<PartitionProtocol.Command> partition,
+      TopicOrPartition key,
       long messageBytes,
       long diskBytes,
       boolean isUploading,
@@ -81,7 +90,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private record Attempt(ActorRef<PartitionProtocol.Command> partition, Step step) {}
 
-  private record Candidate(Attempt attempt, Reclaimable space) {}
+  private record Candidate(Attempt attempt, TopicOrPartition key, Reclaimable space) {}
 
   private record Overdue(int round) implements Command {}
 
@@ -140,8 +149,9 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private final TimerScheduler<Command> timers;
   private final DiskReserve reserve;
   private final DiskStats stats;
-  private final Supplier<Collection<ActorRef<PartitionProtocol.Command>>> partitions;
-  private final Set<ActorRef<PartitionProtocol.Command>> waiting = new HashSet<>();
+  private final Supplier<Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition>> partitions;
+  private final Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition> waiting =
+      new HashMap<>();
   private final Queue<Candidate> candidates = new PriorityQueue<>(LOWEST_PRESSURE_FIRST);
   private final Set<Attempt> fruitless = new HashSet<>(); // since the keeper was last idle
   private Step step = Step.LOW; // of this round
@@ -162,7 +172,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       TimerScheduler<Command> timers,
       DiskReserve reserve,
       DiskStats stats,
-      Supplier<Collection<ActorRef<PartitionProtocol.Command>>> partitions) {
+      Supplier<Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition>> partitions) {
     super(context);
     context.setLoggerName(DiskKeeper.class);
     this.timers = timers;
@@ -175,7 +185,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   public static Behavior<Command> create(
       DiskReserve reserve,
       DiskStats stats,
-      Supplier<Collection<ActorRef<PartitionProtocol.Command>>> partitions) {
+      Supplier<Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition>> partitions) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
@@ -197,7 +207,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     if (command == Check.INSTANCE) {
       onCheck();
     } else if (command instanceof FreeSpace wanted) {
-      waiting.add(wanted.partition());
+      waiting.put(wanted.partition(), wanted.key());
       onCheck();
     } else if (command instanceof Report report) {
       onReport(report);
@@ -235,7 +245,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     reserve.prepareIfLow();
     // Read first: if compression ends in between, the space that it has freed must count.
     boolean isCompressing = reserve.isCompressing();
-    boolean isDone = reserve.missingBytes() == 0;
+    boolean isDone = reserve.low().isEmpty();
     if (isDone || reserve.isAmple()) {
       isDelayOver = false;
       finish(); // publishes do not wait for deletions that only benefit an optional replica
@@ -252,16 +262,30 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     candidates.clear();
     isUploading = false;
     isSealing = false;
-    report(DiskPressure.LOW, partitions.get());
+    List<Level> low = reserve.low();
+    report(
+        DiskPressure.LOW,
+        partitions.get().entrySet().stream()
+            .filter(each -> firstWith(each.getValue(), low).isPresent())
+            .map(Map.Entry::getKey)
+            .toList());
+  }
+
+  /** The first of these disks that has a replica of a partition. */
+  private Optional<Level> firstWith(TopicOrPartition key, List<Level> disks) {
+    return disks.stream().filter(each -> reserve.stores(each.node(), key)).findFirst();
   }
 
   /** Whether finished messages can be kept for now, because no publish would be rejected. */
   private boolean mayWait() {
-    return !isDelayOver || !wouldReject();
+    return !isDelayOver || rejecting().isEmpty();
   }
 
-  private boolean wouldReject() {
-    return !waiting.isEmpty() || reserve.isExhausted() || reserve.isExhaustedElsewhere();
+  /** The nodes whose disks would cause publishes to be rejected now. */
+  private Set<String> rejecting() {
+    return Stream.concat(reserve.exhausted(), waiting.values().stream().map(reserve::tightest))
+        .map(Level::node)
+        .collect(Collectors.toSet());
   }
 
   private void waitForSpace() {
@@ -304,7 +328,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void onReport(Report report) {
     stats.deletedEarly(report.messageBytes());
-    reserve.others().deleted(report.diskBytes());
+    reserve.others().deleted(report.key(), report.diskBytes());
     if (report.round() != round) {
       return;
     }
@@ -313,7 +337,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       fruitless.remove(new Attempt(report.partition(), step));
     }
     for (Reclaimable each : report.reclaimable()) {
-      candidates.add(new Candidate(new Attempt(report.partition(), each.step()), each));
+      candidates.add(
+          new Candidate(new Attempt(report.partition(), each.step()), report.key(), each));
     }
     isUploading |= report.isUploading();
     isSealing |= report.isSealing();
@@ -325,12 +350,11 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private void allAnswered() {
     timers.cancel(Phase.ASKING);
     round++; // a late report must not end this round again
-    while (!candidates.isEmpty() && fruitless.contains(candidates.element().attempt())) {
-      candidates.remove();
-    }
+    Optional<Level> disk = nextDisk();
     Step next = candidates.isEmpty() ? null : candidates.element().space().step();
-    boolean mayHelp = isSealing || (!waiting.isEmpty() && reserve.refusal() == null);
-    if (hasFreed || reserve.missingBytes() == 0) {
+    boolean mayHelp =
+        isSealing || waiting.values().stream().anyMatch(key -> reserve.refusal(key) == null);
+    if (hasFreed || reserve.low().isEmpty()) {
       fruitlessRounds = 0;
       look();
     } else if (step == Step.SEAL) {
@@ -338,47 +362,68 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     } else if (next != Step.EVICT && isUploading && mayWait()) {
       waitForSpace();
     } else if (next != null && next.compareTo(Step.SEAL) < 0) {
-      raisePressure(next);
+      raisePressure(next, disk.orElseThrow());
     } else if (mayHelp && ++fruitlessRounds < ROUNDS_MAX) {
       pause(PAUSE);
-    } else if (next != null && wouldReject()) {
-      raisePressure(next);
+    } else if (next != null) {
+      raisePressure(next, disk.orElseThrow());
     } else {
       rest();
     }
   }
 
+  /** Drops candidates until the first one is worth trying, and returns the disk that it helps. */
+  private Optional<Level> nextDisk() {
+    List<Level> low = reserve.low();
+    Set<String> rejecting = rejecting();
+    List<Level> full = low.stream().filter(each -> rejecting.contains(each.node())).toList();
+    for (; !candidates.isEmpty(); candidates.remove()) {
+      Candidate first = candidates.element();
+      boolean isCostly = first.space().step().compareTo(Step.SEAL) >= 0;
+      Optional<Level> disk = firstWith(first.key(), isCostly ? full : low);
+      if (disk.isPresent() && !fruitless.contains(first.attempt())) {
+        return disk;
+      }
+    }
+    return Optional.empty();
+  }
+
   /**
-   * Reports the lowest pressure of a step that restores the reserve, to the partitions it affects.
+   * Reports the lowest pressure of a step that restores a disk's reserve, to the partitions it
+   * affects.
    */
-  private void raisePressure(Step next) {
+  private void raisePressure(Step next, Level disk) {
     Set<ActorRef<PartitionProtocol.Command>> affected = new HashSet<>();
-    long missing = reserve.missingBytes();
+    List<Candidate> elsewhere = new ArrayList<>();
+    long missing = disk.missingBytes();
     long untilMillis = 0;
     long left = missing;
     do {
       Candidate oldest = candidates.remove();
-      if (!fruitless.contains(oldest.attempt())) {
+      if (!reserve.stores(disk.node(), oldest.key())) {
+        elsewhere.add(oldest);
+      } else if (!fruitless.contains(oldest.attempt())) {
         affected.add(oldest.attempt().partition());
         untilMillis = oldest.space().writtenMillis();
         left -= oldest.space().diskBytes();
       }
     } while (left > 0 && !candidates.isEmpty() && candidates.element().space().step() == next);
+    candidates.addAll(elsewhere);
     affected.forEach(each -> fruitless.add(new Attempt(each, next))); // until it reports otherwise
     if (next != Step.EVICT && next != Step.SEAL) {
-      logDeletion();
+      logDeletion(disk);
     }
     report(new DiskPressure(next, untilMillis, missing), affected);
   }
 
-  private void logDeletion() {
+  private void logDeletion(Level disk) {
     if (deletionLines.allows(System.nanoTime())) {
-      Level disk = reserve.fullest();
+
       getContext()
           .getLog()
           .warn(
               "{} has {} free, less than --min-free-space ({}):"
-                  + " deleting finished messages of all topics before their retention ends, oldest"
+                  + " deleting finished messages of its topics before their retention ends, oldest"
                   + " first. /stats counts them as early_deleted_bytes",
               DiskReserve.name(disk),
               DiskReserve.free(disk),
@@ -398,9 +443,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     } else if (!timers.isTimerActive(NotMoved.INSTANCE)) {
       timers.startSingleTimer(NotMoved.INSTANCE, MOVE_MAX);
     }
-    boolean refuses =
-        (isExhausted && (!isFailedOver || isMoveLate)) || reserve.isExhaustedElsewhere();
-    decide(isFull, refuses);
+    decide(isFull, isExhausted && (!isFailedOver || isMoveLate));
     if (isMoving && !isMoveLate) {
       endDelay();
       phase = Phase.IDLE; // partitions keep waiting, and pass their publishes to the next owner
@@ -410,15 +453,15 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void decide(boolean isFull, boolean refuses) {
-    boolean isKnown =
-        isFull == (reserve.trouble() != null) && refuses == (reserve.refusal() != null);
+    boolean wasFull = reserve.trouble() != null;
+    Set<String> before = reserve.refusals().keySet();
     reserve.set(isFull, refuses); // with the current free space
-    if (isKnown) {
+    if (isFull == wasFull && reserve.refusals().keySet().equals(before)) {
       return;
     }
     Logger log = getContext().getLog();
-    if (refuses) {
-      log.error("rejecting publishes: {}", reserve.refusal());
+    if (!reserve.refusals().isEmpty()) {
+      reserve.refusals().values().forEach(reason -> log.error("rejecting publishes: {}", reason));
     } else if (isFull) {
       log.error("this node's topics are failing over to other nodes because {}", reserve.trouble());
     } else {
@@ -435,7 +478,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private void release() {
     endDelay();
     phase = Phase.IDLE;
-    waiting.forEach(each -> each.tell(TopicPartition.DiskChecked.INSTANCE));
+    waiting.keySet().forEach(each -> each.tell(TopicPartition.DiskChecked.INSTANCE));
     waiting.clear();
   }
 }

@@ -2,6 +2,7 @@ package io.herald.broker.partition;
 
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
@@ -9,6 +10,9 @@ import io.herald.persistence.replicated.status.PeerDisks;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToLongFunction;
@@ -20,7 +24,8 @@ import java.util.stream.Stream;
  * messages. {@link DiskKeeper} frees space when the disk is filling up.
  *
  * <p>With replication, low space on {@link PeerDisks} also causes messages to be deleted and
- * publishes to be rejected.
+ * publishes to be rejected, but only in the partitions that have a replica on that disk. Every key
+ * here is of a topic or partition that runs on this node, and is therefore on its disk.
  *
  * <p>Thread-safe.
  */
@@ -56,10 +61,10 @@ public final class DiskReserve {
 
   private volatile ActorRef<DiskKeeper.Command> keeper;
   private volatile BooleanSupplier idleSpace = () -> false;
-  private volatile long lowNanos = System.nanoTime() - RECENT_NANOS;
+  private final Map<String, Long> lowNanos = new ConcurrentHashMap<>(); // by node
   private volatile boolean delaysWrites;
   private volatile String trouble;
-  private volatile String refusal;
+  private volatile Map<String, String> refusals = Map.of(); // by node, this one first
 
   /**
    * Creates the reserve for a disk.
@@ -96,12 +101,43 @@ public final class DiskReserve {
   }
 
   void markLow() {
-    lowNanos = System.nanoTime();
+    long now = System.nanoTime();
+    lowNanos.values().removeIf(nanos -> now - nanos >= RECENT_NANOS);
+    low().forEach(each -> lowNanos.put(each.node(), now));
   }
 
-  /** Whether partitions that can free space must run, because a disk has been low. */
+  /** Whether any disk has been low. */
   public boolean wasLowRecently() {
-    return System.nanoTime() - lowNanos < RECENT_NANOS;
+    return recentlyLow().findAny().isPresent();
+  }
+
+  /** Whether a partition must run if it can free space, because one of its disks has been low. */
+  public boolean wasLowRecently(TopicOrPartition key) {
+    return recentlyLow().anyMatch(node -> stores(node, key));
+  }
+
+  private Stream<String> recentlyLow() {
+    return lowNanos.entrySet().stream()
+        .filter(each -> System.nanoTime() - each.getValue() < RECENT_NANOS)
+        .map(Map.Entry::getKey);
+  }
+
+  /** Whether a partition has a replica on the disk with this {@link Level#node}. */
+  boolean stores(String node, TopicOrPartition key) {
+    return node.isEmpty() || others.stores(node, key);
+  }
+
+  private boolean needs(String node, TopicOrPartition key) {
+    return node.isEmpty() || others.needs(node, key);
+  }
+
+  /** The disks that the writes of any partition must reach, starting with this node's. */
+  private List<Level> needed() {
+    return Stream.concat(Stream.of(own()), others.needed().stream()).toList();
+  }
+
+  private Stream<Level> neededBy(TopicOrPartition key, List<Level> disks) {
+    return disks.stream().filter(each -> needs(each.node(), key));
   }
 
   /** Why this disk currently cannot accept messages; null if it can. */
@@ -109,55 +145,65 @@ public final class DiskReserve {
     return trouble;
   }
 
-  /**
-   * Why publishes are rejected because of this disk or another; null if other nodes accept them.
-   */
-  public String refusal() {
-    return refusal;
+  /** Why a topic or partition accepts no publishes because of one of its disks; usually null. */
+  public String refusal(TopicOrPartition key) {
+    Map<String, String> all = refusals;
+    return all.isEmpty()
+        ? null
+        : all.keySet().stream()
+            .filter(node -> needs(node, key))
+            .findFirst()
+            .map(all::get)
+            .orElse(null);
   }
 
-  Room roomFor(long bytes) {
-    if (delaysWrites) {
+  /** The errors for publishers, by the {@link Level#node} of each full disk. */
+  Map<String, String> refusals() {
+    return refusals;
+  }
+
+  Room roomFor(TopicOrPartition key, long bytes) {
+    if (delaysWrites && neededBy(key, needed()).anyMatch(each -> each.missingBytes() > 0)) {
       return Room.SOON;
     }
     if (allowance.addAndGet(-bytes) >= 0) {
       return Room.ENOUGH;
     }
-    Level own = own();
-    long writable = tightest(own).writableBytes() - bytes;
-    long spare = Math.min(writable, own.freeBytes() - reserve - bytes);
-    if (spare >= 0) {
-      // Only a fraction, because other writers share the disk and recent writes may still be in the
-      // page cache.
-      allowance.set(spare / 8);
-      return Room.ENOUGH;
+    List<Level> disks = needed();
+    long aboveReserve = disks.get(0).freeBytes() - reserve - bytes;
+    long spare = Math.min(aboveReserve, tightest(disks.stream()).writableBytes() - bytes);
+    // Only a fraction, because other writers share the disk and recent writes may still be in the
+    // page cache. All partitions use it, so every disk must have the space.
+    allowance.set(Math.max(0, spare / 8));
+    if (tightest(neededBy(key, disks)).writableBytes() < bytes) {
+      return Room.NONE;
     }
-    return writable >= 0 ? Room.SHORT : Room.NONE;
+    return aboveReserve >= 0 ? Room.ENOUGH : Room.SHORT;
   }
 
   /**
    * Whether a consumer's progress depends on an append, and a batch of this size that starts with
    * it fits, if need be in the reserve.
    */
-  boolean hasRoomForProgress(PartitionProtocol.Append append, long bytes) {
+  boolean hasRoomForProgress(TopicOrPartition key, PartitionProtocol.Append append, long bytes) {
     return append.isInternal()
         && disk.absence().isEmpty()
-        && lowest(append.isRedriven() ? Level::redriveBytes : Level::deadLetterBytes) >= bytes;
+        && lowest(key, append.isRedriven() ? Level::redriveBytes : Level::deadLetterBytes) >= bytes;
   }
 
-  private long lowest(ToLongFunction<Level> bytes) {
-    return bytes.applyAsLong(least(own(), others.needed(), Comparator.comparingLong(bytes)));
+  private long lowest(TopicOrPartition key, ToLongFunction<Level> bytes) {
+    return neededBy(key, needed()).mapToLong(bytes).min().orElseThrow();
   }
 
   /**
    * How much a compaction may write. With replication, its copy is stored twice for a while, and
    * channels need the other half.
    */
-  long copyBytesMax() {
-    return lowest(Level::freeBytes) / 4;
+  long copyBytesMax(TopicOrPartition key) {
+    return lowest(key, Level::freeBytes) / 4;
   }
 
-  /** Sets whether {@link #roomFor} returns {@link Room#SOON}. */
+  /** Sets whether {@link #roomFor} returns {@link Room#SOON} for partitions on a low disk. */
   void delayWrites(boolean delays) {
     delaysWrites = delays;
   }
@@ -179,18 +225,23 @@ public final class DiskReserve {
     return new Level("", disk.freeBytes(), reserve);
   }
 
-  /** Of the disks that a write must reach, the one with the least available space. */
-  private Level tightest(Level own) {
-    return least(own, others.needed(), Comparator.comparingLong(Level::writableBytes));
+  /** Of the disks that a partition's writes must reach, the one with the least available space. */
+  Level tightest(TopicOrPartition key) {
+    return tightest(neededBy(key, needed()));
   }
 
-  /** The disk on which the most space must be freed. */
-  Level fullest() {
-    return least(own(), others.all(), Comparator.comparingLong(Level::missingBytes).reversed());
+  private static Level tightest(Stream<Level> disks) {
+    return disks.min(Comparator.comparingLong(Level::writableBytes)).orElseThrow();
   }
 
-  private static Level least(Level own, List<Level> others, Comparator<Level> order) {
-    return Stream.concat(Stream.of(own), others.stream()).min(order).orElseThrow();
+  /** The disks on which space must be freed, the fullest first; none if deleting would not help. */
+  List<Level> low() {
+    return disk.absence().isPresent()
+        ? List.of()
+        : Stream.concat(Stream.of(own()), others.all().stream())
+            .filter(each -> each.missingBytes() > 0)
+            .sorted(Comparator.comparingLong(Level::missingBytes).reversed())
+            .toList();
   }
 
   /** Forces the next write to measure the free space, which other writers may have used. */
@@ -207,8 +258,8 @@ public final class DiskReserve {
    * Like {@link #free}, on behalf of a partition, which receives {@link TopicPartition.DiskChecked}
    * afterwards.
    */
-  void freeFor(ActorRef<PartitionProtocol.Command> partition) {
-    keeper.tell(new DiskKeeper.FreeSpace(partition));
+  void freeFor(ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key) {
+    keeper.tell(new DiskKeeper.FreeSpace(partition, key));
   }
 
   /**
@@ -231,19 +282,16 @@ public final class DiskReserve {
     return disk.freeBytes() < reserve && disk.absence().isEmpty();
   }
 
-  /** Bytes to delete; 0 if every reserve is free, or deleting would not help. */
-  long missingBytes() {
-    return disk.absence().isPresent() ? 0 : fullest().missingBytes();
-  }
-
   /** Whether only the space reserved for channel progress is left, or the disk is unavailable. */
   boolean isExhausted() {
     return own().isExhausted() || disk.absence().isPresent();
   }
 
-  /** Like {@link #isExhausted}, for another node's disk that writes must reach. */
-  boolean isExhaustedElsewhere() {
-    return others.needed().stream().anyMatch(Level::isExhausted);
+  /** The disks that writes must reach and that have only the space for channel progress left. */
+  Stream<Level> exhausted() {
+    return Stream.concat(
+        isExhausted() ? Stream.of(own()) : Stream.empty(),
+        others.needed().stream().filter(Level::isExhausted));
   }
 
   /** Whether the full reserve is free on every disk that can cause publishes to be rejected. */
@@ -251,15 +299,24 @@ public final class DiskReserve {
     return !isLow() && others.needed().stream().allMatch(other -> other.missingBytes() == 0);
   }
 
-  /** Records the result of {@link DiskKeeper}'s check. */
+  /**
+   * Records the result of {@link DiskKeeper}'s check.
+   *
+   * @param isFull whether this node's disk is full
+   * @param refuses whether publishes are rejected for that reason
+   */
   void set(boolean isFull, boolean refuses) {
     trouble = isFull ? explanation(own()) : null;
-    refusal = refuses ? explanation() : null;
+    Map<String, String> reasons = new TreeMap<>();
+    exhausted()
+        .filter(each -> refuses || !each.node().isEmpty())
+        .forEach(each -> reasons.put(each.node(), explanation(each)));
+    refusals = reasons;
   }
 
   /** The error for publishers, which also tells operators what they can do. */
-  String explanation() {
-    return explanation(tightest(own()));
+  String explanation(TopicOrPartition key) {
+    return explanation(tightest(key));
   }
 
   private String explanation(Level full) {

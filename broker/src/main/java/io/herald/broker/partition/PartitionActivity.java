@@ -69,9 +69,9 @@ public final class PartitionActivity {
     return running.size();
   }
 
-  /** Whether a passivated partition could free disk space. */
-  public boolean canFreeSpace() {
-    return !withSpace.isEmpty();
+  /** Whether one of the selected passivated partitions could free disk space. */
+  public boolean canFreeSpace(Predicate<TopicOrPartition> isSelected) {
+    return withSpace.stream().anyMatch(isSelected);
   }
 
   /** Whether a client has used any partition within this time. */
@@ -92,19 +92,25 @@ public final class PartitionActivity {
         .toList();
   }
 
-  /** The passivated partitions that have work now. They are returned until they have started. */
-  public List<TopicOrPartition> due(int archiveId, boolean needsSpace) {
+  /**
+   * The passivated partitions that have work now. They are returned until they have started.
+   *
+   * @param needsSpace selects those on a disk that has been low; empty if there is no such disk
+   */
+  public List<TopicOrPartition> due(
+      int archiveId, Optional<Predicate<TopicOrPartition>> needsSpace) {
     long now = NodeClock.millis();
     var conditions = new Conditions(NodeClock.steps(), archiveId);
     List<TopicOrPartition> due = new ArrayList<>();
     if (now >= earliestDueMillis.get()
         || !conditions.equals(scanned)
-        || (needsSpace && canFreeSpace())) {
+        || needsSpace.filter(this::canFreeSpace).isPresent()) {
       scanned = conditions;
       earliestDueMillis.set(Long.MAX_VALUE);
       idle.forEach(
           (key, partition) -> {
-            boolean isDue = partition.isDue(now, conditions.clockSteps(), archiveId, needsSpace);
+            boolean isLow = needsSpace.filter(test -> test.test(key)).isPresent();
+            boolean isDue = partition.isDue(now, conditions.clockSteps(), archiveId, isLow);
             if (isDue) {
               due.add(key);
             }

@@ -23,6 +23,7 @@ import io.herald.broker.partition.TopicPartition.SegmentWritten;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
@@ -100,6 +101,7 @@ final class PartitionLog {
   final ActorContext<PartitionProtocol.Command> context; // shared by the partition's components
   final TopicContext shared;
   final PartitionId id;
+  final TopicOrPartition key;
   final Ownership ownership;
   private final boolean isEphemeral;
 
@@ -168,6 +170,7 @@ final class PartitionLog {
     this.context = context;
     this.shared = shared;
     this.id = id;
+    this.key = TopicOrPartition.of(id.topic(), id.index());
     this.ownership = ownership;
     this.isEphemeral = id.topic().isEphemeral();
     this.isShared = !isEphemeral && shared.store().store().isShared();
@@ -611,8 +614,8 @@ final class PartitionLog {
     if (isUnavailable()) {
       return UNREADABLE;
     }
-    String full = isEphemeral ? null : reserve.refusal();
-    boolean fits = full == null || reserve.hasRoomForProgress(append, append.sizeBytes());
+    String full = isEphemeral ? null : reserve.refusal(key);
+    boolean fits = full == null || reserve.hasRoomForProgress(key, append, append.sizeBytes());
     return fits ? sizeRefusal(append) : full;
   }
 

@@ -64,7 +64,7 @@ final class SegmentLifecycle {
         log.ages(),
         log.cleaner()::isBeingDeleted,
         space::diskBytesOf,
-        log.shared.reserve().copyBytesMax());
+        log.shared.reserve().copyBytesMax(log.key));
   }
 
   /**
@@ -83,7 +83,7 @@ final class SegmentLifecycle {
             || (plan.compact().isPresent() && compaction.isIncomplete())
             || log.manifest().isCompacting()
             || space.isShrinking()
-            || (log.shared.reserve().wasLowRecently() && canFreeSpace());
+            || (log.shared.reserve().wasLowRecently(log.key) && canFreeSpace());
     var cursors = new SegmentPlanner.Cursors(channels.finishedTo(), Optional.empty());
     return hasWork
         ? 0
@@ -193,6 +193,7 @@ final class SegmentLifecycle {
                     new Report(
                         low.round(),
                         log.context.getSelf(),
+                        log.key,
                         isEviction ? 0 : bytes,
                         Math.round(bytes * diskShare),
                         log.tiering().isUploading(),

@@ -266,7 +266,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
-      directory.runs(getContext().getSelf(), false);
+      directory.runs(getContext().getSelf(), log.key, false);
       appends.end("the partition has stopped");
       if (overflowDedup != null) {
         overflowDedup.end("the partition has stopped");
@@ -457,7 +457,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     if (isEphemeral || isWaitingForRoom) {
       return !isWaitingForRoom;
     }
-    DiskReserve.Room room = reserve.roomFor(appends.nextBytesMax());
+    DiskReserve.Room room = reserve.roomFor(log.key, appends.nextBytesMax());
     if (room == DiskReserve.Room.SHORT || (room == DiskReserve.Room.NONE && fitsInReserve())) {
       reserve.free();
     } else if (room == DiskReserve.Room.SOON) {
@@ -465,13 +465,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       timers.startSingleTimer(ROOM_RETRY, new Resumed(this::retryWrite), ROOM_RETRY);
     } else if (room == DiskReserve.Room.NONE) {
       isWaitingForRoom = true;
-      reserve.freeFor(getContext().getSelf());
+      reserve.freeFor(getContext().getSelf(), log.key);
     }
     return !isWaitingForRoom;
   }
 
   private boolean fitsInReserve() {
-    return reserve.hasRoomForProgress(appends.next(), appends.nextBytesMax());
+    return reserve.hasRoomForProgress(log.key, appends.next(), appends.nextBytesMax());
   }
 
   private void retryWrite() {
@@ -518,7 +518,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         stats.continueFrom(MESSAGE_BYTES, log.publishedBytes());
         stats.set(INHERITED, stats.total(MESSAGES) - stats.value(MESSAGES));
       }
-      directory.runs(getContext().getSelf(), phase != Phase.DELETING);
+      directory.runs(getContext().getSelf(), log.key, phase != Phase.DELETING);
       channels.start(
           () -> {
             log.shared.stats().topic(id.topic()).partitionLoaded(id.index());
@@ -573,12 +573,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     if (phase == Phase.ACTIVE // otherwise they go to the next owner
         && !appends.isEmpty()
         && log.isWritable()
-        && reserve.roomFor(appends.nextBytesMax()) == DiskReserve.Room.NONE) {
+        && reserve.roomFor(log.key, appends.nextBytesMax()) == DiskReserve.Room.NONE) {
       long bytes = appends.nextBytesMax();
       stats.add(
           REFUSED,
           appends.rejectUnless(
-              reserve.explanation(), each -> reserve.hasRoomForProgress(each, bytes)));
+              reserve.explanation(log.key),
+              each -> reserve.hasRoomForProgress(log.key, each, bytes)));
     }
     writeNext();
   }
@@ -646,7 +647,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private void onDelete(Delete delete) {
     phase = Phase.DELETING;
     lifecycle.stop();
-    directory.runs(getContext().getSelf(), false);
+    directory.runs(getContext().getSelf(), log.key, false);
     replyWhenEnded = delete.replyTo();
     appends.redirect();
     channels.stopAll();
@@ -687,7 +688,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     @Override
     public void handOff(Runnable then) {
       space.measure();
-      directory.runs(getContext().getSelf(), false);
+      directory.runs(getContext().getSelf(), log.key, false);
       onHandOff(then);
     }
   }

@@ -13,6 +13,7 @@ import io.herald.cluster.routing.ShardHost;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -85,16 +86,19 @@ final class IdleTopics implements TopicLoader.Activity {
 
   /** Without memory, topics may take too long to start for publishers to wait for them. */
   private boolean mayFreeSpaceSoon() {
-    return shared.activity().canFreeSpace() && !shared.heap().isShort();
+    return needsSpace().filter(shared.activity()::canFreeSpace).isPresent()
+        && !shared.heap().isShort();
   }
 
-  private boolean needsSpace() {
-    return shared.reserve().wasLowRecently();
+  private Optional<Predicate<TopicOrPartition>> needsSpace() {
+    return shared.reserve().wasLowRecently()
+        ? Optional.of(shared.reserve()::wasLowRecently)
+        : Optional.empty();
   }
 
   @Override
   public boolean shouldYield() {
-    boolean isUrgent = needsSpace() && mayFreeSpaceSoon(); // publishers may be waiting
+    boolean isUrgent = mayFreeSpaceSoon(); // publishers may be waiting
     return !isUrgent && areMany() && shared.activity().isAnyUsed(earlyTimeout);
   }
 

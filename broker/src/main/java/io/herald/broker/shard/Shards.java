@@ -166,11 +166,12 @@ public final class Shards implements Topics.Router {
       TopicName name,
       boolean mayCreate,
       TopicSpec newSpec,
+      boolean needsSpace,
       ActorRef<TopicsProtocol.Command> users) {
     if (!isShared()) {
       tell(name, new TopicProtocol.Attach(mayCreate, newSpec, system.ignoreRef()));
     } else if (isStarted) {
-      return Optional.of(TopicGateway.create(name, mayCreate, newSpec, this, users));
+      return Optional.of(TopicGateway.create(name, mayCreate, newSpec, needsSpace, this, users));
     } else {
       users.tell(new TopicsProtocol.NotCreated(name, startingReason()));
     }

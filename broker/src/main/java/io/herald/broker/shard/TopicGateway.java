@@ -72,6 +72,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private final Shards shards;
   private final ActorRef<TopicsProtocol.Command> topics;
   private final TopicSpec newSpec;
+  private final boolean needsSpace; // to be created
   private final Map<Integer, Route> partitions = new TreeMap<>(); // by index; null = not located
   private final Set<TopicProtocol.Subscribe> unlocated = new LinkedHashSet<>();
   private final AtomicBoolean isDeleted = new AtomicBoolean(); // read by the proxies
@@ -90,12 +91,14 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       TopicName name,
       boolean mayCreate,
       TopicSpec newSpec,
+      boolean needsSpace,
       Shards shards,
       ActorRef<TopicsProtocol.Command> topics) {
     super(context);
     this.name = name;
     this.mayCreate = mayCreate;
     this.newSpec = newSpec;
+    this.needsSpace = needsSpace;
     this.shards = shards;
     this.topics = topics;
     shards.follow(TopicOrPartition.of(name), context.getSelf());
@@ -106,10 +109,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       TopicName name,
       boolean mayCreate,
       TopicSpec newSpec,
+      boolean needsSpace,
       Shards shards,
       ActorRef<TopicsProtocol.Command> topics) {
     return Behaviors.<Object>setup(
-            context -> new TopicGateway(context, name, mayCreate, newSpec, shards, topics))
+            context ->
+                new TopicGateway(context, name, mayCreate, newSpec, needsSpace, shards, topics))
         .narrow();
   }
 
@@ -206,7 +211,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       missing.add(
           new Request(
               TopicOrPartition.of(name),
-              new TopicProtocol.Attach(mayCreate, newSpec, self.narrow())));
+              new TopicProtocol.Attach(mayCreate, newSpec, self.narrow(), needsSpace)));
     } else if (isDeleting) {
       missing.add(
           new Request(TopicOrPartition.of(name), new TopicProtocol.Delete(latest.incarnation())));

@@ -52,6 +52,7 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.lookup.announce.Listing;
@@ -240,6 +241,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private Optional<Ask> stored = Optional.empty(); // a change, until its partitions have started
   private boolean isResending;
   private Phase phase = Phase.RECOVERING;
+  private boolean mayUseReserve; // it is created even if a disk is full
   private boolean isLeaving;
 
   private Optional<Listing> firstListing = Optional.empty(); // from creation until the topic opens
@@ -543,7 +545,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     long partitions = name.isEphemeral() ? 1 : spec.partitions();
     Map<ChannelName, Long> added = new HashMap<>();
     channels.forEach(channel -> added.put(channel, partitions));
-    String refusal = shared.heap().refusal(name, partitions, added);
+    String full = mayUseReserve ? null : shared.reserve().refusal(TopicOrPartition.of(name));
+    String refusal = full == null ? shared.heap().refusal(name, partitions, added) : full;
     if (refusal != null) {
       host.notCreated(refusal);
       phase = Phase.GONE;
@@ -830,6 +833,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
     // Even a stored local topic may have to be created: a crash can leave its log empty.
     boolean mayCreate = attach.create() || host.isLocal();
+    mayUseReserve |= mayCreate && !attach.needsSpace();
     TopicState state = kept.state();
     if (phase == Phase.CREATING) {
       host.attached(

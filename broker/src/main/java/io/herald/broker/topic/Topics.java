@@ -58,6 +58,7 @@ import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.ReplyCollector.Retry;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -113,11 +114,16 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
      *
      * @param mayCreate whether the topic is created if it does not exist
      * @param newSpec its properties in that case
+     * @param needsSpace whether a full disk prevents that
      * @return the gateway that represents the topic on this node, which the caller must spawn;
      *     empty if the request is rejected, and with the embedded store, which needs none
      */
     Optional<Behavior<TopicProtocol.Command>> open(
-        TopicName name, boolean mayCreate, TopicSpec newSpec, ActorRef<Command> topics);
+        TopicName name,
+        boolean mayCreate,
+        TopicSpec newSpec,
+        boolean needsSpace,
+        ActorRef<Command> topics);
 
     /** Why this node cannot use the store; empty if it can. */
     default Optional<String> storeTrouble() {
@@ -328,14 +334,18 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         name,
         onRefused,
         () -> {
-          String full = mayUseReserve || name.isEphemeral() ? null : shared.reserve().refusal();
+          boolean needsSpace = !mayUseReserve && !name.isEphemeral();
+          // With a shared store, only the topic's own node knows the disks of its replicas.
+          String full =
+              needsSpace && !isShared ? shared.reserve().refusal(TopicOrPartition.of(name)) : null;
           String refusal = full == null || isDraining ? refusal(name, spec) : null;
           if (refusal != null) {
             onRefused.accept(refusal);
           } else if (full != null) { // consumers must reach a topic that is not open here yet
             useExisting(name, entry -> onOpen.run(), onRefused, () -> onRefused.accept(full));
           } else {
-            TopicEntry entry = entries.computeIfAbsent(name, topic -> start(topic, true, spec));
+            TopicEntry entry =
+                entries.computeIfAbsent(name, topic -> start(topic, true, spec, needsSpace));
             Runnable again =
                 () -> use(name, spec, mayUseReserve, onOpen, onRefused); // once deleted
             whenOpen(name, entry, onOpen, onRefused, again);
@@ -398,16 +408,21 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** The entry of an existing topic; null if it is known not to exist. */
   private TopicEntry existing(TopicName name) {
     return isShared || stored.contains(name)
-        ? entries.computeIfAbsent(name, topic -> start(topic, false, TopicSpec.UNSPECIFIED))
+        ? entries.computeIfAbsent(name, topic -> start(topic, false, TopicSpec.UNSPECIFIED, false))
         : entries.get(name);
   }
 
-  private TopicEntry start(TopicName name, boolean mayCreate, TopicSpec spec) {
+  private TopicEntry start(TopicName name, boolean mayCreate, TopicSpec spec, boolean needsSpace) {
     unopened.remove(name);
     shared.heap().unopened(unopened.size());
     return new TopicEntry(
         router
-            .open(name, mayCreate, spec.orDefault(defaultPartitions), getContext().getSelf())
+            .open(
+                name,
+                mayCreate,
+                spec.orDefault(defaultPartitions),
+                needsSpace,
+                getContext().getSelf())
             .map(gateway -> spawn(name, gateway))
             .orElse(getContext().getSystem().deadLetters()));
   }
@@ -921,7 +936,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     stored.add(name);
     TopicEntry entry = entries.get(name);
     if (entry != null && entry.hasClients()) {
-      var unused = start(name, true, TopicSpec.UNSPECIFIED); // they keep waiting in the old entry
+      // They keep waiting in the old entry.
+      var unused = start(name, true, TopicSpec.UNSPECIFIED, false);
     } else {
       entries.remove(name);
     }

@@ -17,25 +17,35 @@ import io.herald.broker.partition.DiskPressure.Step;
 import io.herald.broker.partition.DiskReserve.Room;
 import io.herald.broker.partition.TopicPartition.DiskLow;
 import io.herald.broker.stats.DiskStats;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.Compression;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.testkit.Await;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests a disk that is filling up, with a simulated partition. */
 class DiskKeeperTest {
   private static final long MIB = 1L << 20;
+  private static final TopicOrPartition KEY = new TopicOrPartition("orders", 0);
 
   /** Replies arrive before time passes, so the keeper never times out. */
   private static final Props SYNCHRONOUS =
@@ -68,10 +78,11 @@ class DiskKeeperTest {
       TestProbe<PartitionProtocol.Command> partition = kit.createTestProbe();
       DiskReserve reserve = new DiskReserve(disk, PeerDisks.NONE, 0);
       reserve.keptBy(
-          kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
-      failToDeleteUntil(partition, () -> reserve.refusal() != null);
+          kit.spawn(
+              DiskKeeper.create(reserve, new DiskStats(), () -> Map.of(partition.ref(), KEY))));
+      failToDeleteUntil(partition, () -> reserve.refusal(KEY) != null);
       free.set(12 * MIB);
-      failToDeleteUntil(partition, () -> reserve.refusal() == null);
+      failToDeleteUntil(partition, () -> reserve.refusal(KEY) == null);
     } finally {
       kit.shutdownTestKit();
     }
@@ -85,17 +96,17 @@ class DiskKeeperTest {
       var isWaiting = new AtomicBoolean(true);
       ActorRef<PartitionProtocol.Command> partition = kit.spawn(withNothingToDelete(isWaiting));
       DiskReserve reserve = new DiskReserve(disk, (isFull, room) -> isFull, 0);
-      var here = new AtomicReference<>(List.of(partition));
+      var here = new AtomicReference<>(Map.of(partition, KEY));
       reserve.keptBy(kit.spawn(DiskKeeper.create(reserve, new DiskStats(), here::get)));
-      reserve.freeFor(partition);
+      reserve.freeFor(partition, KEY);
 
-      Duration waited = timeUntil(time, () -> !isWaiting.get() || reserve.refusal() != null);
+      Duration waited = timeUntil(time, () -> !isWaiting.get() || reserve.refusal(KEY) != null);
       assertThat(waited).isGreaterThanOrEqualTo(DiskKeeper.MOVE_MAX);
       Await.until("it waits no longer", () -> !isWaiting.get());
-      assertThat(reserve.refusal()).contains("the disk is full");
+      assertThat(reserve.refusal(KEY)).contains("the disk is full");
 
-      here.set(List.of());
-      var unused = timeUntil(time, () -> reserve.refusal() == null);
+      here.set(Map.of());
+      var unused = timeUntil(time, () -> reserve.refusal(KEY) == null);
       assertThat(reserve.trouble()).contains("the disk is full");
       free.set(100 * MIB);
       unused = timeUntil(time, () -> reserve.trouble() == null);
@@ -113,7 +124,8 @@ class DiskKeeperTest {
       TestProbe<PartitionProtocol.Command> partition = kit.createTestProbe();
       DiskReserve reserve = new DiskReserve(disk, other, 100 * MIB);
       reserve.keptBy(
-          kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition.ref()))));
+          kit.spawn(
+              DiskKeeper.create(reserve, new DiskStats(), () -> Map.of(partition.ref(), KEY))));
 
       List<Reclaimable> finished =
           LongStream.rangeClosed(1, 5)
@@ -124,7 +136,7 @@ class DiskKeeperTest {
           .as("until twice its own reserve is free")
           .isEqualTo(2);
       freed(delete, partition.ref(), 180 * MIB, 20 * MIB);
-      Await.until("nothing more is to be deleted", () -> reserve.missingBytes() == 0);
+      Await.until("nothing more is to be deleted", () -> reserve.low().isEmpty());
       assertThat(other.free.get()).as("credited with the compressed size").isEqualTo(32 * MIB);
       assertThat(reserve.trouble()).isNull();
     } finally {
@@ -141,18 +153,18 @@ class DiskKeeperTest {
       var other = new OtherDisk(MIB);
       var partition = kit.spawn(withNothingToDelete(new AtomicBoolean()));
       DiskReserve reserve = new DiskReserve(disk, other, 0);
-      assertThat(reserve.roomFor(MIB)).isEqualTo(DiskReserve.Room.ENOUGH);
+      assertThat(reserve.roomFor(KEY, MIB)).isEqualTo(DiskReserve.Room.ENOUGH);
       reserve.keptBy(
-          kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> List.of(partition))));
+          kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> Map.of(partition, KEY))));
 
       other.isNeeded = true;
-      var unused = timeUntil(time, () -> reserve.refusal() != null);
-      assertThat(reserve.refusal()).startsWith("the disk of b:4550 is full: 1MiB free");
-      assertThat(reserve.roomFor(MIB)).isEqualTo(DiskReserve.Room.NONE);
+      var unused = timeUntil(time, () -> reserve.refusal(KEY) != null);
+      assertThat(reserve.refusal(KEY)).startsWith("the disk of b:4550 is full: 1MiB free");
+      assertThat(reserve.roomFor(KEY, MIB)).isEqualTo(DiskReserve.Room.NONE);
       assertThat(reserve.trouble()).as("consumers must still be sent here").isNull();
 
       other.isNeeded = false;
-      unused = timeUntil(time, () -> reserve.refusal() == null);
+      unused = timeUntil(time, () -> reserve.refusal(KEY) == null);
     } finally {
       kit.shutdownTestKit();
     }
@@ -165,7 +177,7 @@ class DiskKeeperTest {
       compression.isPending = true;
       node.hasArchived = true;
       node.isUploading = true;
-      node.until(() -> node.reserve.roomFor(1) == Room.SOON);
+      node.until(() -> node.reserve.roomFor(KEY, 1) == Room.SOON);
       assertThat(compression.isHurried).isTrue();
       assertThat(node.steps).isEmpty();
 
@@ -177,7 +189,7 @@ class DiskKeeperTest {
       assertThat(node.stats.earlyDeletedBytes()).isZero();
 
       node.isUploading = false;
-      node.until(() -> node.reserve.roomFor(1) == Room.ENOUGH);
+      node.until(() -> node.reserve.roomFor(KEY, 1) == Room.ENOUGH);
       assertThat(node.steps).containsExactly("evict", "delete");
       node.until(() -> node.stats.earlyDeletedBytes() == 90 * MIB);
     }
@@ -188,18 +200,18 @@ class DiskKeeperTest {
     try (var node = new LowNode(PeerDisks.NONE)) {
       free.set(15 * MIB);
       node.isUploading = true;
-      node.until(() -> node.reserve.roomFor(1) == Room.SOON);
+      node.until(() -> node.reserve.roomFor(KEY, 1) == Room.SOON);
       node.time.timePasses(DiskKeeper.DELAY_MAX);
-      node.until(() -> node.reserve.roomFor(1) == Room.SHORT);
+      node.until(() -> node.reserve.roomFor(KEY, 1) == Room.SHORT);
       long offers = node.offers.get();
       node.until(() -> node.offers.get() > offers + 1);
-      assertThat(node.reserve.roomFor(1)).isEqualTo(Room.SHORT);
+      assertThat(node.reserve.roomFor(KEY, 1)).isEqualTo(Room.SHORT);
       assertThat(node.steps).isEmpty();
 
       free.set(8 * MIB);
-      node.until(() -> node.reserve.roomFor(1) == Room.ENOUGH);
+      node.until(() -> node.reserve.roomFor(KEY, 1) == Room.ENOUGH);
       assertThat(node.steps).containsExactly("delete");
-      assertThat(node.reserve.refusal()).isNull();
+      assertThat(node.reserve.refusal(KEY)).isNull();
     }
   }
 
@@ -212,8 +224,8 @@ class DiskKeeperTest {
       assertThat(node.steps).isEmpty();
 
       free.set(8 * MIB);
-      node.until(() -> node.reserve.refusal() != null || !node.steps.isEmpty());
-      assertThat(node.reserve.refusal()).isNull();
+      node.until(() -> node.reserve.refusal(KEY) != null || !node.steps.isEmpty());
+      assertThat(node.reserve.refusal(KEY)).isNull();
     }
   }
 
@@ -223,10 +235,143 @@ class DiskKeeperTest {
     other.isNeeded = true;
     other.isCompressing = true;
     try (var node = new LowNode(other)) {
-      node.until(() -> node.reserve.roomFor(1) == Room.SOON);
+      node.until(() -> node.reserve.roomFor(KEY, 1) == Room.SOON);
       other.free.set(40 * MIB);
-      node.until(() -> node.reserve.roomFor(1) == Room.ENOUGH);
+      node.until(() -> node.reserve.roomFor(KEY, 1) == Room.ENOUGH);
       assertThat(node.steps).isEmpty();
+    }
+  }
+
+  @Test
+  void aFullDiskAffectsOnlyThePartitionsThatItHolds() {
+    try (var node = new ThreeGroups(1, 200, 200)) {
+      node.check();
+
+      assertThat(node.asked).containsExactly(0);
+      assertThat(node.reserve.refusal(key(0))).startsWith("the disk of 0 is full");
+      assertThat(node.reserve.refusal(key(1))).isNull();
+      assertThat(node.reserve.roomFor(key(1), MIB)).isEqualTo(Room.ENOUGH);
+      assertThat(node.reserve.roomFor(key(0), MIB)).isEqualTo(Room.NONE);
+      assertThat(node.reserve.copyBytesMax(key(1))).isEqualTo(50 * MIB);
+      assertThat(node.reserve.wasLowRecently(key(0))).isTrue();
+      assertThat(node.reserve.wasLowRecently(key(1))).isFalse();
+      assertThat(node.reserve.trouble()).isNull();
+
+      node.reserve.delayWrites(true);
+      assertThat(node.reserve.roomFor(key(0), MIB)).isEqualTo(Room.SOON);
+      assertThat(node.reserve.roomFor(key(1), MIB)).isEqualTo(Room.ENOUGH);
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"EVICT", "DELETE"})
+  void eachLowDiskLosesOnlyWhatItLacks(Step step) {
+    try (var node = new ThreeGroups(1, 15, 200)) {
+      node.offered = List.of(step);
+      node.check();
+
+      assertThat(node.freeMib).containsExactly(32, 32, 200);
+    }
+  }
+
+  @Test
+  void theLastResortSparesADiskThatIsOnlyLow() {
+    try (var node = new ThreeGroups(1, 15, 200)) {
+      node.offered = List.of(Step.LAST_RESORT);
+      node.check();
+
+      assertThat(node.freeMib).containsExactly(32, 15, 200);
+    }
+  }
+
+  private static TopicOrPartition key(int partition) {
+    return new TopicOrPartition("orders", partition);
+  }
+
+  /** Partition N has a replica on node N, and segments of 1 MiB. */
+  private final class ThreeGroups implements PeerDisks, AutoCloseable {
+    private final ActorTestKit kit = ActorTestKit.create(ManualTime.config());
+    private final DiskReserve reserve = new DiskReserve(disk, this, 0);
+    private final Set<Integer> asked = ConcurrentHashMap.newKeySet();
+    private final AtomicLongArray freeMib;
+    private volatile List<Step> offered = List.of();
+    private volatile boolean hasDecided;
+
+    ThreeGroups(long... freeMib) {
+      this.freeMib = new AtomicLongArray(freeMib);
+      free.set(200 * MIB);
+    }
+
+    /** Runs a keeper until it has freed what it can, and stops it. */
+    void check() {
+      Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition> all = new HashMap<>();
+      for (int index = 0; index < freeMib.length(); index++) {
+        all.put(kit.spawn(partition(key(index)), SYNCHRONOUS), key(index));
+      }
+      var keeper = kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> all), SYNCHRONOUS);
+      reserve.keptBy(keeper);
+      reserve.free();
+      Await.until("the keeper has decided", () -> hasDecided);
+      kit.stop(keeper, PartitionWorld.TIMEOUT);
+    }
+
+    private Behavior<PartitionProtocol.Command> partition(TopicOrPartition key) {
+      return Behaviors.receive(
+          (context, command) -> {
+            var low = (DiskLow) command;
+            asked.add(key.partition());
+            List<Reclaimable> space =
+                offered.stream()
+                    .filter(any -> low.pressure().step() == Step.LOW)
+                    .flatMap(
+                        step ->
+                            LongStream.rangeClosed(1, 50)
+                                .mapToObj(n -> new Reclaimable(step, n, MIB)))
+                    .toList();
+            long freed = low.pressure().untilMillis() * MIB;
+            low.replyTo()
+                .tell(
+                    new Report(low.round(), context.getSelf(), key, 0, freed, false, false, space));
+            return Behaviors.same();
+          });
+    }
+
+    @Override
+    public boolean failOverIf(boolean isFull, long reserveBytes) {
+      hasDecided = true;
+      return false;
+    }
+
+    @Override
+    public List<Level> all() {
+      return IntStream.range(0, freeMib.length())
+          .mapToObj(n -> new Level(Integer.toString(n), freeMib.get(n) * MIB, 16 * MIB))
+          .toList();
+    }
+
+    @Override
+    public List<Level> needed() {
+      return all();
+    }
+
+    @Override
+    public boolean stores(String node, TopicOrPartition key) {
+      return Integer.parseInt(node) == key.partition();
+    }
+
+    @Override
+    public boolean needs(String node, TopicOrPartition key) {
+      return stores(node, key);
+    }
+
+    @Override
+    public void deleted(TopicOrPartition partition, long bytes) {
+      freeMib.addAndGet(partition.partition(), bytes / MIB);
+    }
+
+    @Override
+    public void close() {
+      kit.shutdownTestKit();
     }
   }
 
@@ -259,7 +404,7 @@ class DiskKeeperTest {
             Stream.concat(hasArchived ? Stream.of(Step.EVICT) : Stream.of(), Stream.of(deletesAt))
                 .map(step -> new Reclaimable(step, 1, 10 * MIB))
                 .toList();
-        low.replyTo().tell(new Report(low.round(), partition, 0, 0, isUploading, false, all));
+        low.replyTo().tell(new Report(low.round(), partition, KEY, 0, 0, isUploading, false, all));
         offers.incrementAndGet();
       } else if (low.pressure().step() == Step.EVICT) {
         steps.add("evict");
@@ -278,7 +423,8 @@ class DiskKeeperTest {
       if (!isStarted) {
         isStarted = true;
         reserve.keptBy(
-            kit.spawn(DiskKeeper.create(reserve, stats, () -> List.of(partition)), SYNCHRONOUS));
+            kit.spawn(
+                DiskKeeper.create(reserve, stats, () -> Map.of(partition, KEY)), SYNCHRONOUS));
       }
       Await.until(
           "the keeper has decided",
@@ -346,7 +492,7 @@ class DiskKeeperTest {
     }
 
     @Override
-    public void deleted(long bytes) {
+    public void deleted(TopicOrPartition partition, long bytes) {
       free.addAndGet(bytes);
     }
   }
@@ -399,7 +545,8 @@ class DiskKeeperTest {
       if (low.pressure().step() != Step.LOW) {
         return low;
       }
-      low.replyTo().tell(new Report(low.round(), partition.ref(), 0, 0, false, false, finished));
+      low.replyTo()
+          .tell(new Report(low.round(), partition.ref(), KEY, 0, 0, false, false, finished));
     }
   }
 
@@ -409,6 +556,8 @@ class DiskKeeperTest {
       long messageBytes,
       long diskBytes) {
     low.replyTo()
-        .tell(new Report(low.round(), partition, messageBytes, diskBytes, false, false, List.of()));
+        .tell(
+            new Report(
+                low.round(), partition, KEY, messageBytes, diskBytes, false, false, List.of()));
   }
 }

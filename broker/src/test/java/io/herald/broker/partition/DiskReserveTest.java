@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.DiskReserve.Room;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.replicated.status.PeerDisks;
 import org.junit.jupiter.api.Tag;
@@ -11,6 +12,7 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class DiskReserveTest {
   private static final long MIB = 1L << 20;
+  private static final TopicOrPartition KEY = new TopicOrPartition("orders", 0);
   private static final long GIB = 1L << 30;
 
   private static final class PlayedDisk implements DiskSpace {
@@ -49,12 +51,12 @@ class DiskReserveTest {
 
   @Test
   void messagesAreWrittenUntilOnlyTheSpaceForProgressIsLeft() {
-    assertThat(reserve(300 * MIB, 17 * MIB).roomFor(MIB)).isEqualTo(Room.ENOUGH);
-    assertThat(reserve(300 * MIB, 17 * MIB - 1).roomFor(MIB)).isEqualTo(Room.SHORT);
-    assertThat(reserve(300 * MIB, 9 * MIB).roomFor(MIB)).isEqualTo(Room.SHORT);
-    assertThat(reserve(300 * MIB, 9 * MIB - 1).roomFor(MIB)).isEqualTo(Room.NONE);
-    assertThat(reserve(3000 * GIB, 65 * MIB).roomFor(MIB)).isEqualTo(Room.SHORT);
-    assertThat(reserve(3000 * GIB, 65 * MIB - 1).roomFor(MIB)).isEqualTo(Room.NONE);
+    assertThat(reserve(300 * MIB, 17 * MIB).roomFor(KEY, MIB)).isEqualTo(Room.ENOUGH);
+    assertThat(reserve(300 * MIB, 17 * MIB - 1).roomFor(KEY, MIB)).isEqualTo(Room.SHORT);
+    assertThat(reserve(300 * MIB, 9 * MIB).roomFor(KEY, MIB)).isEqualTo(Room.SHORT);
+    assertThat(reserve(300 * MIB, 9 * MIB - 1).roomFor(KEY, MIB)).isEqualTo(Room.NONE);
+    assertThat(reserve(3000 * GIB, 65 * MIB).roomFor(KEY, MIB)).isEqualTo(Room.SHORT);
+    assertThat(reserve(3000 * GIB, 65 * MIB - 1).roomFor(KEY, MIB)).isEqualTo(Room.NONE);
   }
 
   @Test
@@ -63,7 +65,7 @@ class DiskReserveTest {
     DiskReserve reserve = new DiskReserve(disk, PeerDisks.NONE, 0);
     Room room = Room.ENOUGH;
     while (room == Room.ENOUGH) {
-      room = reserve.roomFor(MIB);
+      room = reserve.roomFor(KEY, MIB);
       disk.free -= MIB;
     }
     assertThat(room).isEqualTo(Room.SHORT);
@@ -73,7 +75,7 @@ class DiskReserveTest {
   @Test
   void aStoreWithoutADiskIsNeverFull() {
     DiskReserve reserve = new DiskReserve(DiskSpace.UNLIMITED, PeerDisks.NONE, 0);
-    assertThat(reserve.roomFor(GIB)).isEqualTo(Room.ENOUGH);
-    assertThat(reserve.roomFor(GIB)).isEqualTo(Room.ENOUGH);
+    assertThat(reserve.roomFor(KEY, GIB)).isEqualTo(Room.ENOUGH);
+    assertThat(reserve.roomFor(KEY, GIB)).isEqualTo(Room.ENOUGH);
   }
 }

@@ -45,6 +45,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -317,9 +318,9 @@ class FailingJournalTest {
   void theDiskKeeperFindsEveryRunningPartition(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
       world.start(false);
-      assertThat(world.shared.directory().localPartitions()).containsExactly(world.partition());
+      assertThat(world.shared.directory().localPartitions()).containsOnlyKeys(world.partition());
       world.stop();
-      Await.until("it is gone", world.shared.directory()::localPartitions, List::isEmpty);
+      Await.until("it is gone", world.shared.directory()::localPartitions, Map::isEmpty);
     }
   }
 

@@ -52,7 +52,7 @@ class FullDiskTest {
 
   private void fillDisk() {
     disk.free(5);
-    Await.until("publishes are rejected", () -> world.shared.reserve().refusal() != null);
+    Await.until("publishes are rejected", () -> !world.shared.reserve().refusals().isEmpty());
   }
 
   private void configure(Map<String, String> values) {

@@ -221,8 +221,9 @@ class ShardedTopicsTest {
     TopicName dead = new TopicName("orders.archive.dead");
     var spec = TopicSpec.of(1);
     disk.free(5);
-    kit.spawn(DiskKeeper.create(shared.reserve(), shared.stats().disk(), List::of));
-    Await.until("the disk is full", () -> shared.reserve().refusal() != null);
+    kit.spawn(DiskKeeper.create(shared.reserve(), shared.stats().disk(), Map::of));
+    Await.until(
+        "the disk is full", () -> shared.reserve().refusal(TopicOrPartition.of(ORDERS)) != null);
 
     StatusReply<Done> rejected =
         ask(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, spec, replyTo));
@@ -445,7 +446,7 @@ class ShardedTopicsTest {
   void requestsWaitingForATopicGetAReplyWhenTheNodeDrains() {
     TestProbe<TopicProtocol.Command> neverOpen = kit.createTestProbe();
     Topics.Router cluster =
-        (name, mayCreate, spec, owner) ->
+        (name, mayCreate, spec, needsSpace, owner) ->
             Optional.of(
                 Behaviors.monitor(
                     TopicProtocol.Command.class, neverOpen.ref(), Behaviors.ignore()));

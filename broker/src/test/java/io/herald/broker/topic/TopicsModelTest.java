@@ -147,7 +147,7 @@ class TopicsModelTest {
     TopicName name = NAMES.get(0);
     isShared = true;
     directory = new TopicDirectory();
-    Topics.Router router = (topic, mayCreate, spec, user) -> start(topic, mayCreate);
+    Topics.Router router = (topic, mayCreate, spec, needsSpace, user) -> start(topic, mayCreate);
     topics = kit.spawn(Topics.create(context(), router, true, 1, message -> {}));
     topics.tell(new TopicsProtocol.Open(name, kit.system().ignoreRef()));
     SimulatedTopic gateway = running.get(0);
@@ -176,7 +176,7 @@ class TopicsModelTest {
     directory = new TopicDirectory();
     List<TopicName> starts = new ArrayList<>();
     Topics.Router router =
-        (topic, mayCreate, spec, user) -> {
+        (topic, mayCreate, spec, needsSpace, user) -> {
           starts.add(topic);
           user.tell(new TopicsProtocol.NotCreated(topic, "too many requests are waiting"));
           return Optional.empty();
@@ -331,7 +331,11 @@ class TopicsModelTest {
   // ---- topics
 
   private Optional<Behavior<TopicProtocol.Command>> topic(
-      TopicName name, boolean mayCreate, TopicSpec spec, ActorRef<TopicsProtocol.Command> user) {
+      TopicName name,
+      boolean mayCreate,
+      TopicSpec spec,
+      boolean needsSpace,
+      ActorRef<TopicsProtocol.Command> user) {
     if (random.nextInt(50) == 0) {
       steps.append(" bug at the start of ").append(name).append(',');
       hasBug = true;

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.disk;
 
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
@@ -272,7 +273,7 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   @Override
-  public void deleted(long bytes) {
+  public void deleted(TopicOrPartition partition, long bytes) {
     deletedBytes.addAndGet(bytes);
   }
 

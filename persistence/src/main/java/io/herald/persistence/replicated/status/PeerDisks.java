@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.status;
 
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.DiskSpace.Level;
 import java.util.List;
 
@@ -27,11 +28,21 @@ public interface PeerDisks {
     return List.of();
   }
 
-  /** The disks that the cluster requires. Publishes are rejected when one of them is full. */
+  /** The disks that any Raft group requires. It rejects publishes when one of them is full. */
   default List<Level> needed() {
     return List.of();
   }
 
+  /** Whether a node in {@link #all} has a replica of a topic or partition that runs here. */
+  default boolean stores(String node, TopicOrPartition key) {
+    return true;
+  }
+
+  /** Whether the writes of a topic or partition must reach a node in {@link #needed}. */
+  default boolean needs(String node, TopicOrPartition key) {
+    return true;
+  }
+
   /** Accounts for the disk space of deleted segments before the other nodes report it. */
-  default void deleted(long bytes) {}
+  default void deleted(TopicOrPartition partition, long bytes) {}
 }
