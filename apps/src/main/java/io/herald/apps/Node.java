@@ -51,6 +51,7 @@ import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.GoDuration;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -707,6 +708,29 @@ final class Node {
     @Override
     public void topicAbsent(TopicName topic) {
       lookup.tell(List.of(new RegistryChange.Absent(topic.value())));
+    }
+
+    @Override
+    public void topicRecovered(TopicName topic, Set<ChannelName> channels) {
+      lookup.channels(topic.value()).stream()
+          .map(ChannelName::new)
+          .filter(channel -> !channel.isEphemeral() && !channels.contains(channel))
+          .forEach(channel -> channelDeleted(topic, channel));
+    }
+
+    @Override
+    public Map<TopicName, TopicSpec> announcedTopics() {
+      Map<TopicName, TopicSpec> all = new HashMap<>();
+      for (String topic : lookup.topics()) {
+        lookup.layout(topic).ifPresent(layout -> all.put(new TopicName(topic), specOf(layout)));
+      }
+      return all;
+    }
+
+    private static TopicSpec specOf(TopicLayout layout) {
+      int pinned = layout.keyPartitions() < layout.partitions() ? layout.keyPartitions() : 0;
+      return new TopicSpec(
+          layout.partitions(), layout.isOrdered(), pinned, false, layout.hasOverflow());
     }
 
     @Override

@@ -1,10 +1,12 @@
 package io.herald.broker;
 
+import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.persistence.query.javadsl.ReadJournal;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.persistence.replicated.status.RaftGroups;
@@ -36,6 +38,13 @@ public record BrokerStore(
     LongSupplier restoredMillis,
     Supplier<Optional<String>> trouble,
     Optional<SegmentArchive> archive) {
+
+  /** Lists at least the shards that this node leads, without waiting for other Herald nodes. */
+  CurrentPersistenceIdsQuery localIds() {
+    return journal instanceof EmbeddedReadJournal embedded
+        ? embedded::localPersistenceIds
+        : query(CurrentPersistenceIdsQuery.class);
+  }
 
   /** Returns the read journal, which must support the given query type. */
   <Q> Q query(Class<Q> capability) {

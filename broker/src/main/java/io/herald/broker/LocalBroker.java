@@ -57,6 +57,7 @@ import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.broker.topic.Topics;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.routing.RemoteWatch;
@@ -68,6 +69,7 @@ import io.herald.config.TlsSettings;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.archive.StoreId;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
@@ -255,12 +257,27 @@ public final class LocalBroker implements Broker {
         () -> {
           var unused =
               CompletableFuture.completedStage(tombstones)
-                  .thenCompose(any -> persistenceIds())
+                  .thenCompose(any -> ledPartitionIds())
                   .thenCompose(tombstones::sweep)
                   .whenComplete((done, failure) -> sweepLater(tombstones));
         };
     Duration pause = settings.store().retentionCheckInterval().multipliedBy(CHECKS_PER_SWEEP);
     system.scheduler().scheduleOnce(pause, sweep, system.executionContext());
+  }
+
+  /**
+   * All local manifests, and the tombstones of the shards that this node leads. Any other replica
+   * may be incomplete.
+   */
+  private CompletionStage<List<String>> ledPartitionIds() {
+    return store
+        .localIds()
+        .currentPersistenceIds()
+        .filter(
+            id ->
+                PartitionId.isManifest(id)
+                    || (PartitionId.isTombstone(id) && shards.leads(TopicOrPartition.of(id))))
+        .runWith(akka.stream.javadsl.Sink.seq(), system);
   }
 
   /** Must run before any partition starts, because partitions depend on the disk keeper. */
@@ -326,7 +343,7 @@ public final class LocalBroker implements Broker {
     stats.loadsWhile(
         () -> shards.isShared() ? shards.isLoading() : !recovered.toCompletableFuture().isDone());
     if (shards.isShared()) {
-      var unused = shards.start(store.query(CurrentPersistenceIdsQuery.class));
+      var unused = shards.start(store.localIds(), store.query(CurrentPersistenceIdsQuery.class));
       return recovered;
     }
     return persistenceIds()
@@ -337,17 +354,26 @@ public final class LocalBroker implements Broker {
               topics.tell(
                   new TopicsProtocol.Stored(stored.stream().map(TopicState::topicName).toList()));
               storedAtStart = stored.size();
-              recovered = shards.start(() -> Source.from(stored));
+              recovered = shards.start(() -> Source.from(stored), store.localIds());
               return Done.getInstance();
             });
   }
 
-  /** Lists the topics of a shared store once, during startup. */
+  /**
+   * Lists the topics of a shared store once, during startup. Announces those that have no leader to
+   * do so.
+   */
   public CompletionStage<List<TopicName>> topicsAtStart() {
     return storedTopics()
         .thenApply(
             names -> {
               storedAtStart = names.size();
+              shared
+                  .listener()
+                  .topicsFound(
+                      names.stream()
+                          .filter(name -> directory.unavailableReason(name).isPresent())
+                          .toList());
               return names;
             });
   }

@@ -130,8 +130,9 @@ public final class SealedSegments implements Compressor.Policy {
             .map(Segment::number)
             .forEach(compacted::add);
       } else if (record instanceof ManifestEvent.SegmentOpened opened) {
+        long previous = opened.segment() - 1;
+        sealed.add(open == 0 ? previous : Math.min(open, previous)); // a recovery skips numbers
         open = opened.segment();
-        sealed.add(open - 1);
       } else if (record instanceof ManifestEvent.SegmentsCarriedOver carried) {
         if (carried.segment() != 0) {
           compacted.add(carried.segment());

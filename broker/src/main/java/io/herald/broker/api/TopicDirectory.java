@@ -2,6 +2,7 @@ package io.herald.broker.api;
 
 import akka.actor.typed.ActorRef;
 import io.herald.broker.request.BrokerException;
+import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
@@ -14,7 +15,9 @@ import io.herald.protocol.name.TopicName;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 
 /**
  * The open topics of this node. Connections use it to find partitions without sending a message to
@@ -25,6 +28,8 @@ public final class TopicDirectory {
   private final Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition> running =
       new ConcurrentHashMap<>();
   private volatile ActorRef<TopicsProtocol.Command> opener;
+  private volatile Function<TopicOrPartition, Optional<String>> unavailable =
+      key -> Optional.empty();
   private volatile boolean isDraining;
   private volatile String refusal; // null while clients may publish
 
@@ -147,6 +152,23 @@ public final class TopicDirectory {
 
   public void openedBy(ActorRef<TopicsProtocol.Command> topicsOfTheNode) {
     opener = topicsOfTheNode;
+  }
+
+  /** Sets the source of {@link #unavailableReason}. */
+  public void unavailableReasons(Function<TopicOrPartition, Optional<String>> source) {
+    unavailable = source;
+  }
+
+  /**
+   * Why it is pointless to wait for a topic or one of these partitions, which need their topic to
+   * start. See {@link Leadership#unavailableReason}.
+   */
+  public Optional<String> unavailableReason(TopicName topic, int... partitions) {
+    Optional<String> reason = unavailable.apply(TopicOrPartition.of(topic));
+    for (int n = 0; n < partitions.length && reason.isEmpty(); n++) {
+      reason = unavailable.apply(TopicOrPartition.of(topic, partitions[n]));
+    }
+    return reason;
   }
 
   /** Why partitions on this node reject publishes from clients; null if they accept them. */

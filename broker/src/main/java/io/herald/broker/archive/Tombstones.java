@@ -51,7 +51,7 @@ public final class Tombstones {
    * second sweep, because an upload may have been in progress during the first. Calls must not
    * overlap.
    *
-   * @param persistenceIds all IDs in the store
+   * @param persistenceIds the tombstones to sweep, and all manifests of their shards
    * @return fails if the archive does
    */
   public CompletionStage<Done> sweep(List<String> persistenceIds) {
@@ -73,7 +73,7 @@ public final class Tombstones {
     return swept;
   }
 
-  /** Ignores a failure, because only the leader of the partition's shard can remove it. */
+  /** Ignores a failure, because the next sweep of the shard's leader repeats it. */
   private CompletionStage<Done> removeIf(boolean isDue, String tombstone) {
     return isDue
         ? purge.purge(tombstone).exceptionally(failure -> Done.getInstance())

@@ -34,6 +34,7 @@ import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The publishing half of a connection. The PUBs, MPUBs and DPUBs of one chunk of input become one
@@ -81,6 +82,7 @@ final class Publishing {
   private Publish held;
 
   private WaitsFor heldFor = WaitsFor.ANSWERS;
+  private int awaitedPartition;
   private int ticksHeld; // while waiting for a partition
 
   /** The unavailable partition, if a different deduplication key could avoid it; otherwise null. */
@@ -240,6 +242,7 @@ final class Publishing {
     PartitionRef partition = topic.partition(index, connection);
     if (partition == null) {
       heldFor = WaitsFor.PARTITION;
+      awaitedPartition = index;
       unavailable =
           PartitionChoice.isByDedupKey(topic.spec(), options)
               ? new PartitionUnavailable(index, topic.spec().partitions())
@@ -437,11 +440,13 @@ final class Publishing {
       return false;
     }
     ticksHeld++;
-    if (!resume()
-        && heldFor == WaitsFor.PARTITION
-        && unavailable != null
-        && ticksHeld >= UNAVAILABLE_TICKS_MAX) {
-      refuseHeld(unavailable.toString());
+    if (!resume() && heldFor == WaitsFor.PARTITION) {
+      Optional<String> reason = directory.unavailableReason(held.topic(), awaitedPartition);
+      if (reason.isPresent()) {
+        refuseHeld((unavailable == null ? "" : unavailable + ": ") + reason.get());
+      } else if (unavailable != null && ticksHeld >= UNAVAILABLE_TICKS_MAX) {
+        refuseHeld(unavailable.toString());
+      }
     }
     return held == null;
   }

@@ -63,7 +63,7 @@ final class LogCleaner {
       context
           .getLog()
           .warn(
-              "partition {} was restored from a backup. Its finished messages are kept"
+              "partition {} was restored from a backup or its last replica. Its finished messages are kept"
                   + " for another retention-age, until {}; raise that setting to keep them"
                   + " longer. Message IDs skip ahead, so that no ID is issued twice",
               id,

@@ -159,6 +159,8 @@ final class ObjectCleaner {
     Set<String> orphans = new HashSet<>(audit.listed().keySet());
     String own = ObjectKeys.prefix(archive.owner(), log.id);
     orphans.removeIf(key -> !key.startsWith(own) || copier.isWriting(key));
+    // These are the only copies of messages that a recovery has lost, so they stay with the topic.
+    orphans.removeIf(key -> log.restores().gaps().contains(ObjectKeys.baseOffset(key)));
     uploading.forEach(orphans::remove);
     Stream.concat(log.manifest().segments().stream(), log.manifest().replaced().stream())
         .filter(Segment::isArchived)

@@ -16,6 +16,7 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * Deduplicates across a normal partition and the overflow, because a retry may be within the
@@ -64,6 +65,11 @@ final class OverflowDedup {
 
     /** The topic's overflow; null if it is not available now. */
     ActorRef<PartitionProtocol.Command> overflow();
+
+    /**
+     * Why it is pointless to wait for {@link #overflow}; empty if it is or may become available.
+     */
+    Optional<String> overflowProblem();
 
     /**
      * Runs {@code proved} if this is still the leader after the call, and otherwise at most {@code
@@ -153,15 +159,22 @@ final class OverflowDedup {
     while (!due.isEmpty()) {
       Attempt attempt = due.removeFirst();
       if (partition.monotonicMillis() >= attempt.deadlineMillis) {
-        attempt.append.refuse(
-            "its deduplication key cannot be checked: a partition is not available");
-        release(attempt);
+        reject(attempt, "a partition is not available");
       } else if (!start(attempt)) {
-        due.addFirst(attempt);
-        partition.retrySoon();
-        return;
+        Optional<String> problem = partition.overflowProblem();
+        if (problem.isEmpty()) {
+          due.addFirst(attempt);
+          partition.retrySoon();
+          return;
+        }
+        reject(attempt, problem.get());
       }
     }
+  }
+
+  private void reject(Attempt attempt, String reason) {
+    attempt.append.refuse("its deduplication key cannot be checked: " + reason);
+    release(attempt);
   }
 
   /** Returns false if the attempt has to wait. */

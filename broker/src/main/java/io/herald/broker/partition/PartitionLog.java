@@ -103,6 +103,7 @@ final class PartitionLog {
   final PartitionId id;
   final TopicOrPartition key;
   final Ownership ownership;
+  private final long topicRecoveredMillis;
   private final boolean isEphemeral;
 
   /** Whether other nodes can write to the store. */
@@ -163,6 +164,7 @@ final class PartitionLog {
       TopicContext shared,
       PartitionId id,
       Ownership ownership,
+      long topicRecoveredMillis,
       DedupWindow keyWindow,
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
     this.keyWindow = keyWindow;
@@ -172,6 +174,7 @@ final class PartitionLog {
     this.id = id;
     this.key = TopicOrPartition.of(id.topic(), id.index());
     this.ownership = ownership;
+    this.topicRecoveredMillis = topicRecoveredMillis;
     this.isEphemeral = id.topic().isEphemeral();
     this.isShared = !isEphemeral && shared.store().store().isShared();
     long messagesMax = isEphemeral ? shared.broker().memQueueSize() : Long.MAX_VALUE;
@@ -266,7 +269,8 @@ final class PartitionLog {
       return;
     }
     List<ManifestEvent> events = new ArrayList<>();
-    long base = FirstOffset.of(id.incarnation());
+    // A recovery may have undone the topic's deletion, so this partition may have existed before.
+    long base = FirstOffset.of(Math.max(id.incarnation(), topicRecoveredMillis));
     if (state.exists()) {
       base = state.segments().get(state.segments().size() - 1).endOffset();
     } else {
@@ -367,13 +371,15 @@ final class PartitionLog {
   }
 
   /**
-   * Whether the log was restored from a backup and has yet to skip the offsets issued since that
-   * backup.
+   * Whether the log was restored from a backup or a last replica, and has yet to skip the offsets
+   * of the messages that it has lost.
    */
   boolean isRestoring() {
-    return !isEphemeral
-        && shared.restoredMillis().getAsLong()
-            > Math.max(id.incarnation(), restores().lastMillis());
+    return !isEphemeral && restoredMillis() > Math.max(id.incarnation(), restores().lastMillis());
+  }
+
+  private long restoredMillis() {
+    return Math.max(shared.restoredMillis().getAsLong(), ownership.recoveredMillis());
   }
 
   /** The stored offsets that an operator has declared lost. */
@@ -753,13 +759,16 @@ final class PartitionLog {
         new ManifestEvent.SegmentSealed(
             tail, segmentState.bytes(), NodeClock.millis() - idleMillis(), segmentState.index()));
     long base = tail;
+    long number = manifest.state().nextSegment();
     if (isRestoring()) {
-      long now = Math.max(NodeClock.millis(), shared.restoredMillis().getAsLong());
+      // An incomplete replica may have segments that its manifest does not list yet.
+      number = Math.max(number, ownership.recoveredMillis());
+      long now = Math.max(NodeClock.millis(), restoredMillis());
       base = FirstOffset.afterRestore(tail, now);
       events.add(new ManifestEvent.PartitionRestored(now, tail, base));
       cleaner.warnOfRestoredHistory(now);
     }
-    events.add(new ManifestEvent.SegmentOpened(manifest.state().nextSegment(), base));
+    events.add(new ManifestEvent.SegmentOpened(number, base));
     KeyLog keys = keys();
     if (keys.size() > 0 || manifest.state().keys().size() > 0) {
       events.add(new ManifestEvent.PublishKeysKept(keys));

@@ -4,6 +4,7 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -44,6 +45,17 @@ public interface TopicListener {
 
   /** With a shared store, called when a topic's leader finds that it does not exist. */
   default void topicAbsent(TopicName topic) {}
+
+  /** Called when a topic of a recovered shard has only these durable channels. */
+  default void topicRecovered(TopicName topic, Set<ChannelName> channels) {}
+
+  /**
+   * The topics of a shared store that any node has announced; {@link TopicSpec#UNSPECIFIED} if only
+   * by name.
+   */
+  default Map<TopicName, TopicSpec> announcedTopics() {
+    return Map.of();
+  }
 
   /** Called when a channel starts to accept consumers. */
   default void channelOpened(TopicName topic, ChannelName channel) {}

@@ -69,12 +69,14 @@ import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -226,7 +228,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     this.appends = new AppendQueue(id.index(), shared.store().batchBytesMax(), keys);
     Consumer<EventKeeper.Reply<ManifestState>> manifestReplies =
         EventKeeper.replies(context, ManifestReplied::new);
-    this.log = new PartitionLog(context, shared, id, ownership, keys, manifestReplies);
+    this.log =
+        new PartitionLog(
+            context, shared, id, ownership, state.recoveredMillis(), keys, manifestReplies);
     this.channels = new PartitionChannels(log, topic, state);
     HistoryReader history =
         new HistoryReader(
@@ -723,6 +727,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     @Override
     public ActorRef<Command> overflow() {
       return directory.overflowOf(id.topic());
+    }
+
+    @Override
+    public Optional<String> overflowProblem() {
+      return directory
+          .unavailableReason(id.topic(), MessageId.OVERFLOW_PARTITION)
+          .filter(reason -> !isOverflow() && overflow() == null);
     }
 
     @Override

@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
@@ -306,6 +307,16 @@ public final class AppendSender {
       return;
     }
     PartitionRef partition = topic.partition(route.destination.partition(), publisher);
+    Optional<String> unavailable =
+        partition == null
+            ? directory.unavailableReason(topic.name(), route.destination.partition())
+            : Optional.empty();
+    if (unavailable.isPresent()) {
+      cancelResends(
+          waiting -> waiting.route == route,
+          outcome -> outcome.failed(BrokerException.notStored(unavailable.get())));
+      return;
+    }
     if (partition == null || (partition.actor().equals(route.partition) && !allowSameActor)) {
       enter(route, RouteState.OUTDATED);
       return;

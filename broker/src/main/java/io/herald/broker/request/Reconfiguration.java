@@ -9,6 +9,7 @@ import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
@@ -152,6 +153,15 @@ public interface Reconfiguration extends Change, Retryable {
     @Override
     public boolean isRetryable() {
       return from.isEmpty();
+    }
+
+    /**
+     * Consumers must reach the remaining partitions. The others open the channel before they accept
+     * a message.
+     */
+    @Override
+    public int[] requiredPartitions(TopicSpec topic) {
+      return from.isEmpty() ? new int[] {0} : topic.indexes();
     }
 
     @Override

@@ -2,8 +2,10 @@ package io.herald.broker.request;
 
 import io.herald.cluster.node.NodeMessage;
 import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * A request to a topic and its partitions, possibly from another node. It may arrive twice or not
@@ -38,6 +40,14 @@ public interface TopicRequest extends NodeMessage {
    */
   default boolean isRetryable() {
     return false;
+  }
+
+  /**
+   * The partitions without which the request fails. Any others are skipped while their shard is
+   * unavailable.
+   */
+  default int[] requiredPartitions(TopicSpec topic) {
+    return IntStream.of(inPartitions().partitionsIn(topic)).filter(topic::has).toArray();
   }
 
   /** The request for the partitions, which have the resulting state of the topic by then. */

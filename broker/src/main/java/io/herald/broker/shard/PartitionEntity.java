@@ -17,6 +17,7 @@ import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.UndeliveredResponder;
+import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.cluster.leadership.LeadershipLostException;
@@ -24,13 +25,17 @@ import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 
 /**
  * Runs one partition in a cluster with a shared store, on the leader of its shard ({@link
@@ -58,6 +63,21 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
    */
   public record Forward(long incarnation, PartitionProtocol.Command command)
       implements Command, NodeMessage {}
+
+  /**
+   * Asks what the partition knows about its topic, without starting it; see {@link RecoveredShard}.
+   */
+  record Inspect(long incarnation, ActorRef<Inspected> replyTo) implements Command, NodeMessage {}
+
+  /**
+   * The reply to {@link Inspect}.
+   *
+   * @param topic the latest state that a running partition has received; otherwise {@link
+   *     TopicState#NONE}
+   * @param revision of the topic when it had these channels; 0 if unknown
+   */
+  record Inspected(boolean exists, TopicState topic, Set<ChannelName> channels, long revision)
+      implements NodeMessage {}
 
   /** Stops the partition so that it can move to another node. */
   enum Leave implements Command {
@@ -183,6 +203,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       }
     } else if (command instanceof FromPartition from) {
       return onPartition(from.message());
+    } else if (command instanceof Inspect inspect) {
+      return onInspect(inspect);
     } else if (command instanceof Held held) {
       partition.tell(held.command().withReplyTo(fromPartition));
     } else if (command == OrphanCheck.INSTANCE) {
@@ -215,6 +237,50 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       start(answer.topic());
     }
     return answer.topic().incarnation() == described.incarnation() ? this : endWithTopic();
+  }
+
+  private Behavior<Command> onInspect(Inspect inspect) {
+    if (described == null || described.incarnation() != inspect.incarnation()) {
+      getContext().spawnAnonymous(manifestReader(inspect), DispatcherSelector.sameAsParent());
+    } else if (deleters.isEmpty()) { // otherwise the topic asks again after the deletion
+      if (!described.isLive()) {
+        return endWithTopic(); // the recovery may have undone the deletion
+      }
+      inspect
+          .replyTo()
+          .tell(new Inspected(true, described, described.channels(), described.revision()));
+    }
+    return this;
+  }
+
+  private Behavior<EventKeeper.Reply<ManifestState>> manifestReader(Inspect inspect) {
+    String id = new PartitionId(topic, inspect.incarnation(), index).manifestPersistenceId();
+    return Behaviors.setup(
+        context -> {
+          context.spawnAnonymous(
+              EventKeeper.<ManifestEvent, ManifestState>durable(
+                  id,
+                  shared.plugins(),
+                  ManifestState.EMPTY,
+                  ManifestState::apply,
+                  context.getSelf()::tell),
+              DispatcherSelector.sameAsParent());
+          return Behaviors.receiveMessage(
+              reply -> {
+                if (reply instanceof EventKeeper.Recovered<ManifestState> read) {
+                  ManifestState manifest = read.state();
+                  inspect
+                      .replyTo()
+                      .tell(
+                          new Inspected(
+                              manifest.exists(),
+                              TopicState.NONE,
+                              Set.copyOf(manifest.channels().keySet()),
+                              manifest.revision()));
+                }
+                return Behaviors.stopped();
+              });
+        });
   }
 
   private void passivate() {
@@ -375,6 +441,10 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       }
     } else if (isCurrent) {
       hasHeardFromTopic = true;
+      if (command instanceof PartitionProtocol.Converge next
+          && next.topic().revision() > described.revision()) {
+        described = next.topic();
+      }
       partition.tell(command);
     } else {
       UndeliveredResponder.reject(command, "the topic has just been re-created");

@@ -14,6 +14,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 
 /** Runs the partitions of a topic on any node of the cluster. */
 final class ShardedHost implements Host {
@@ -38,6 +39,11 @@ final class ShardedHost implements Host {
   @Override
   public boolean isLocal() {
     return false;
+  }
+
+  @Override
+  public CompletionStage<TopicState> reconcile(TopicState stored) {
+    return shards.reconcile(name, stored);
   }
 
   /** The first command to a partition starts it. */

@@ -28,16 +28,19 @@ import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.config.Endpoint;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -60,7 +63,9 @@ public final class Shards implements Topics.Router {
   private final AtomicInteger running = new AtomicInteger(); // partitions
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
+  private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // led ones
   private final IdleTopics idle;
+  private final Set<Integer> led = ConcurrentHashMap.newKeySet();
   private volatile boolean isStarted;
   private volatile boolean isLoading;
 
@@ -78,6 +83,13 @@ public final class Shards implements Topics.Router {
     this.shared = shared;
     this.leadership = leadership;
     this.storeTrouble = storeTrouble;
+    shared
+        .directory()
+        .unavailableReasons(
+            key ->
+                leadership.shards() == 0
+                    ? Optional.empty()
+                    : leadership.unavailableReason(leadership.shardOf(key)));
     Behavior<ShardHost.Command> behavior = ShardHost.create(leadership, new Factory());
     this.host = NodeActors.start(system, behavior, ShardHost.NAME, Props.empty());
     this.idle = new IdleTopics(system, shared, host, isShared());
@@ -93,9 +105,12 @@ public final class Shards implements Topics.Router {
   /**
    * Runs the stored topics and partitions of each shard while this node leads it.
    *
+   * @param local lists at least the shards that this node leads, without waiting for other nodes
+   * @param all lists all shards
    * @return completes when those of the first shard have started, or have failed to
    */
-  public CompletionStage<Done> start(CurrentPersistenceIdsQuery store) {
+  public CompletionStage<Done> start(
+      CurrentPersistenceIdsQuery local, CurrentPersistenceIdsQuery all) {
     var loaded = new CompletableFuture<Done>();
     TopicLoader.Waker waker =
         isShared()
@@ -106,42 +121,17 @@ public final class Shards implements Topics.Router {
         NodeActors.start(
             system,
             TopicLoader.create(
-                store, leadership::shardOf, waker, idle, loaded, now -> isLoading = now),
+                local, leadership::shardOf, waker, idle, loaded, now -> isLoading = now),
             "herald-topic-loader",
             Props.empty());
-    leadership.listen(
-        new Leadership.Listener() {
-          @Override
-          public void elected(int shard, Ownership ownership) {
-            host.tell(new ShardHost.Elected(shard, ownership));
-            loader.tell(new TopicLoader.Leads(shard, true));
-          }
-
-          @Override
-          public CompletionStage<Done> resigned(int shard) {
-            var stopped = new CompletableFuture<Done>();
-            loader.tell(new TopicLoader.Leads(shard, false));
-            host.tell(new ShardHost.Resigned(shard, stopped));
-            return stopped
-                .whenComplete((done, never) -> forgetIdle(shard))
-                .applyToEither(system.getWhenTerminated(), done -> done);
-          }
-
-          @Override
-          public CompletionStage<Done> prepareTransfer(int shard) {
-            return idle.prepareTransfer(key -> leadership.shardOf(key) == shard);
-          }
-
-          @Override
-          public void leaderChanged(int shard) {
-            host.tell(new ShardHost.LeaderChanged(shard));
-            locator.tell(new Locator.LeaderChanged(shard));
-            var changed = new TopicGateway.LeaderChanged(shard);
-            gateways.getOrDefault(shard, Set.of()).forEach(gateway -> gateway.tell(changed));
-          }
-        });
+    leadership.listen(new Elections(loader, all));
     isStarted = true;
     return loaded;
+  }
+
+  /** Whether this node leads a topic or partition, and therefore has all its data. */
+  public boolean leads(TopicOrPartition key) {
+    return !led.isEmpty() && led.contains(shardOf(key));
   }
 
   /** Whether this node is still loading the topics of a shard after an election. */
@@ -214,8 +204,14 @@ public final class Shards implements Topics.Router {
    * is in the topic's shard, whereas the others may have no leader.
    */
   private void wake(TopicName topic, ActorRef<PartitionReply> replyTo) {
-    tell(topic, TopicProtocol.Wake.INSTANCE);
-    tell(topic, new TopicProtocol.Ask(new AwaitPartition(0), replyTo));
+    var ask = new TopicProtocol.Ask(new AwaitPartition(0), replyTo);
+    Optional<String> unavailable = shared.directory().unavailableReason(topic);
+    if (unavailable.isPresent()) {
+      ask.refuse(BrokerException.notStored(unavailable.get()));
+    } else {
+      tell(topic, TopicProtocol.Wake.INSTANCE);
+      tell(topic, ask);
+    }
   }
 
   /** Sends a command to a topic on any node, and starts it if necessary. */
@@ -231,11 +227,12 @@ public final class Shards implements Topics.Router {
     host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic, partition), command, 0));
   }
 
-  private void forgetIdle(int shard) {
-    shared.activity().idle().stream()
-        .filter(key -> leadership.shardOf(key) == shard)
-        .toList()
-        .forEach(this::forget);
+  /** See {@link Topic.Host#reconcile}. */
+  CompletionStage<TopicState> reconcile(TopicName topic, TopicState stored) {
+    RecoveredShard shard = recovered.get(shardOf(TopicOrPartition.of(topic)));
+    return shard == null
+        ? CompletableFuture.failedStage(new CancellationException("this node has resigned"))
+        : shard.reconcile(topic, stored);
   }
 
   /** Removes what this node knows of a partition that has moved, failed or been deleted. */
@@ -267,9 +264,16 @@ public final class Shards implements Topics.Router {
     locator.tell(update);
   }
 
-  /** Sends {@link TopicGateway.LeaderChanged} for the key's shard until {@link #unfollow}. */
-  void follow(TopicOrPartition key, ActorRef<Object> gateway) {
-    gateways.computeIfAbsent(shardOf(key), shard -> ConcurrentHashMap.newKeySet()).add(gateway);
+  /**
+   * Sends {@link TopicGateway.LeaderChanged} for the key's shard until {@link #unfollow}.
+   *
+   * @return whether the gateway did not follow that shard before
+   */
+  boolean follow(TopicOrPartition key, ActorRef<Object> gateway) {
+    int shard = shardOf(key);
+    boolean isNew =
+        gateways.computeIfAbsent(shard, any -> ConcurrentHashMap.newKeySet()).add(gateway);
+    return shard == shardOf(key) ? isNew : follow(key, gateway); // it may have missed a split
   }
 
   void unfollow(ActorRef<Object> gateway) {
@@ -280,17 +284,81 @@ public final class Shards implements Topics.Router {
     return leadership.shardOf(key);
   }
 
-  /** Whether an actor is on another node than the shard's leader, so that it has been replaced. */
+  Optional<String> unavailableReason(int shard) {
+    return leadership.unavailableReason(shard);
+  }
+
+  /** Whether an actor is on a node that is known not to lead its shard anymore. */
   boolean isDeposed(int shard, ActorRef<?> actor) {
     Optional<Endpoint> leader = leadership.leader(shard).map(Leadership.Leader::node);
     return !RemoteWatch.isLocal(actor) // a local actor is stopped when this node resigns
-        && leader.isPresent()
-        && !NodeActors.address(system.address(), leader.get()).equals(actor.path().address());
+        && leader
+            .map(node -> !NodeActors.address(system.address(), node).equals(actor.path().address()))
+            .orElseGet(() -> unavailableReason(shard).isPresent());
   }
 
   @Override
   public Optional<String> storeTrouble() {
     return storeTrouble.get();
+  }
+
+  private final class Elections implements Leadership.Listener {
+    private final ActorRef<TopicLoader.Command> loader;
+    private final CurrentPersistenceIdsQuery store;
+
+    Elections(ActorRef<TopicLoader.Command> loader, CurrentPersistenceIdsQuery store) {
+      this.loader = loader;
+      this.store = store;
+    }
+
+    @Override
+    public void elected(int shard, Ownership ownership) {
+      led.add(shard);
+      if (ownership.recoveredMillis() > 0) {
+        recovered.put(shard, new RecoveredShard(system, shared, host, ownership.recoveredMillis()));
+      }
+      host.tell(new ShardHost.Elected(shard, ownership));
+      loader.tell(new TopicLoader.Leads(shard, true));
+      if (ownership.recoveredMillis() > 0) {
+        recovered
+            .get(shard)
+            .start(
+                store,
+                topic -> shardOf(TopicOrPartition.of(topic)) == shard,
+                topics -> loader.tell(new TopicLoader.Missing(topics)));
+      }
+    }
+
+    @Override
+    public CompletionStage<Done> resigned(int shard) {
+      var stopped = new CompletableFuture<Done>();
+      led.remove(shard);
+      Optional.ofNullable(recovered.remove(shard)).ifPresent(RecoveredShard::stop);
+      loader.tell(new TopicLoader.Leads(shard, false));
+      host.tell(new ShardHost.Resigned(shard, stopped));
+      return stopped.applyToEither(system.getWhenTerminated(), done -> done);
+    }
+
+    @Override
+    public CompletionStage<Done> prepareTransfer(int shard) {
+      return idle.prepareTransfer(key -> shardOf(key) == shard);
+    }
+
+    @Override
+    public void shardsChanged() {
+      host.tell(ShardHost.ShardsChanged.INSTANCE);
+      for (int shard = 0; shard < leadership.shards(); shard++) {
+        leaderChanged(shard);
+      }
+    }
+
+    @Override
+    public void leaderChanged(int shard) {
+      host.tell(new ShardHost.LeaderChanged(shard));
+      locator.tell(new Locator.LeaderChanged(shard));
+      var changed = new TopicGateway.LeaderChanged(shard);
+      gateways.getOrDefault(shard, Set.of()).forEach(gateway -> gateway.tell(changed));
+    }
   }
 
   private final class Factory implements ShardHost.Entities {
@@ -327,6 +395,11 @@ public final class Shards implements Topics.Router {
       if (!isShared()) { // gateways watch their topic and partitions
         shared.directory().topics().tell(new TopicsProtocol.Failed(new TopicName(key.topic())));
       }
+    }
+
+    @Override
+    public void released(Predicate<TopicOrPartition> isElsewhere) {
+      shared.activity().idle().stream().filter(isElsewhere).toList().forEach(Shards.this::forget);
     }
 
     @Override

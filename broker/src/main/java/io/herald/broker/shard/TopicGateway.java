@@ -9,6 +9,7 @@ import akka.actor.typed.Signal;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
@@ -26,6 +27,7 @@ import io.herald.cluster.routing.ShardHost.Request;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -48,13 +50,18 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** The location of a ready partition; the reply to {@link PartitionEntity.Locate}. */
   record Located(int index, ActorRef<PartitionProtocol.Command> partition) implements NodeMessage {}
 
-  /** The leader of a shard with this topic or one of its partitions has changed. */
+  /**
+   * The leader of a shard with this topic or one of its partitions has changed, or the shard may
+   * have split.
+   */
   record LeaderChanged(int shard) {}
 
   private record TopicEnded(ActorRef<TopicProtocol.Command> topic) {}
 
   private record PartitionEnded(
       int index, ActorRef<PartitionProtocol.Command> partition, End how) {}
+
+  private record ConsumerEnded(ActorRef<ConnectionMessage> connection) {}
 
   private enum ProxyEnded {
     INSTANCE
@@ -139,10 +146,13 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return isReleased && proxies == 0 ? Behaviors.stopped() : this;
   }
 
+  /** A topic that has lost partitions in a recovery also needs a new gateway. */
   private boolean isRecreation(Object message) {
     return message instanceof TopicProtocol.Attached attached
         && latest != null
-        && attached.incarnation() != latest.incarnation();
+        && (attached.incarnation() != latest.incarnation()
+            || (attached.revision() > latest.revision()
+                && !partitions.keySet().stream().allMatch(attached.spec()::has)));
   }
 
   private void update(Object message) {
@@ -161,6 +171,9 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       onPartitionEnded(ended);
     } else if (message instanceof LeaderChanged changed) {
       onLeaderChanged(changed.shard());
+      followSplits();
+    } else if (message instanceof ConsumerEnded ended) {
+      unlocated.removeIf(each -> each.consumer().connection().equals(ended.connection()));
     } else if (message instanceof Demand more) {
       demand = demand == Demand.WAITING ? demand : more;
     } else if (message instanceof TopicProtocol.Subscribe subscribe) {
@@ -313,6 +326,26 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return new PartitionRef(index, proxy, false);
   }
 
+  private void followSplits() {
+    List<TopicOrPartition> keys = new ArrayList<>(List.of(TopicOrPartition.of(name)));
+    partitions.keySet().forEach(index -> keys.add(TopicOrPartition.of(name, index)));
+    for (TopicOrPartition key : keys) {
+      if (shards.follow(key, getContext().getSelf())) {
+        onLeaderChanged(shards.shardOf(key));
+      }
+    }
+  }
+
+  /** Fails a SUB that has no reply yet. Other consumers subscribe again, and wait. */
+  private void rejectSubscriptions(int shard, String reason) {
+    for (TopicProtocol.Subscribe each : List.copyOf(unlocated)) {
+      if (shards.shardOf(TopicOrPartition.of(name, each.partition())) == shard) {
+        unlocated.remove(each);
+        each.consumer().connection().tell(new SubscribeFailed(each.partition(), reason));
+      }
+    }
+  }
+
   /** Does not wait for the former leader, which may be dead. */
   private void onLeaderChanged(int shard) {
     for (Route route : routes().toList()) {
@@ -327,6 +360,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
         && shards.isDeposed(shard, topic)) {
       onTopicEnded(topic);
     }
+    shards.unavailableReason(shard).ifPresent(reason -> rejectSubscriptions(shard, reason));
   }
 
   private void onTopicEnded(ActorRef<TopicProtocol.Command> ended) {
@@ -376,7 +410,9 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private void subscribe(TopicProtocol.Subscribe subscribe) {
     int index = subscribe.partition();
     if (partitions.get(index) == null) {
-      unlocated.add(subscribe);
+      unlocated.add(subscribe); // possibly for hours, while consumers come and go
+      ActorRef<ConnectionMessage> connection = subscribe.consumer().connection();
+      getContext().watchWith(connection, new ConsumerEnded(connection));
     } else {
       partitions
           .get(index)

@@ -80,6 +80,11 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   /** This node has been elected for a shard, or has resigned. */
   record Leads(int shard, boolean isLeader) implements Command {}
 
+  /**
+   * These topics must start too, although their shard has lost them; see {@link RecoveredShard}.
+   */
+  record Missing(Set<TopicName> topics) implements Command {}
+
   /** The result of a listing for these shards; {@code failure} is null on success. */
   private record Listed(Set<Integer> shards, List<TopicOrPartition> stored, Throwable failure)
       implements Command {}
@@ -177,6 +182,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       onLeads(leads);
     } else if (command instanceof Listed listed) {
       onListed(listed);
+    } else if (command instanceof Missing missing) {
+      missing.topics().forEach(topic -> add(unloaded, start(TopicOrPartition.of(topic), false)));
     } else if (command instanceof Woken woken) {
       onWoken(woken.start(), woken.isDone());
     } else if (command == Timer.TICK) {
@@ -239,7 +246,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
   /**
    * A partition is started through its topic. Topics of other nodes come last, because each one
-   * that is unavailable occupies a slot until it times out.
+   * that is failing over occupies a slot.
    */
   private void onListed(Listed listed) {
     isListing = false;

@@ -27,6 +27,7 @@ import io.herald.broker.api.TopicProtocol.Drain;
 import io.herald.broker.api.TopicProtocol.Gone;
 import io.herald.broker.api.TopicProtocol.Held;
 import io.herald.broker.api.TopicProtocol.Leave;
+import io.herald.broker.api.TopicProtocol.NotCreated;
 import io.herald.broker.api.TopicProtocol.NotDescribed;
 import io.herald.broker.api.TopicProtocol.Notice;
 import io.herald.broker.api.TopicProtocol.PartitionIdle;
@@ -76,6 +77,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -109,6 +111,13 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private record ChannelsKnown(TopicSpec spec, Listing listing) implements Command {}
 
   private record PartitionDeleted(int partition) implements Command {}
+
+  /** The result of {@link Host#reconcile}; {@code failure} is null on success. */
+  private record Reconciled(TopicState state, Throwable failure) implements Command {}
+
+  private enum Reconcile implements Command {
+    INSTANCE
+  }
 
   private record Purged() implements Command {}
 
@@ -169,6 +178,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
   private static final int START_RETRIES_MAX = 50;
 
+  private static final Duration RECONCILE_RETRY_DELAY = Duration.ofSeconds(1);
+
   /** Determines where a topic's partitions run and who uses the topic. */
   public interface Host {
     /**
@@ -176,6 +187,16 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
      * ready. Otherwise, nodes locate its partitions themselves.
      */
     boolean isLocal();
+
+    /**
+     * Completes a state that may have lost changes with what the partitions have.
+     *
+     * @return fails if it must be repeated; with a {@link BrokerException} if clients should not
+     *     wait for that
+     */
+    default CompletionStage<TopicState> reconcile(TopicState stored) {
+      return CompletableFuture.completedStage(stored);
+    }
 
     /** Starts the partitions that are not running. The topic exists or is being deleted. */
     void startPartitions(TopicState state);
@@ -380,6 +401,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private void onTopicCommand(Command command) {
     if (command instanceof StartAgain again) {
       startStored(again.retries());
+    } else if (command instanceof Reconciled result) {
+      onReconciled(result);
+    } else if (command == Reconcile.INSTANCE) {
+      onRecovered();
     } else if (command instanceof CheckIdle check) {
       idleCheck.onCheck(check);
     } else if (command == IdleTick.INSTANCE) {
@@ -473,6 +498,43 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   // ---- recovery and opening
 
   private void onRecovered() {
+    if (!name.isEphemeral() && kept.state().predates(ownership.recoveredMillis())) {
+      getContext().pipeToSelf(host.reconcile(kept.state()), Reconciled::new);
+    } else {
+      resumeStored();
+    }
+  }
+
+  private void onReconciled(Reconciled result) {
+    Runnable retry = () -> tellSelf(RECONCILE_RETRY_DELAY, Reconcile.INSTANCE);
+    if (result.failure() != null) {
+      if (BrokerException.unwrap(result.failure()) instanceof BrokerException refusal) {
+        rejectEarly(refusal);
+      }
+      retry.run();
+    } else if (result.state().equals(kept.state())) {
+      resumeStored();
+    } else {
+      shared.listener().topicRecovered(name, result.state().channels());
+      kept.persist(
+          List.of(new TopicEvent.TopicRecovered(result.state())), this::resumeStored, retry);
+    }
+  }
+
+  /** The senders of other commands repeat them. */
+  private void rejectEarly(BrokerException refusal) {
+    early.forEach(
+        command -> {
+          if (command instanceof Attach attach) {
+            attach.user().tell(new NotCreated(refusal.getMessage()));
+          } else if (command instanceof Ask ask) {
+            ask.refuse(refusal);
+          }
+        });
+    early.clear();
+  }
+
+  private void resumeStored() {
     TopicState state = kept.state();
     if (state.phase() == TopicState.Phase.DELETED) { // an interrupted deletion
       phase = Phase.DELETING;
@@ -703,7 +765,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
         return;
       }
       events = ask.request().events(kept.state());
-      requireRoom(ask.request(), events);
+      TopicSpec spec = specAfter(events);
+      requireAvailable(ask.request().requiredPartitions(spec));
+      requireRoom(ask.request(), events, spec);
     } catch (BrokerException refusal) {
       ask.refuse(refusal);
       return;
@@ -737,12 +801,23 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     kept.persist(List.of(), () -> {}, this::readStored);
   }
 
-  /** Reserves memory for the partitions and channels that a request adds, or rejects it. */
-  private void requireRoom(TopicRequest request, List<TopicEvent> events) {
+  private TopicSpec specAfter(List<TopicEvent> events) {
     TopicSpec spec = current.spec();
     for (TopicEvent event : events) {
       spec = spec.apply(event);
     }
+    return spec;
+  }
+
+  private void requireAvailable(int[] partitions) {
+    Optional<String> reason = shared.directory().unavailableReason(name, partitions);
+    if (reason.isPresent()) {
+      throw BrokerException.notStored(reason.get());
+    }
+  }
+
+  /** Reserves memory for the partitions and channels that a request adds, or rejects it. */
+  private void requireRoom(TopicRequest request, List<TopicEvent> events, TopicSpec spec) {
     long total = spec.indexes().length;
     long added = total - indexes().length;
     if (added > 0 && name.isEphemeral()) {
@@ -791,6 +866,15 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
         ask.refuse(BrokerException.noPartition(index, current.partitions()));
         return;
       }
+    }
+    if (shared.directory().unavailableReason(name, partitions).isPresent()) {
+      partitions =
+          IntStream.concat(
+                  IntStream.of(ask.request().requiredPartitions(current.spec())),
+                  IntStream.of(partitions)
+                      .filter(index -> shared.directory().unavailableReason(name, index).isEmpty()))
+              .distinct()
+              .toArray();
     }
     ask.replyTo()
         .tell(new PartitionReply.Expected(IntStream.of(partitions).boxed().toList(), isStored));
@@ -846,6 +930,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     } else if (mayCreate) {
       host.attached(
           attach.user(), state); // it is notified when the topic is gone, and re-creates it
+      rejectIfDeletionIsBlocked();
     } else {
       attach.user().tell(Gone.INSTANCE);
     }
@@ -861,7 +946,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       return;
     }
     TopicState state = kept.state();
-    boolean isGone = state.phase() == TopicState.Phase.NONE || deleted.get(describe.partition());
+    boolean isGone = !state.spec().has(describe.partition()) || deleted.get(describe.partition());
     describe.replyTo().tell(isGone ? NotDescribed.INSTANCE : new Described(state));
   }
 
@@ -884,7 +969,12 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
     if (!host.isLocal()) {
       tellSelf(DELETE_RETRY_INTERVAL, DeletePartitions.INSTANCE);
+      rejectIfDeletionIsBlocked();
     }
+  }
+
+  private void rejectIfDeletionIsBlocked() {
+    shared.directory().unavailableReason(name, indexes()).ifPresent(host::refused);
   }
 
   private ActorRef<Done> whenDeleted(int partition) {

@@ -150,8 +150,13 @@ final class TopicEntry {
   /** Rejects waiting callers, except those waiting for a deletion to complete. */
   void refuse(String reason) {
     if (phase == Phase.OPENING) {
-      takeWaiting().forEach(each -> each.onRefused().accept(reason));
+      refuseAll(reason);
     }
+  }
+
+  /** Like {@link #refuse}, but also during a deletion, which continues. */
+  void refuseAll(String reason) {
+    takeWaiting().forEach(each -> each.onRefused().accept(reason));
   }
 
   /** Rejects all waiting callers, because the topic's actor has terminated. */

@@ -102,6 +102,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   private record ConsumerLeft(ActorRef<ConnectionMessage> connection) implements Command {}
 
+  private record RequestEnded(ActorRef<PartitionReply> collector) implements Command {}
+
+  private record SentRequest(TopicName topic, TopicSpec spec, TopicProtocol.Ask ask) {}
+
   private enum Tick implements Command {
     INSTANCE
   }
@@ -193,6 +197,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** The requests that wait for their topic. Their retries are dropped. */
   private final Set<TopicProtocol.Ask> waitingRequests = new HashSet<>();
 
+  /** With a shared store, the unanswered requests that may have reached their topic. */
+  private final Map<ActorRef<PartitionReply>, SentRequest> sentRequests = new HashMap<>();
+
   private final LogLimit waitingLog = new LogLimit(Duration.ofSeconds(10));
   private boolean isTicking;
   private boolean isDraining;
@@ -276,6 +283,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       onPrefetch(prefetch.topic());
     } else if (command instanceof ConsumerLeft left) {
       consumers.remove(left.connection()).addConsumers(-1);
+    } else if (command instanceof RequestEnded ended) {
+      sentRequests.remove(ended.collector());
     } else if (command instanceof GatewayEnded ended) {
       onGatewayEnded(ended);
     } else if (command == Tick.INSTANCE) {
@@ -339,6 +348,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
           String full =
               needsSpace && !isShared ? shared.reserve().refusal(TopicOrPartition.of(name)) : null;
           String refusal = full == null || isDraining ? refusal(name, spec) : null;
+          refusal = refusal == null ? unavailableReason(name).orElse(null) : refusal;
           if (refusal != null) {
             onRefused.accept(refusal);
           } else if (full != null) { // consumers must reach a topic that is not open here yet
@@ -360,6 +370,11 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         name,
         onRefused,
         () -> {
+          Optional<String> unavailable = unavailableReason(name);
+          if (unavailable.isPresent()) {
+            onRefused.accept(unavailable.get());
+            return;
+          }
           TopicEntry entry = existing(name);
           if (entry == null || entry.isClosing()) {
             onClosed.run();
@@ -372,6 +387,17 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
             whenOpen(name, entry, () -> onOpen.accept(entry), onRefused, closed);
           }
         });
+  }
+
+  /** Why callers should not wait for a topic to open. An open one has a partition that works. */
+  private Optional<String> unavailableReason(TopicName name) {
+    TopicEntry entry = entries.get(name);
+    if (entry != null && entry.isClosing()) {
+      return shared.directory().unavailableReason(name, entry.spec().indexes());
+    }
+    return entry != null && entry.isOpen()
+        ? Optional.empty()
+        : shared.directory().unavailableReason(name);
   }
 
   private void whenOpen(
@@ -500,14 +526,19 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         reason -> subscribe.consumer().connection().tell(new SubscribeFailed(reason)));
   }
 
-  /** Rejects a subscriber that names a partition that the open topic does not have. */
+  /** Rejects a subscriber that names a partition that is missing or unavailable. */
   private boolean hasPartition(Subscribe subscribe) {
     int count = entries.get(subscribe.topic()).partitions();
     if (subscribe.partition() >= count) {
       BrokerException missing = BrokerException.noPartition(subscribe.partition(), count);
       subscribe.consumer().connection().tell(new ConnectionMessage.Refused(missing));
+      return false;
     }
-    return subscribe.partition() < count;
+    Optional<String> unavailable =
+        shared.directory().unavailableReason(subscribe.topic(), Math.max(0, subscribe.partition()));
+    unavailable.ifPresent(
+        reason -> subscribe.consumer().connection().tell(new SubscribeFailed(reason)));
+    return unavailable.isEmpty();
   }
 
   private void onFindSpec(FindSpec find) {
@@ -655,6 +686,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
    * keeps retrying.
    */
   private void onCreate(CreateTopic create) {
+    boolean isAttempted = unavailableReason(create.topic()).isEmpty();
     use(
         create.topic(),
         create.spec(),
@@ -664,7 +696,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
             create
                 .replyTo()
                 .tell(
-                    entries.containsKey(create.topic())
+                    isAttempted && entries.containsKey(create.topic())
                         ? StatusReply.error(BrokerException.unknown(reason))
                         : notOpen(reason)));
   }
@@ -713,6 +745,12 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     useExisting(
         delete.topic(),
         entry -> {
+          Optional<String> unavailable =
+              shared.directory().unavailableReason(delete.topic(), entry.spec().indexes());
+          if (unavailable.isPresent()) {
+            replyTo.tell(notOpen(unavailable.get()));
+            return;
+          }
           shared.directory().remove(delete.topic());
           entry.closing(
               reason -> replyTo.tell(StatusReply.error(BrokerException.unknown(reason))),
@@ -823,14 +861,21 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   private void onTick() {
     isTicking = false;
-    if (entries.isEmpty() || isDraining) {
+    if ((entries.isEmpty() && sentRequests.isEmpty()) || isDraining) {
       return;
     }
     tickLater();
+    for (SentRequest sent : sentRequests.values()) {
+      shared
+          .directory()
+          .unavailableReason(sent.topic(), sent.ask().request().requiredPartitions(sent.spec()))
+          .ifPresent(reason -> reject(sent.ask(), reason));
+    }
     long idleTicksMax = Math.max(1, IdleTimeout.of(getContext().getSystem()).dividedBy(TICK) / 2);
     for (TopicName name : List.copyOf(entries.keySet())) {
       TopicEntry entry = entries.get(name);
       entry.tick();
+      unavailableReason(name).ifPresent(entry::refuseAll);
       if (entry.idleTicks() >= idleTicksMax) {
         release(name);
       } else if (entry.waitingTicks() > 0) {
@@ -897,9 +942,30 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         };
     useExisting(
         name,
-        entry -> entry.tell(take.get()),
-        reason -> take.get().refuse(BrokerException.notStored(reason)),
+        entry -> sendRequest(name, entry, take.get()),
+        reason -> reject(take.get(), reason),
         () -> take.get().refuse(BrokerException.noTopic()));
+  }
+
+  private void sendRequest(TopicName name, TopicEntry entry, TopicProtocol.Ask ask) {
+    Optional<String> unavailable =
+        shared.directory().unavailableReason(name, ask.request().requiredPartitions(entry.spec()));
+    if (unavailable.isPresent()) {
+      reject(ask, unavailable.get());
+      return;
+    }
+    if (isShared
+        && sentRequests.putIfAbsent(ask.replyTo(), new SentRequest(name, entry.spec(), ask))
+            == null) {
+      getContext().watchWith(ask.replyTo(), new RequestEnded(ask.replyTo()));
+    }
+    entry.tell(ask);
+  }
+
+  /** Ends a request, of which an earlier attempt may have been stored. */
+  private void reject(TopicProtocol.Ask ask, String reason) {
+    boolean mayBeStored = ask.request().isChange() && sentRequests.containsKey(ask.replyTo());
+    ask.refuse(mayBeStored ? BrokerException.unknown(reason) : BrokerException.notStored(reason));
   }
 
   private <T> StatusReply<T> notOpen(String reason) {

@@ -212,6 +212,16 @@ class PublishingTest {
     assertThat(client.frames()).containsExactly("E_PUB_FAILED partition 1 of 2 is not responding");
   }
 
+  @Test
+  void aPublishThatWaitsForAPartitionIsRejectedOnceItsShardIsUnavailable() {
+    client.openPlain("orders", 2, new PartitionRef(0, client.partition.ref(), true));
+    client.send(pub("orders key=a", "1"));
+    client.directory.unavailableReasons(
+        key -> key.partition() == 1 ? Optional.of("no quorum") : Optional.empty());
+    turn(1);
+    assertThat(client.frames()).containsExactly("E_PUB_FAILED no quorum");
+  }
+
   private void turn(int times) {
     for (int n = 0; n < times; n++) {
       client.session.tick();

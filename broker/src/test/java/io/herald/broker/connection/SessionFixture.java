@@ -52,7 +52,7 @@ final class SessionFixture {
   final List<ActorRef<?>> watched = new ArrayList<>();
   final List<Long> heartbeatIntervals = new ArrayList<>();
   private final TestProbe<ConnectionMessage> self;
-  private final TopicDirectory directory = new TopicDirectory();
+  final TopicDirectory directory = new TopicDirectory();
 
   SessionFixture(ActorTestKit kit, Optional<AuthServers> authServers) {
     this(kit, authServers, "  V2");

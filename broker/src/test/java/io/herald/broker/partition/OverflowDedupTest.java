@@ -15,6 +15,7 @@ import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Delivers the messages between a normal partition and the overflow in a chosen order. */
@@ -81,6 +82,16 @@ class OverflowDedupTest {
   }
 
   @Test
+  void anAppendDoesNotWaitForAnUnavailableOverflow() {
+    Leader leader = new Leader(new Forwarder(0, 1));
+    leader.problem = Optional.of("no quorum");
+    leader.publish(AppendTarget.NORMAL);
+    publisher.expectMessage(
+        new AppendReply.Rejected(1, "its deduplication key cannot be checked: no quorum"));
+    assertThat(leader.dedup.isEmpty()).isTrue();
+  }
+
+  @Test
   void leadershipIsProvedOncePerCounterpart() {
     Leader leader = new Leader(new Forwarder(0, 1));
     for (int n = 0; n < 3; n++) {
@@ -118,6 +129,7 @@ class OverflowDedupTest {
 
     private boolean isDeposed; // without having noticed
     private boolean knowsKeys = true;
+    private Optional<String> problem = Optional.empty();
     private int proofs;
 
     Leader(Forwarder self) {
@@ -170,7 +182,12 @@ class OverflowDedupTest {
 
     @Override
     public ActorRef<PartitionProtocol.Command> overflow() {
-      return toOverflow.getRef();
+      return problem.isPresent() ? null : toOverflow.getRef();
+    }
+
+    @Override
+    public Optional<String> overflowProblem() {
+      return problem;
     }
 
     @Override

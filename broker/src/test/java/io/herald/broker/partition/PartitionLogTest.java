@@ -64,6 +64,7 @@ class PartitionLogTest {
         world.shared,
         world.id,
         SoleLeader.INSTANCE,
+        0,
         new DedupWindow(0, 0, age -> true),
         EventKeeper.replies(context, ManifestReplied::new));
   }

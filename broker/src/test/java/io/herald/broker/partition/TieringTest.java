@@ -230,6 +230,21 @@ class TieringTest {
   }
 
   @Test
+  void aRecoveredPartitionKeepsItsObjectsAndThoseOfTheMessagesThatItHasLost() throws Exception {
+    publishAndEvict();
+    world.close();
+    Path any = objects().get(0);
+    Path orphan = Files.createFile(any.resolveSibling("1-0123456789abcdef"));
+    Path lost =
+        Files.createFile(any.resolveSibling((first() + MESSAGES + 10) + "-0123456789abcdef"));
+    open(1);
+    world.ownedBy(new RevocableOwnership(0, world.id.incarnation() + 100)).start(false, "c");
+    Await.until("the sweep", () -> Files.notExists(orphan));
+    assertDeliversAll();
+    assertThat(lost).exists();
+  }
+
+  @Test
   void aSweepSparesUploadsThatAreAboutToBeRecorded() throws Exception {
     archive.uploadsEnd = new CompletableFuture<>();
     archive.listsStart = new CompletableFuture<>();

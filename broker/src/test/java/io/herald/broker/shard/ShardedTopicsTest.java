@@ -17,7 +17,9 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.FramedMessages;
+import io.herald.broker.api.HeaderFilter;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
@@ -58,6 +60,8 @@ import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.stats.ClientIdentity;
+import io.herald.broker.stats.ClientStats;
 import io.herald.broker.topic.AnnouncedTopics;
 import io.herald.broker.topic.Topics;
 import io.herald.cluster.leadership.Leadership;
@@ -77,6 +81,7 @@ import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -94,6 +99,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -102,6 +108,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Topics and partitions on a {@link ShardHost} with a real store, whose leadership the test
@@ -112,6 +120,8 @@ class ShardedTopicsTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final TopicName ORDERS = new TopicName("orders");
   private static final ChannelName ARCHIVE = new ChannelName("archive");
+
+  private static final String NO_QUORUM = "its group has no quorum";
 
   @TempDir private Path directory;
   private ActorTestKit kit;
@@ -164,7 +174,8 @@ class ShardedTopicsTest {
             1,
             () -> 0);
     shards = new Shards(kit.system(), shared, leadership, () -> storeTrouble);
-    var unused = shards.start((CurrentPersistenceIdsQuery) shared.history());
+    var ids = (CurrentPersistenceIdsQuery) shared.history();
+    var unused = shards.start(ids, ids);
     leadership.elect();
     topics = kit.spawn(Topics.create(shared, shards, true, 3, expansions::add), "topics");
   }
@@ -539,11 +550,182 @@ class ShardedTopicsTest {
         isLive ? topic : topic.apply(TopicEvent.TopicDeleted.INSTANCE));
   }
 
-  /** One shard that has no leader unless the test elects one. */
+  @Test
+  void aPartitionThatIsSplitOffBeforeItsLeaderResignsRestartsInTheNewShard() {
+    createWithTwoPartitions();
+    long first = publishTo(1).getValue().firstId();
+    PartitionRef before = shared.directory().find(ORDERS).partition(1, 0);
+
+    leadership.split();
+    leadership.elect(1, 0);
+
+    kit.createTestProbe().expectTerminated(before.actor(), TIMEOUT);
+    assertThat(publishTo(1).getValue().firstId()).isEqualTo(first + 1);
+    assertThat(leadership.listener.resigned(1)).succeedsWithin(TIMEOUT);
+    assertThat(shards.partitions()).isOne();
+  }
+
+  @Test
+  void aCommandThatWaitsForTheParentFollowsItsKeyToTheChild() {
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    TestProbe<PartitionEntity.Inspected> reply = kit.createTestProbe();
+    shards.tell(ORDERS, 1, new PartitionEntity.Inspect(1, reply.ref()));
+    reply.expectNoMessage();
+
+    leadership.split();
+    leadership.elect(1, 0);
+
+    assertThat(reply.receiveMessage(TIMEOUT).exists()).isFalse();
+  }
+
+  @Test
+  void requestsForAnUnavailableShardAreRejectedWithTheReasonAndCreateNothing() {
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    TestProbe<StatusReply<PartitionResults>> waiting = kit.createTestProbe();
+    topics.tell(new TopicsProtocol.Ask(ORDERS, new PauseTopic(true), waiting.ref()));
+    waiting.expectNoMessage();
+
+    leadership.loseQuorum(0);
+
+    expectNoQuorum(waiting.receiveMessage(TIMEOUT));
+    expectNoQuorum(tryPublish("one"));
+    expectNoQuorum(answer(new ShowConfig()));
+    expectNoQuorum(
+        this.<Done>ask(to -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), to)));
+    expectNoQuorum(this.<Done>ask(to -> new TopicsProtocol.DeleteTopic(ORDERS, to)));
+    assertThat(subscribe(ALL)).isEqualTo(new ConnectionMessage.SubscribeFailed(NO_QUORUM));
+    leadership.elect();
+    expectReason(answer(new ShowConfig()), Reason.TOPIC_NOT_FOUND);
+  }
+
+  @Test
+  void aTopicWithAnUnavailablePartitionServesTheOthers() {
+    createInTwoShards();
+    assertThat(leadership.listener.resigned(1)).succeedsWithin(TIMEOUT);
+    TestProbe<StatusReply<PartitionResults>> waiting = kit.createTestProbe();
+    topics.tell(new TopicsProtocol.Ask(ORDERS, new PauseTopic(true), waiting.ref()));
+    Await.until("the change is stored", () -> state().paused());
+
+    leadership.loseQuorum(1);
+
+    StatusReply<PartitionResults> interrupted = waiting.receiveMessage(TIMEOUT);
+    expectReason(interrupted, Reason.OUTCOME_UNKNOWN);
+    assertThat(interrupted.getError()).hasMessageContaining(NO_QUORUM);
+    expectNoQuorum(publishTo(1));
+    expectNoQuorum(answer(new PauseTopic(false)));
+    expectNoQuorum(this.<Done>ask(to -> new TopicsProtocol.DeleteTopic(ORDERS, to)));
+    assertThat(state().paused()).isTrue();
+    assertThat(subscribe(1)).isEqualTo(new ConnectionMessage.SubscribeFailed(NO_QUORUM));
+    assertThat(subscribe(ALL)).isInstanceOf(ConnectionMessage.Subscribed.class);
+    publish("to any partition");
+  }
+
+  @ParameterizedTest(name = "the other partition keeps running: {0}")
+  @ValueSource(booleans = {true, false})
+  void aTopicThatARecoveryHasLostIsRebuiltFromItsOtherPartition(boolean keepsRunning) {
+    createInTwoShards();
+    long lost = publishTo(0).getValue().firstId();
+    long kept = publishTo(1).getValue().firstId();
+    long incarnation = state().incarnation();
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    if (!keepsRunning) {
+      assertThat(leadership.listener.resigned(1)).succeedsWithin(TIMEOUT);
+      leadership.elect(1, 0);
+    }
+    EmbeddedStore store = EmbeddedStore.of(kit.system());
+    store.persistenceIds().join().stream()
+        .filter(id -> leadership.shardOf(TopicOrPartition.of(id)) == 0)
+        .forEach(id -> assertThat(store.purge(id)).succeedsWithin(TIMEOUT));
+
+    leadership.elect(0, incarnation + 100);
+
+    Await.until("both partitions run without a client", () -> shards.partitions() == 2);
+    assertThat(state().incarnation()).isEqualTo(incarnation);
+    expectApplied(new PauseChannel(ARCHIVE, true));
+    assertThat(
+            answer(new DescribePartition())
+                .getValue()
+                .as(PartitionDescription.class)
+                .get(1)
+                .contents()
+                .channels()
+                .get(0)
+                .depth())
+        .isOne();
+    assertThat(publishTo(0).getValue().firstId()).isGreaterThan(lost);
+    assertThat(publishTo(1).getValue().firstId()).isEqualTo(kept + 1);
+    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo));
+    expectReason(answer(new ShowConfig()), Reason.TOPIC_NOT_FOUND);
+  }
+
+  @Test
+  void aPartitionSkipsOffsetsOncePerRecoveryOfItsShard() {
+    createInTwoShards();
+    long recoveredMillis = state().incarnation() + 100;
+    List<Long> ids = new ArrayList<>(List.of(publishTo(1).getValue().firstId()));
+    for (int election = 0; election < 2; election++) {
+      assertThat(leadership.listener.resigned(1)).succeedsWithin(TIMEOUT);
+      leadership.elect(1, recoveredMillis);
+      ids.add(publishTo(1).getValue().firstId());
+    }
+    assertThat(ids.get(1)).isGreaterThan(ids.get(0) + 1000);
+    assertThat(ids.get(2)).isEqualTo(ids.get(1) + 1);
+  }
+
+  private void createWithTwoPartitions() {
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(2), replyTo));
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+  }
+
+  private void createInTwoShards() {
+    leadership.split();
+    leadership.elect(1, 0);
+    createWithTwoPartitions();
+  }
+
+  private TopicState state() {
+    TestProbe<TopicProtocol.Description> probe = kit.createTestProbe();
+    shards.tell(ORDERS, new TopicProtocol.Describe(0, probe.ref()));
+    return probe.expectMessageClass(TopicProtocol.Described.class, TIMEOUT).topic();
+  }
+
+  /** Returns the first reply. */
+  private ConnectionMessage subscribe(int partition) {
+    TestProbe<ConnectionMessage> connection = kit.createTestProbe();
+    var identity = new ClientIdentity("c", "h", "", 0, "", "");
+    var consumer =
+        new Subscriber(
+            1,
+            connection.ref(),
+            new ClientStats("h:1", identity, Instant.EPOCH),
+            1000,
+            Headers.Layout.NONE,
+            HeaderFilter.NONE,
+            false,
+            false);
+    topics.tell(new TopicsProtocol.Subscribe(ORDERS, ARCHIVE, partition, consumer, count -> true));
+    return connection.receiveMessage(TIMEOUT);
+  }
+
+  private StatusReply<Published> publishTo(int partition) {
+    FramedMessages layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
+    return ask(replyTo -> new TopicsProtocol.Publish(ORDERS, "", partition, layout, replyTo));
+  }
+
+  private static void expectNoQuorum(StatusReply<?> reply) {
+    expectReason(reply, Reason.NOT_STORED);
+    assertThat(reply.getError()).hasMessage(NO_QUORUM);
+  }
+
+  /**
+   * Shards that have no leader unless the test elects one. A split moves partition 1 to shard 1.
+   */
   private static final class ManualLeadership implements Leadership {
     private Listener listener;
     private RevocableOwnership ownership;
-    private long epoch;
+    private long epoch = 1L << 40;
+    private volatile int count = 1;
+    private final Set<Integer> unavailable = ConcurrentHashMap.newKeySet();
     private volatile Optional<Leader> other = Optional.empty();
 
     void follow(long itsEpoch) {
@@ -552,8 +734,28 @@ class ShardedTopicsTest {
     }
 
     void elect() {
-      ownership = new RevocableOwnership(++epoch);
-      listener.elected(0, ownership);
+      elect(0, 0);
+    }
+
+    void elect(int shard, long recoveredMillis) {
+      unavailable.remove(shard);
+      ownership = new RevocableOwnership(++epoch, recoveredMillis);
+      listener.elected(shard, ownership);
+    }
+
+    void split() {
+      count = 2;
+      listener.shardsChanged();
+    }
+
+    void loseQuorum(int shard) {
+      unavailable.add(shard);
+      listener.leaderChanged(shard);
+    }
+
+    @Override
+    public Optional<String> unavailableReason(int shard) {
+      return unavailable.contains(shard) ? Optional.of(NO_QUORUM) : Optional.empty();
     }
 
     CompletionStage<Done> resign() {
@@ -562,12 +764,12 @@ class ShardedTopicsTest {
 
     @Override
     public int shards() {
-      return 1;
+      return count;
     }
 
     @Override
     public int shardOf(TopicOrPartition key) {
-      return 0;
+      return key.partition() == 1 ? count - 1 : 0;
     }
 
     @Override
@@ -635,9 +837,7 @@ class ShardedTopicsTest {
 
   /** Asks the partitions directly, because a request through the topic would update them. */
   private List<PartitionReply> differences() {
-    TestProbe<Object> probe = kit.createTestProbe();
-    shards.tell(ORDERS, new TopicProtocol.Describe(0, probe.ref().narrow()));
-    TopicState topic = probe.expectMessageClass(TopicProtocol.Described.class, TIMEOUT).topic();
+    TopicState topic = state();
     List<PartitionReply> different = new ArrayList<>();
     for (int index : topic.spec().indexes()) {
       TestProbe<PartitionReply> replies = kit.createTestProbe();

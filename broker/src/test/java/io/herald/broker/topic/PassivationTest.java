@@ -8,6 +8,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import akka.persistence.query.PersistenceQuery;
+import akka.stream.javadsl.Source;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.FramedMessages;
@@ -100,7 +101,8 @@ class PassivationTest {
     assertThat(
             shards.start(
                 PersistenceQuery.get(world.kit.system())
-                    .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER)))
+                    .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
+                Source::empty))
         .succeedsWithin(TIMEOUT);
     this.<Done>ask(
         replyTo -> new TopicsProtocol.CreateTopic(name, TopicSpec.of(partitions), replyTo));

@@ -24,7 +24,7 @@ public final class TopicFixtures {
   static ActorRef<TopicsProtocol.Command> embedded(PartitionWorld world) {
     world.kit.spawn(UndeliveredResponder.create());
     var shards = new Shards(world.kit.system(), world.shared, SoleLeader.INSTANCE, Optional::empty);
-    shards.start(Source::empty).toCompletableFuture().join();
+    shards.start(Source::empty, Source::empty).toCompletableFuture().join();
     ActorRef<TopicsProtocol.Command> topics =
         world.kit.spawn(Topics.create(world.shared, shards, false, 1, message -> {}));
     world.shared.directory().openedBy(topics);

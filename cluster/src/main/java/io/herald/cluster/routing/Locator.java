@@ -28,7 +28,9 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   public record Update(List<Request> withdrawn, List<Request> wanted, boolean isUrgent)
       implements Command {}
 
-  /** What was sent to the shard may have been lost with its former leader. */
+  /**
+   * What was sent to the shard may have been lost with its former leader, or the shard has split.
+   */
   public record LeaderChanged(int shard) implements Command {}
 
   private record Accepted(ShardHost.Accepted batch) implements Command {}
@@ -47,6 +49,9 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   private final ActorRef<ShardHost.Command> host;
   private final ActorRef<ShardHost.Accepted> replies;
   private final Map<Integer, LocatorQueue> queues = new HashMap<>(); // by shard
+
+  /** The queue of each request, because a split changes the shard of its key. */
+  private final Map<Request, LocatorQueue> placed = new HashMap<>();
 
   private Locator(
       ActorContext<Command> context,
@@ -69,14 +74,18 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   @Override
   public Behavior<Command> onMessage(Command command) {
     if (command instanceof Update update) {
-      update.withdrawn().forEach(request -> queueOf(request).remove(request));
+      update.withdrawn().forEach(this::withdraw);
       update.wanted().forEach(request -> queueOf(request).add(request, update.isUrgent()));
     } else if (command instanceof Accepted accepted) {
       queue(accepted.batch().shard()).accepted(accepted.batch().number());
     } else if (command instanceof LeaderChanged changed) {
       queue(changed.shard())
           .clear()
-          .forEach((request, isUrgent) -> queueOf(request).add(request, isUrgent));
+          .forEach(
+              (request, isUrgent) -> {
+                placed.remove(request);
+                queueOf(request).add(request, isUrgent);
+              });
     } else if (command == Tick.INSTANCE) {
       queues.values().forEach(LocatorQueue::tick);
     } else {
@@ -86,13 +95,23 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
     return this;
   }
 
+  private void withdraw(Request request) {
+    LocatorQueue queue = placed.remove(request);
+    if (queue != null) {
+      queue.remove(request);
+    }
+  }
+
   private LocatorQueue queueOf(Request request) {
-    return queue(leadership.shardOf(request.key()));
+    return placed.computeIfAbsent(request, any -> queue(leadership.shardOf(request.key())));
   }
 
   private LocatorQueue queue(int shard) {
     return queues.computeIfAbsent(
-        shard, any -> new LocatorQueue(Math.max(SLOTS_PER_SHARD_MIN, SLOTS / leadership.shards())));
+        shard,
+        any ->
+            new LocatorQueue(
+                Math.max(SLOTS_PER_SHARD_MIN, SLOTS / Math.max(1, leadership.shards()))));
   }
 
   private void send(int shard, LocatorQueue queue) {

@@ -32,6 +32,7 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,6 +47,9 @@ import org.slf4j.LoggerFactory;
  * <p>An entity starts with its first command, and is restarted from the store if it fails. Commands
  * wait, for a limited time, while their shard has no leader or their entity cannot run. Delivery is
  * at most once, so senders retry.
+ *
+ * <p>An entity belongs to the shard in which it started. If a split moves its key, the successor
+ * starts only after it has stopped.
  */
 public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command> {
   public static final String NAME = "herald-shards";
@@ -89,6 +93,9 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     /** Called when an entity has failed, before it is restarted. */
     void failed(TopicOrPartition key);
 
+    /** Called when keys have left this node. The predicate is valid only during the call. */
+    void released(Predicate<TopicOrPartition> isElsewhere);
+
     /** Replies to a command that will not be delivered. */
     void reject(TopicOrPartition key, NodeMessage command, String reason);
 
@@ -124,6 +131,11 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   public record LeaderChanged(int shard) implements Command {}
 
+  /** A shard has split. */
+  public enum ShardsChanged implements Command {
+    INSTANCE
+  }
+
   /** Stops all entities permanently, because the node is shutting down. */
   public record Stop(CompletableFuture<Done> stopped) implements Command {}
 
@@ -153,7 +165,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   private static final class Shard {
     final int number;
     final Ownership ownership;
-    final Map<TopicOrPartition, Entity> entities = new HashMap<>();
+    final Set<Entity> entities = new HashSet<>();
     final CompletableFuture<Done> stopped = new CompletableFuture<>();
     boolean isStopping;
     long stoppingSinceNanos;
@@ -183,6 +195,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   private final Leadership leadership;
   private final Entities factory;
   private final Map<Integer, Shard> shards = new HashMap<>();
+  private final Map<TopicOrPartition, Entity> byKey = new HashMap<>();
   private final Map<ActorRef<?>, Entity> byActor = new HashMap<>();
 
   /** Commands for shards whose leader is unknown, or is not ready; by shard. */
@@ -232,6 +245,8 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       whenDone(stop(shards.get(resigned.shard())), resigned.stopped());
     } else if (command instanceof LeaderChanged changed) {
       reroute(unrouted.remove(changed.shard()));
+    } else if (command == ShardsChanged.INSTANCE) {
+      onShardsChanged();
     } else if (command instanceof Stop stop) {
       onStop(stop);
     } else if (command == Tick.INSTANCE) {
@@ -274,7 +289,10 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
             .filter(
                 known ->
                     !address(known.node()).equals(getContext().getSystem().address().toString()));
-    if (leader.isPresent()) {
+    Optional<String> unavailable = leadership.unavailableReason(number);
+    if (unavailable.isPresent()) {
+      reject(command, unavailable.get());
+    } else if (leader.isPresent()) {
       NodeActors.on(getContext().getSystem(), address(leader.get().node()), NAME)
           .tell(new Envelope(envelope.key(), envelope.command(), leader.get().epoch()));
     } else {
@@ -295,13 +313,14 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       return;
     }
     TopicOrPartition key = command.envelope().key();
-    Entity entity = shard.entities.get(key);
+    Entity entity = byKey.get(key);
     if (entity == null) {
       entity = new Entity(shard, key);
-      shard.entities.put(key, entity);
+      shard.entities.add(entity);
+      byKey.put(key, entity);
       hold(entity.waiting, command, WAITING_MAX);
       awaitWrites(entity);
-    } else if (entity.actor == null || entity.isPassivating) {
+    } else if (entity.actor == null || entity.isPassivating || entity.shard != shard) {
       hold(entity.waiting, command, WAITING_MAX);
     } else {
       entity.actor.tell(command.envelope().command());
@@ -351,7 +370,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private void onMayStart(Entity entity) {
     Shard shard = entity.shard;
-    if (shard.isStopping) {
+    if (!shard.entities.contains(entity)) {
       return;
     } else if (!shard.ownership.isValid()) { // a late lease renewal can make it valid again
       getContext().scheduleOnce(TICK, getContext().getSelf(), new Restart(entity));
@@ -381,9 +400,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   }
 
   private Optional<Entity> running(TopicOrPartition key) {
-    return Optional.ofNullable(shards.get(leadership.shardOf(key)))
-        .map(shard -> shard.entities.get(key))
-        .filter(entity -> entity.actor != null);
+    return Optional.ofNullable(byKey.get(key)).filter(entity -> entity.actor != null);
   }
 
   private static void onHold(Entity entity, Object confirmation) {
@@ -401,9 +418,8 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     Shard shard = entity.shard;
     entity.actor = null;
     entity.isPassivating = false;
-    if (failure == null || shard.isStopping) {
-      shard.entities.remove(entity.key);
-      reroute(entity.waiting);
+    if (failure == null || shard.isStopping || hasMoved(entity)) {
+      remove(entity);
       finishStopping(shard);
       return;
     }
@@ -425,7 +441,38 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     getContext().scheduleOnce(wait, getContext().getSelf(), new Restart(entity));
   }
 
+  private boolean hasMoved(Entity entity) {
+    return leadership.shardOf(entity.key) != entity.shard.number;
+  }
+
+  private void remove(Entity entity) {
+    entity.shard.entities.remove(entity);
+    byKey.remove(entity.key);
+    reroute(entity.waiting);
+  }
+
   // ---- shards
+
+  /** A leader resigns before a split, unless it has been deposed and does not know it yet. */
+  private void onShardsChanged() {
+    for (Entity entity : List.copyOf(byKey.values())) {
+      if (!entity.shard.isStopping && hasMoved(entity)) {
+        if (entity.actor == null) {
+          remove(entity);
+        } else {
+          getContext().stop(entity.actor);
+        }
+      }
+    }
+    List.copyOf(unrouted.keySet()).forEach(number -> reroute(unrouted.remove(number)));
+    reportReleased();
+  }
+
+  private void reportReleased() {
+    if (!isShuttingDown) {
+      factory.released(key -> !shards.containsKey(leadership.shardOf(key)));
+    }
+  }
 
   private void onElected(Elected elected) {
     if (!isShuttingDown) {
@@ -454,10 +501,10 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     if (!shard.isStopping) {
       shard.isStopping = true;
       shard.stoppingSinceNanos = System.nanoTime();
-      for (Entity entity : List.copyOf(shard.entities.values())) {
+      for (Entity entity : List.copyOf(shard.entities)) {
         reroute(entity.waiting);
         if (entity.actor == null) {
-          shard.entities.remove(entity.key);
+          remove(entity);
         } else if (shard.ownership.isValid()) {
           entity.actor.tell(factory.stopCommand(entity.key));
         } else {
@@ -473,6 +520,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   private void finishStopping(Shard shard) {
     if (shard.isStopping && shard.entities.isEmpty()) {
       shards.remove(shard.number);
+      reportReleased();
       shard.stopped.complete(Done.getInstance());
     }
   }
@@ -496,7 +544,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
           shard.isStopping
               && (!shard.ownership.isValid()
                   || now - shard.stoppingSinceNanos > STOPPING_MAX.toNanos());
-      for (Entity entity : shard.entities.values()) {
+      for (Entity entity : shard.entities) {
         if (isOverdue) {
           getContext().stop(entity.actor);
         } else if (!entity.waiting.isEmpty()) {

@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -80,6 +81,9 @@ class ShardHostTest {
     public void failed(TopicOrPartition key) {
       outcomes.add("failed");
     }
+
+    @Override
+    public void released(Predicate<TopicOrPartition> isElsewhere) {}
 
     @Override
     public void reject(TopicOrPartition key, NodeMessage command, String reason) {

@@ -172,7 +172,29 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
         shared.self(),
         () -> view().parts(),
         shared.leaders()::ownShards,
+        shared.leaders()::shardCount,
         shared.leaders()::shardOf);
+  }
+
+  /** The listed topics of a shared store that have a partition in a shard, sorted. */
+  public List<String> topicsOf(int shard) {
+    ShardLeaders leaders = shared.leaders();
+    return shard >= leaders.shardCount()
+        ? List.of()
+        : topics().stream()
+            .filter(
+                topic ->
+                    layout(topic).stream()
+                        .flatMap(layout -> layout.keys(topic))
+                        .anyMatch(key -> leaders.shardOf(key) == shard))
+            .toList();
+  }
+
+  /** The partitions of a topic; empty unless it is listed as a topic of the shared store. */
+  public Optional<TopicLayout> layout(String topic) {
+    return Optional.of(view().parts().topic(topic))
+        .filter(TopicRows::isStored)
+        .map(TopicRows::layout);
   }
 
   /**

@@ -56,6 +56,10 @@ final class ShardLeaders {
         .collect(Collectors.toSet());
   }
 
+  int shardCount() {
+    return leadership.shards();
+  }
+
   int shardOf(TopicOrPartition key) {
     return leadership.shardOf(key);
   }

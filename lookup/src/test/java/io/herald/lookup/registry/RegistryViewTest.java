@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -202,7 +203,7 @@ class RegistryViewTest {
     shareStore();
     Set<Integer> shards = new HashSet<>();
     Set<Registration> external = new HashSet<>();
-    LedTopics led = new LedTopics(HERE, here::parts, () -> shards, key -> key.partition());
+    LedTopics led = new LedTopics(HERE, here::parts, () -> shards, () -> 2, key -> key.partition());
     led.update(0, external::add, external::remove);
     assertThat(external).isEmpty();
     shards.add(0);
@@ -211,6 +212,21 @@ class RegistryViewTest {
     shards.clear();
     store(here, "c", TopicLayout.UNKNOWN);
     led.update(LedTopics.OVERLAP.toNanos(), external::add, external::remove);
+    assertThat(external).hasSize(2);
+    led.update(LedTopics.OVERLAP.toNanos() + 1, external::add, external::remove);
+    assertThat(external).isEmpty();
+  }
+
+  @Test
+  void aTopicThatIsSplitOffLeavesExternalLookupsAfterTheOverlap() {
+    shareStore();
+    var count = new AtomicInteger(1);
+    Set<Registration> external = new HashSet<>();
+    var led = new LedTopics(HERE, here::parts, () -> Set.of(0), count::get, key -> count.get() - 1);
+    led.update(0, external::add, external::remove);
+    count.set(2);
+    store(here, "c", TopicLayout.UNKNOWN);
+    led.update(0, external::add, external::remove);
     assertThat(external).hasSize(2);
     led.update(LedTopics.OVERLAP.toNanos() + 1, external::add, external::remove);
     assertThat(external).isEmpty();

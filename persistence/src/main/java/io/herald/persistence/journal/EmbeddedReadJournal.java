@@ -107,6 +107,13 @@ public final class EmbeddedReadJournal
         .mapMaterializedValue(value -> NotUsed.getInstance());
   }
 
+  /** Like {@link #currentPersistenceIds}, but only those on this node's disk. */
+  public Source<String, NotUsed> localPersistenceIds() {
+    return Source.lazyCompletionStage(store::localIds)
+        .mapConcat(ids -> ids)
+        .mapMaterializedValue(value -> NotUsed.getInstance());
+  }
+
   @Override
   public akka.persistence.query.javadsl.ReadJournal javadslReadJournal() {
     return this;

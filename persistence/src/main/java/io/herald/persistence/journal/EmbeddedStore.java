@@ -194,11 +194,15 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   /** All persistence IDs, including those that exist only on other nodes. */
   public CompletableFuture<List<String>> persistenceIds() {
     return replication.isEmpty()
-        ? async(this::ids)
+        ? localIds()
         : async(() -> replication.get().allIds(ids()), COPYING); // waits for other nodes
   }
 
-  /** Like {@link #persistenceIds}, but blocks. */
+  CompletableFuture<List<String>> localIds() {
+    return async(this::ids);
+  }
+
+  /** The persistence IDs on this node's disk; blocks. */
   public List<String> ids() throws IOException {
     return LogDirectories.persistenceIds(data.journal());
   }

@@ -51,6 +51,11 @@ public sealed interface TopicEvent {
   /** A channel's settings were changed. An empty string resets a setting to its default. */
   record ChannelConfigured(ChannelName channel, SettingValues values) implements TopicEvent {}
 
+  /**
+   * The topic's shard was recovered from a lost majority, and this state replaces the stored one.
+   */
+  record TopicRecovered(TopicState state) implements TopicEvent {}
+
   /** The topic was deleted; its data has not been removed yet. */
   enum TopicDeleted implements TopicEvent {
     INSTANCE

@@ -33,7 +33,8 @@ import java.util.TreeSet;
  * @param spec the creation options, with the current number of partitions; {@link
  *     TopicSpec#UNSPECIFIED} before it was created
  * @param config the settings of the topic and its channels, including the pause of each channel
- * @param revision number of events so far; orders two states of the same topic
+ * @param revision orders two states of the same topic. It counts the events, and skips ahead in a
+ *     recovery
  * @param origins those of the channels, unless they are {@link ChannelOrigin#NONE}
  */
 public record TopicState(
@@ -61,6 +62,9 @@ public record TopicState(
 
   private static final String PERSISTENCE_ID_PREFIX = "topic|";
 
+  /** More than a topic can store in a millisecond. */
+  private static final long REVISIONS_PER_MILLI = 1000;
+
   public static String persistenceId(TopicName name) {
     return PERSISTENCE_ID_PREFIX + name;
   }
@@ -83,6 +87,28 @@ public record TopicState(
   /** Whether the topic exists. */
   public boolean isLive() {
     return phase == Phase.LIVE;
+  }
+
+  /**
+   * Roughly the time of the last {@link #recoveredAt}, in epoch milliseconds; near 0 if there was
+   * none.
+   */
+  public long recoveredMillis() {
+    return revision / REVISIONS_PER_MILLI;
+  }
+
+  /** Whether a recovery at this time, in epoch milliseconds, may have undone later changes. */
+  public boolean predates(long recoveryMillis) {
+    return Math.max(incarnation, recoveredMillis()) < recoveryMillis;
+  }
+
+  /**
+   * This state with other partitions, and a revision above all that a recovery at this time may
+   * have lost.
+   */
+  public TopicState recoveredAt(long millis, TopicSpec found) {
+    long next = Math.max(revision + 1, millis * REVISIONS_PER_MILLI);
+    return new TopicState(phase, incarnation, channels, paused, found, config, next, origins);
   }
 
   public ChannelOrigin origin(ChannelName channel) {
@@ -127,6 +153,9 @@ public record TopicState(
           TopicConfig.NONE,
           revision + 1,
           Map.of());
+    }
+    if (event instanceof TopicEvent.TopicRecovered recovered) {
+      return recovered.state();
     }
     if (event instanceof ChannelCreated created) {
       return withChannel(created);

@@ -37,6 +37,9 @@ class TopicRecordsTest extends GoldenFilesTest {
         entry("OverflowAdded", TopicEvent.OverflowAdded.INSTANCE),
         entry("TopicPaused", new TopicPaused(true)),
         entry("TopicDeleted", TopicDeleted.INSTANCE),
+        entry(
+            "TopicRecovered",
+            new TopicEvent.TopicRecovered(live(Set.of(A), false, TopicSpec.of(2)))),
         entry("TopicConfigured", new TopicConfigured(VALUES)),
         entry("ChannelConfigured", new ChannelConfigured(A, SettingValues.NONE)),
         entry(

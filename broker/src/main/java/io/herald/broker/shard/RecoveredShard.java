@@ -1,0 +1,233 @@
+package io.herald.broker.shard;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.javadsl.AskPattern;
+import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
+import akka.stream.javadsl.Sink;
+import io.herald.broker.partition.TopicContext;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.OrderingRules;
+import io.herald.broker.shard.PartitionEntity.Inspected;
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.routing.ShardHost;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.LogLimit;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Rebuilds the topics of a shard that has been recovered from a lost majority, while this node
+ * leads it. Thread-safe.
+ *
+ * <p>The shard may have lost a topic's newest changes, or the whole topic, while its partitions in
+ * other shards have not. Converging on that state would delete their channels and abandon their
+ * messages. Before it opens, such a topic therefore takes over what its partitions have, once.
+ */
+final class RecoveredShard {
+  private static final Logger LOG = LoggerFactory.getLogger(RecoveredShard.class);
+  private static final Duration INSPECT_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration LIST_RETRY_DELAY = Duration.ofSeconds(2);
+
+  private final ActorSystem<?> system;
+  private final TopicContext shared;
+  private final ActorRef<ShardHost.Command> host;
+  private final long recoveredMillis;
+  private final LogLimit listLog = new LogLimit(Duration.ofMinutes(1));
+  private final CompletableFuture<Inventory> inventory = new CompletableFuture<>();
+
+  /** What the store and the lookup registry had of the shard's topics after the election. */
+  private record Inventory(
+      Map<TopicName, List<PartitionId>> partitions, Map<TopicName, TopicSpec> announced) {}
+
+  RecoveredShard(
+      ActorSystem<?> system,
+      TopicContext shared,
+      ActorRef<ShardHost.Command> host,
+      long recoveredMillis) {
+    this.system = system;
+    this.shared = shared;
+    this.host = host;
+    this.recoveredMillis = recoveredMillis;
+  }
+
+  /**
+   * Finds the partitions of the shard's topics, in all shards.
+   *
+   * @param missing receives the topics that the shard has lost. Starting one rebuilds it, or
+   *     removes it from the lookup registry
+   */
+  void start(
+      CurrentPersistenceIdsQuery store,
+      Predicate<TopicName> isInShard,
+      Consumer<Set<TopicName>> missing) {
+    var unused =
+        store
+            .currentPersistenceIds()
+            .filter(id -> TopicState.isTopic(id) || PartitionId.isManifest(id))
+            .filter(id -> isInShard.test(new TopicName(TopicOrPartition.of(id).topic())))
+            .runWith(Sink.seq(), system)
+            .thenAccept(ids -> missing.accept(listed(ids, isInShard)))
+            .whenComplete(
+                (done, failure) -> {
+                  if (!inventory.isDone()) {
+                    String ending = listLog.suffix(System.nanoTime());
+                    if (ending != null) {
+                      LOG.warn(
+                          "Cannot list the partitions of a recovered Raft group's topics; retrying: {}{}",
+                          BrokerException.unwrap(failure).toString(),
+                          ending);
+                    }
+                    system
+                        .scheduler()
+                        .scheduleOnce(
+                            LIST_RETRY_DELAY,
+                            () -> start(store, isInShard, missing),
+                            system.executionContext());
+                  }
+                });
+  }
+
+  /** Completes the inventory, and returns the missing topics. */
+  private Set<TopicName> listed(List<String> ids, Predicate<TopicName> isInShard) {
+    Map<TopicName, List<PartitionId>> partitions =
+        ids.stream()
+            .filter(PartitionId::isManifest)
+            .map(PartitionId::of)
+            .filter(id -> id.incarnation() < recoveredMillis)
+            .collect(Collectors.groupingBy(PartitionId::topic));
+    Map<TopicName, TopicSpec> announced = new HashMap<>(shared.listener().announcedTopics());
+    announced.keySet().removeIf(isInShard.negate());
+    inventory.complete(new Inventory(partitions, announced));
+    Set<TopicName> missing = new HashSet<>(partitions.keySet());
+    missing.addAll(announced.keySet());
+    ids.stream().filter(TopicState::isTopic).map(TopicState::topicName).forEach(missing::remove);
+    return missing;
+  }
+
+  void stop() {
+    inventory.cancel(false);
+  }
+
+  /** See {@link io.herald.broker.topic.Topic.Host#reconcile}. */
+  CompletionStage<TopicState> reconcile(TopicName topic, TopicState stored) {
+    return inventory.thenCompose(
+        known -> {
+          Map<PartitionId, Inspected> found = new ConcurrentHashMap<>();
+          TopicSpec announced = known.announced().getOrDefault(topic, TopicSpec.UNSPECIFIED);
+          return CompletableFuture.allOf(
+                  known.partitions().getOrDefault(topic, List.of()).stream()
+                      .map(
+                          id ->
+                              inspect(id)
+                                  .thenAccept(reply -> found.put(id, reply))
+                                  .toCompletableFuture())
+                      .toArray(CompletableFuture<?>[]::new))
+              .thenApply(
+                  all -> logged(topic, stored, merge(stored, found, announced, recoveredMillis)));
+        });
+  }
+
+  private CompletionStage<Inspected> inspect(PartitionId id) {
+    Optional<String> unavailable = shared.directory().unavailableReason(id.topic(), id.index());
+    if (unavailable.isPresent()) {
+      return CompletableFuture.failedStage(BrokerException.notStored(unavailable.get()));
+    }
+    var key = TopicOrPartition.of(id.topic(), id.index());
+    return AskPattern.ask(
+        host,
+        replyTo ->
+            new ShardHost.Envelope(key, new PartitionEntity.Inspect(id.incarnation(), replyTo), 0),
+        INSPECT_TIMEOUT,
+        system.scheduler());
+  }
+
+  private static TopicState logged(TopicName topic, TopicState stored, TopicState merged) {
+    if (stored.incarnation() != merged.incarnation()
+        || !stored.spec().equals(merged.spec())
+        || !stored.channels().equals(merged.channels())) {
+      LOG.warn(
+          "topic {}: the recovery of its Raft group has lost changes, so it was rebuilt from its"
+              + " partitions. Check its settings and those of its channels",
+          topic);
+    }
+    return merged;
+  }
+
+  /**
+   * The newest known state of a topic, with every partition and channel that may hold messages.
+   *
+   * @param announced the partitions in the lookup registry, which include those that were lost
+   * @return {@code stored} if the topic does not exist
+   */
+  static TopicState merge(
+      TopicState stored,
+      Map<PartitionId, Inspected> replies,
+      TopicSpec announced,
+      long recoveredMillis) {
+    Map<PartitionId, Inspected> found = new HashMap<>(replies);
+    found.values().removeIf(reply -> !reply.exists());
+    long incarnation =
+        found.keySet().stream()
+            .mapToLong(PartitionId::incarnation)
+            .reduce(stored.incarnation(), Math::max);
+    found.keySet().removeIf(id -> id.incarnation() != incarnation);
+    TopicState newest =
+        Stream.concat(Stream.of(stored), found.values().stream().map(Inspected::topic))
+            .filter(each -> each.incarnation() == incarnation)
+            .max(Comparator.comparingLong(TopicState::revision))
+            .orElseGet(
+                () ->
+                    TopicState.NONE.apply(
+                        new TopicEvent.TopicCreated(incarnation, announced.orDefault(1))));
+    if (!newest.isLive()) {
+      return stored;
+    }
+    Set<ChannelName> channels = new HashSet<>();
+    found.values().stream()
+        .filter(each -> each.revision() == 0 || each.revision() > newest.revision())
+        .forEach(each -> channels.addAll(each.channels()));
+    TopicState merged = newest;
+    for (ChannelName channel : channels) {
+      merged = merged.apply(new TopicEvent.ChannelCreated(channel));
+    }
+    return merged.recoveredAt(recoveredMillis, specOf(merged, found.keySet(), announced));
+  }
+
+  private static TopicSpec specOf(TopicState topic, Set<PartitionId> found, TopicSpec announced) {
+    TopicSpec spec = topic.spec();
+    if (announced.partitions() > spec.partitions()) {
+      spec =
+          spec.expanded(announced.partitions(), announced.keyPartitions() == spec.keyPartitions());
+    }
+    for (PartitionId id : found) {
+      if (id.index() == MessageId.OVERFLOW_PARTITION) {
+        spec = spec.apply(TopicEvent.OverflowAdded.INSTANCE);
+      } else if (!spec.has(id.index())) {
+        spec = spec.expanded(id.index() + 1, OrderingRules.ordersByKey(topic));
+      }
+    }
+    return spec;
+  }
+}

@@ -1,0 +1,88 @@
+package io.herald.broker.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.shard.PartitionEntity.Inspected;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class RecoveredShardTest {
+  private static final long RECOVERED = 1_800_000_000_000L;
+  private static final ChannelName A = new ChannelName("a");
+  private static final ChannelName B = new ChannelName("b");
+  private static final TopicState STORED =
+      TopicState.NONE
+          .apply(new TopicEvent.TopicCreated(7, TopicSpec.of(2)))
+          .apply(new TopicEvent.ChannelCreated(A));
+
+  @Test
+  void lostChannelsAndPartitionsAreTakenFromAManifest() {
+    TopicState merged = merge(STORED, 7, 3, manifest(9));
+    assertThat(merged.channels()).containsExactly(A, B);
+    assertThat(merged.hasDeleted(B, 9)).isFalse();
+    assertThat(merged.partitions()).isEqualTo(4);
+    assertThat(merged.predates(RECOVERED)).isFalse();
+    assertThat(merged.predates(RECOVERED + 1)).isTrue();
+    assertThat(merge(STORED, 7, MessageId.OVERFLOW_PARTITION, manifest(9)).spec().indexes())
+        .containsExactly(0, 1, MessageId.OVERFLOW_PARTITION);
+  }
+
+  @Test
+  void aRunningPartitionAlsoHasTheLostSettings() {
+    TopicState later = STORED.apply(new TopicEvent.TopicPaused(true));
+    assertThat(
+            merge(STORED, 7, 1, new Inspected(true, later, later.channels(), later.revision()))
+                .paused())
+        .isTrue();
+  }
+
+  @Test
+  void aStoredDeletionIsNotUndoneByAPartitionThatMissedIt() {
+    TopicState without =
+        STORED.apply(new TopicEvent.ChannelCreated(B)).apply(new TopicEvent.ChannelDeleted(B));
+    assertThat(merge(without, 7, 1, manifest(3)).channels()).containsExactly(A);
+    TopicState deleted = STORED.apply(TopicEvent.TopicDeleted.INSTANCE);
+    assertThat(merge(deleted, 7, 1, manifest(2))).isEqualTo(deleted);
+  }
+
+  @Test
+  void theNewestIncarnationPrevails() {
+    assertThat(merge(STORED, 6, 1, manifest(9)).channels()).containsExactly(A);
+    TopicState recreated = merge(STORED, 8, 1, manifest(2));
+    assertThat(recreated.incarnation()).isEqualTo(8);
+    assertThat(recreated.channels()).containsExactly(B);
+  }
+
+  @Test
+  void theRegistrySuppliesTheLayoutButCreatesNoTopic() {
+    var announced = new TopicSpec(4, true);
+    assertThat(
+            RecoveredShard.merge(
+                    TopicState.NONE, Map.of(id(7, 1), manifest(2)), announced, RECOVERED)
+                .spec())
+        .isEqualTo(announced);
+    assertThat(RecoveredShard.merge(TopicState.NONE, Map.of(), announced, RECOVERED))
+        .isEqualTo(TopicState.NONE);
+  }
+
+  private static Inspected manifest(long revision) {
+    return new Inspected(true, TopicState.NONE, Set.of(B), revision);
+  }
+
+  private static PartitionId id(long incarnation, int index) {
+    return new PartitionId(new TopicName("orders"), incarnation, index);
+  }
+
+  private static TopicState merge(TopicState stored, long incarnation, int index, Inspected reply) {
+    return RecoveredShard.merge(
+        stored, Map.of(id(incarnation, index), reply), TopicSpec.UNSPECIFIED, RECOVERED);
+  }
+}
