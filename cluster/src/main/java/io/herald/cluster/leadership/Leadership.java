@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Elects one leader for each shard. A shard is a fixed set of topics and partitions, and they run
- * on its leader. All methods are thread-safe and do not block.
+ * Elects one leader for each shard. A shard is a set of topics and partitions, and they run on its
+ * leader. All methods are thread-safe and do not block.
  *
  * <p>A shard can split: its leader resigns, and some of its keys move to a new shard with the next
  * number. Nodes learn of this at different times, even while they are still stopping the shard's

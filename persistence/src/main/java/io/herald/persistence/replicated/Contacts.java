@@ -4,51 +4,30 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
- * Polls the statuses of the other nodes, for {@link Connectivity} and {@link ReplicaMonitor}. One
- * thread calls {@link #poll}; the other methods are thread-safe.
+ * Counts the nodes that this one has contact with, for {@link Connectivity}. One thread calls
+ * {@link #update}; the other methods are thread-safe.
  */
 final class Contacts {
-  /** The time between two calls of {@link #poll}. */
-  static final long INTERVAL_MILLIS = 500;
-
-  /**
-   * While this node has contact with all others and is in sync, only every sixth call asks them.
-   */
-  private static final int POLLS_PER_REQUEST = 6;
 
   private final Endpoint self;
-  private final Function<Endpoint, CompletableFuture<Optional<NodeStatus>>> ask;
+
   private final Connectivity rule = new Connectivity();
-  private final Set<Endpoint> asked = ConcurrentHashMap.newKeySet();
 
-  /** The contact counts of the nodes that responded to their last request on the Raft port. */
-  private final Map<Endpoint, Integer> reported = new ConcurrentHashMap<>();
+  /** The nodes that responded to their last request on the Raft port. */
+  private final Supplier<Map<Endpoint, NodeStatus>> statuses;
 
-  /** The nodes whose connections to this one keep breaking. Only the caller can tell. */
-  private final Set<Endpoint> unstableThere = ConcurrentHashMap.newKeySet();
-
-  private final Map<Endpoint, NodeStatus> unread = new ConcurrentHashMap<>();
   private volatile boolean isStarting = true;
   private volatile Set<Endpoint> unstable = Set.of();
   private volatile Supplier<Set<Endpoint>> reachable = Set::of;
-  private int polls;
 
-  /**
-   * Creates an instance without contacts.
-   *
-   * @param ask requests a node's status; completes with empty if it does not respond
-   */
-  Contacts(Endpoint self, Function<Endpoint, CompletableFuture<Optional<NodeStatus>>> ask) {
+  Contacts(Endpoint self, Supplier<Map<Endpoint, NodeStatus>> statuses) {
     this.self = self;
-    this.ask = ask;
+    this.statuses = statuses;
   }
 
   /** Sets the source of the nodes that this one reaches on the cluster port. */
@@ -62,20 +41,30 @@ final class Contacts {
     return isStarting;
   }
 
-  /** The statuses that have arrived since the last call. Only the polling thread may call this. */
-  Map<Endpoint, NodeStatus> takeStatuses() {
-    Map<Endpoint, NodeStatus> taken = Map.copyOf(unread);
-    taken.forEach(unread::remove);
-    return taken;
+  /** The nodes that this one reaches on both ports, over a link that is stable at both ends. */
+  Set<Endpoint> nodes() {
+    Map<Endpoint, NodeStatus> known = statuses.get();
+    return reachable.get().stream()
+        .filter(known::containsKey)
+        .filter(
+            node ->
+                !unstable.contains(node) && !known.get(node).activity().unstable().contains(self))
+        .collect(Collectors.toSet());
   }
 
-  /** The number of nodes that this one reaches on both ports, over a stable link. */
   int count() {
-    return (int)
-        reachable.get().stream()
-            .filter(reported::containsKey)
-            .filter(node -> !unstable.contains(node) && !unstableThere.contains(node))
-            .count();
+    return nodes().size();
+  }
+
+  /** Whether the heartbeats of a node arrive on the cluster port. */
+  boolean hears(Endpoint node) {
+    return reachable.get().contains(node);
+  }
+
+  private Map<Endpoint, Integer> reported() {
+    return statuses.get().entrySet().stream()
+        .collect(
+            Collectors.toMap(Map.Entry::getKey, node -> node.getValue().activity().contacts()));
   }
 
   /** The nodes to which this node's connections keep breaking. */
@@ -85,42 +74,22 @@ final class Contacts {
 
   /** Whether other nodes have contacts, but this one reaches them only on the Raft port. */
   boolean isClusterPortCutOff() {
-    return reachable.get().isEmpty() && reported.values().stream().anyMatch(count -> count > 0);
+    return reachable.get().isEmpty() && reported().values().stream().anyMatch(count -> count > 0);
   }
 
   /** Whether a node has at least as many contacts as this one. */
   boolean isAsWellConnected(Endpoint node) {
-    return reported.getOrDefault(node, 0) >= count();
+    return reported().getOrDefault(node, 0) >= count();
   }
 
   /**
-   * Asks each node separately, so that a silent one delays nothing. Does not block.
+   * Compares the counts.
    *
    * @param broken the nodes to which a connection has broken since the last call
    * @return the nodes that should lead instead of this one, best first
    */
-  List<Endpoint> poll(
-      List<Endpoint> others, Set<Endpoint> broken, boolean isInSync, boolean isLoading) {
+  List<Endpoint> update(Set<Endpoint> broken, boolean isLoading) {
     unstable = rule.onBreaks(broken, System.nanoTime());
-    reported.keySet().retainAll(others);
-    int own = count();
-    boolean isDue = ++polls % POLLS_PER_REQUEST == 0 || own < others.size() || !isInSync;
-    for (Endpoint node : others) {
-      if (isDue && asked.add(node)) {
-        var unused =
-            ask.apply(node)
-                .exceptionally(failure -> Optional.empty())
-                .thenAccept(status -> onStatus(node, status));
-      }
-    }
-    return rule.onPoll(own, Map.copyOf(reported), isLoading, System.nanoTime());
-  }
-
-  private void onStatus(Endpoint node, Optional<NodeStatus> status) {
-    status.ifPresentOrElse(its -> reported.put(node, its.contacts()), () -> reported.remove(node));
-    status.ifPresent(its -> unread.put(node, its));
-    boolean isUnstable = status.isPresent() && status.get().unstable().contains(self);
-    var unused = isUnstable ? unstableThere.add(node) : unstableThere.remove(node);
-    asked.remove(node);
+    return rule.onPoll(count(), reported(), isLoading, System.nanoTime());
   }
 }

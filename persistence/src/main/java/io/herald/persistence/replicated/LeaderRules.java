@@ -3,11 +3,13 @@ package io.herald.persistence.replicated;
 import akka.Done;
 import io.herald.cluster.leadership.Leadership.Listener;
 import io.herald.cluster.leadership.Ownership;
+import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.raft.ProposalQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -27,15 +29,17 @@ import java.util.function.Supplier;
 final class LeaderRules {
   private final int shard;
   private final ProposalQueue queue;
+  private final LongSupplier recoveredMillis;
   private final Executor thread;
   private Listener listener; // null until there is one
-  private long term; // 0 unless this node leads
+  private long epoch; // 0 unless this node leads
   private Term ownership; // null if there is none
   private boolean isElected; // the listener has been told so, and has not been told to resign
   private CompletableFuture<?> stopped = CompletableFuture.completedFuture(null);
   private boolean isTransferring;
 
-  private record Term(long epoch, ProposalQueue queue, AtomicBoolean isLost) implements Ownership {
+  private record Term(long epoch, long recoveredMillis, ProposalQueue queue, AtomicBoolean isLost)
+      implements Ownership {
     @Override
     public boolean isFencedByStore() {
       return true;
@@ -52,10 +56,20 @@ final class LeaderRules {
     }
   }
 
-  LeaderRules(int shard, ProposalQueue queue, Executor thread) {
+  LeaderRules(int shard, ProposalQueue queue, LongSupplier recoveredMillis, Executor thread) {
+    this.recoveredMillis = recoveredMillis;
     this.shard = shard;
     this.queue = queue;
     this.thread = thread;
+  }
+
+  boolean isOwner() {
+    return ownership != null;
+  }
+
+  /** Whether topics of an earlier ownership may still be running. */
+  boolean isStopping() {
+    return !stopped.isDone();
   }
 
   void listen(Listener only) {
@@ -66,13 +80,13 @@ final class LeaderRules {
   /**
    * Reports the state of the local replica.
    *
-   * @param leadingTerm the term in which it leads, once its store has all entries of earlier terms;
-   *     otherwise 0
+   * @param leadingEpoch the epoch in which it leads, once its store has all entries of earlier
+   *     terms; otherwise 0
    * @return whether this node has been deposed
    */
-  boolean update(long leadingTerm) {
-    term = leadingTerm;
-    boolean isDeposed = ownership != null && ownership.epoch() != term;
+  boolean update(long leadingEpoch) {
+    epoch = leadingEpoch;
+    boolean isDeposed = ownership != null && ownership.epoch() != epoch;
     if (isDeposed) {
       endOwnership();
       resign();
@@ -91,7 +105,7 @@ final class LeaderRules {
   CompletableFuture<Boolean> transfer(
       CompletableFuture<?> deadline, Supplier<CompletableFuture<Boolean>> transfer) {
     isTransferring = true;
-    long transferredTerm = term;
+    long transferredEpoch = epoch;
     resign();
     return CompletableFuture.anyOf(stopped, deadline)
         .thenComposeAsync(
@@ -104,18 +118,18 @@ final class LeaderRules {
             (hasMoved, failure) -> {
               isTransferring = false;
               // This node may have been elected again before the result arrived.
-              update(failure == null && hasMoved && term == transferredTerm ? 0 : term);
+              update(failure == null && hasMoved && epoch == transferredEpoch ? 0 : epoch);
             },
             thread);
   }
 
   private void elect() {
-    if (term == 0 || isTransferring || !stopped.isDone()) {
+    if (epoch == 0 || isTransferring || !stopped.isDone()) {
       return;
     }
     if (ownership == null) {
-      queue.open(term);
-      ownership = new Term(term, queue, new AtomicBoolean());
+      queue.open(ClusterMap.Group.term(epoch));
+      ownership = new Term(epoch, recoveredMillis.getAsLong(), queue, new AtomicBoolean());
     }
     if (listener != null && !isElected) {
       isElected = true;

@@ -1,13 +1,15 @@
 package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 
 /**
@@ -33,13 +35,24 @@ record LeaderTransfers(
   }
 
   /** Transfers a group to its preferred leader; returns false if that is worth trying again. */
-  boolean balance(LocalReplica group, Placement placement) throws IOException {
-    RaftMember preferred = group.member(placement.preferredLeader(group.number()));
+  boolean balance(LocalReplica group, List<LocalReplica> all) throws IOException {
+    RaftMember preferred = preferredLeader(group, all);
     return preferred.node().equals(self)
         || !contacts.isAsWellConnected(preferred.node())
         || leadership.tryTransfer(
             group.number(), List.of(preferred), false, "that balances the leaders")
         || !group.group().isResponsive(preferred);
+  }
+
+  /** Every node computes the same leaders, and each gets about equally many. */
+  private static RaftMember preferredLeader(LocalReplica group, List<LocalReplica> all) {
+    List<RaftMember> leaders = new ArrayList<>();
+    for (int number = all.size() - 1; number >= group.number(); number--) {
+      all.get(number).members().stream()
+          .min(Comparator.comparingInt(member -> Collections.frequency(leaders, member)))
+          .ifPresent(leaders::add);
+    }
+    return leaders.get(leaders.size() - 1);
   }
 
   private boolean resign(LocalReplica group, boolean acceptsSlow, String reason) {

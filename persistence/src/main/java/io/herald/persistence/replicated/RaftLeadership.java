@@ -6,14 +6,18 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.config.DaemonThread;
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.ClusterMap;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.KnownLeader;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.protocol.retry.Backoff;
 import java.io.IOException;
 import java.time.Duration;
@@ -27,7 +31,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -35,14 +38,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The leadership of the replicated store: a shard is a Raft group, and an epoch is its term. One
- * thread, which never blocks, runs the {@link LeaderRules} of all groups. If the local replica does
- * not know a group's leader, or there is none, this node polls the other nodes for it.
+ * The leadership of the replicated store: a shard is a Raft group, and an epoch is its generation
+ * and term. One thread, which never blocks, runs the {@link LeaderRules} of all groups. If the
+ * local replica does not know a group's leader, or there is none, this node takes it from the
+ * statuses of the others. Leaders announce their election.
  *
  * <p>Every voluntary transfer goes through this class. It restarts the group's topics even if it
  * fails, so the target is checked first.
@@ -57,24 +62,29 @@ final class RaftLeadership implements Leadership {
   /** The same if the disk is failing, in which case the flush may never complete. */
   private static final long FLUSH_MILLIS_FAILING = 100;
 
+  /** For how long a node without a replica keeps asking a group's members for their leader. */
+  private static final long SEARCH_NANOS = TimeUnit.SECONDS.toNanos(10);
+
   /** The pause after a failed transfer. */
   private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(2));
 
   private final Endpoint self;
   private final RaftConnections connections;
-  private final Supplier<List<Endpoint>> others;
-  private final Function<Endpoint, Optional<NodeStatus>> ask;
+  private final Contacts contacts;
+  private final Supplier<Survey> survey;
+  private final long electionNanos;
   private final List<Shard> shards = new CopyOnWriteArrayList<>();
   private final ScheduledThreadPoolExecutor thread =
       new ScheduledThreadPoolExecutor(
           1, new DaemonThread("herald-replica-leader"), new ThreadPoolExecutor.DiscardPolicy());
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
-  private final Set<Endpoint> silent = ConcurrentHashMap.newKeySet(); // at their last poll
+  private volatile PeerStatuses statuses; // null until the start
+  private volatile KeySpace keys; // of the shards; null until there are any
+  private volatile boolean isLeaving;
   private volatile TransferDamper damper = TransferDamper.detached();
 
   // Confined to the thread.
-  private final Map<Endpoint, Map<Integer, KnownLeader>> reports = new HashMap<>();
-  private final Set<Endpoint> asked = new HashSet<>();
+  private List<Long> announced = List.of(); // the configurations of the groups that this node leads
   private Listener listener; // null until there is one
 
   private final class Shard {
@@ -82,7 +92,11 @@ final class RaftLeadership implements Leadership {
     final LeaderRules rules;
     volatile Optional<KnownLeader> local = Optional.empty();
     volatile Optional<Leader> leader = Optional.empty();
+    volatile Optional<String> problem = Optional.empty();
     long highestEpoch;
+    long ledNanos = System.nanoTime(); // when it last had a leader
+    long certainNanos = ledNanos; // when that leader was last beyond doubt
+    boolean isCertain;
 
     /** Held during a transfer; guards the backoff. */
     final ReentrantLock transferring = new ReentrantLock();
@@ -92,25 +106,30 @@ final class RaftLeadership implements Leadership {
 
     Shard(LocalReplica replica) {
       this.replica = replica;
-      this.rules = new LeaderRules(replica.number(), replica.group().queue(), thread);
+      this.rules =
+          new LeaderRules(
+              replica.number(),
+              replica.group().queue(),
+              () -> replica.group().definition().recoveredMillis(),
+              thread);
     }
   }
 
   /**
    * Creates an instance without shards.
    *
-   * @param others supplies the other replica nodes
-   * @param ask polls a node of this cluster; blocks, and returns empty if it does not respond
+   * @param survey supplies a survey of all nodes, without blocking
    */
   RaftLeadership(
-      Endpoint self,
+      ReplicaSettings settings,
       RaftConnections connections,
-      Supplier<List<Endpoint>> others,
-      Function<Endpoint, Optional<NodeStatus>> ask) {
-    this.self = self;
+      Contacts contacts,
+      Supplier<Survey> survey) {
+    this.self = settings.self();
+    this.electionNanos = settings.failureAfter().toNanos();
     this.connections = connections;
-    this.others = others;
-    this.ask = ask;
+    this.contacts = contacts;
+    this.survey = survey;
   }
 
   TransferDamper damper() {
@@ -121,26 +140,46 @@ final class RaftLeadership implements Leadership {
     damper = ofNode;
   }
 
-  /** Starts to track the groups, once Raft has started. */
-  void start(List<LocalReplica> groups) {
-    shards.addAll(groups.stream().map(Shard::new).toList());
-    thread.execute(() -> shards.forEach(shard -> shard.rules.listen(listener)));
+  void start(PeerStatuses others) {
+    statuses = others;
     Replicas.repeat(thread, 0, POLL_MILLIS, this::poll);
+  }
+
+  /** Starts to track the groups that are new, once Raft has started. Calls must not overlap. */
+  void track(List<LocalReplica> groups, KeySpace all) {
+    List<Shard> added = groups.stream().skip(shards.size()).map(Shard::new).toList();
+    shards.addAll(added);
+    keys = all;
+    if (isLeaving) {
+      added.forEach(shard -> shard.replica.group().retire());
+    }
+    thread.execute(
+        () -> {
+          if (listener != null) {
+            listener.shardsChanged();
+          }
+          added.forEach(shard -> shard.rules.listen(listener));
+        });
   }
 
   @Override
   public int shards() {
-    return shards.size();
+    return keys == null ? 0 : keys.groups();
   }
 
   @Override
   public int shardOf(TopicOrPartition key) {
-    return Placement.groupOf(key.shardHash(), shards.size());
+    return keys.groupOf(key.shardHash());
   }
 
   @Override
   public Optional<Leader> leader(int shard) {
-    return shards.get(shard).leader;
+    return shard < shards.size() ? shards.get(shard).leader : Optional.empty();
+  }
+
+  @Override
+  public Optional<String> unavailableReason(int shard) {
+    return shard < shards.size() ? shards.get(shard).problem : Optional.empty();
   }
 
   @Override
@@ -159,73 +198,124 @@ final class RaftLeadership implements Leadership {
     return all;
   }
 
-  /** The nodes that did not respond when they were last asked for a leader. */
-  List<Endpoint> silentNodes() {
-    return others.get().stream().filter(silent::contains).toList();
-  }
-
   /** Reports that the leader or the role of a local replica may have changed. Does not block. */
   void onRaftEvent() {
     thread.execute(this::refresh);
   }
 
   private void refresh() {
-    for (Shard shard : shards) {
+    if (keys == null) {
+      return;
+    }
+    Map<Endpoint, NodeStatus> reports = statuses.trusted();
+    for (Shard shard : tracked()) {
       ReplicaGroup group = shard.replica.group();
       boolean isRunning = shard.replica.machine().isPresent() && !closed.isDone();
-      if (shard.rules.update(isRunning ? group.leadingTerm() : 0)) {
+      if (shard.rules.update(isRunning && !awaitsParent(shard) ? group.leadingEpoch() : 0)
+          && group.keys().hasMessages()) {
         damper.onShardLost();
       }
       shard.local = isRunning ? group.knownLeader() : Optional.empty();
-      Stream<KnownLeader> reported =
-          reports.values().stream()
-              .map(report -> report.get(group.number()))
-              .filter(Objects::nonNull)
-              .filter(known -> !known.member().node().equals(self));
-      Optional<Leader> newest =
-          Stream.concat(shard.local.stream(), reported)
-              .filter(known -> known.term() >= shard.highestEpoch)
-              .max(Comparator.comparingLong(KnownLeader::term))
-              .map(known -> new Leader(known.member().node(), known.term()));
-      if (!newest.equals(shard.leader)) {
-        shard.leader = newest;
-        shard.highestEpoch = newest.map(Leader::epoch).orElse(shard.highestEpoch);
-        if (listener != null) {
-          listener.leaderChanged(group.number());
-        }
-      }
+      findLeader(shard, reports);
     }
+    List<Long> led =
+        shards.stream().map(shard -> shard.replica.group().ledConfiguration()).toList();
+    if (IntStream.range(0, led.size())
+        .anyMatch(i -> led.get(i) != (i < announced.size() ? (long) announced.get(i) : -1L))) {
+      statuses.announce();
+    }
+    announced = led;
+  }
+
+  /** The shards to which {@link #shardOf} can map a key. */
+  private List<Shard> tracked() {
+    return IntStream.range(0, shards()).mapToObj(shards::get).toList();
+  }
+
+  /** A topic that is still stopping after a split would write to the new group. */
+  private boolean awaitsParent(Shard shard) {
+    return !shard.rules.isOwner()
+        && keys.parent(shard.replica.number()).stream()
+            .anyMatch(parent -> shards.get(parent).rules.isStopping());
   }
 
   /**
-   * Asks each node separately, so that a silent one delays nothing. A replica with a stalled disk
-   * cannot store the next term, so it may not see the result of an election either.
+   * A replica with a stalled disk cannot store the next term, so it may not see the result of an
+   * election. Reports from before a replica lost its leader would only name that leader again.
    */
-  private void poll() {
-    refresh(); // Ratis does not report that a follower has lost its leader
-    if (shards.stream().noneMatch(any -> any.local.isEmpty() || any.replica.group().hasBadDisk())) {
-      reports.clear();
-      silent.clear();
+  private void findLeader(Shard shard, Map<Endpoint, NodeStatus> all) {
+    ReplicaGroup group = shard.replica.group();
+    boolean knows = shard.local.isPresent() && !group.hasBadDisk();
+    Stream<KnownLeader> reported =
+        knows
+            ? Stream.empty()
+            : (group.isVoter() ? statuses.receivedSince(shard.certainNanos) : all)
+                .values().stream()
+                    .map(report -> report.activity().leaders().get(group.number()))
+                    .filter(Objects::nonNull)
+                    .filter(known -> !known.member().node().equals(self));
+    long lowest = Math.max(shard.highestEpoch, group.definition().epoch(0));
+    Optional<KnownLeader> newest =
+        Stream.concat(shard.local.stream(), reported)
+            .filter(known -> known.epoch() >= lowest)
+            .max(Comparator.comparingLong(KnownLeader::epoch));
+    shard.isCertain =
+        knows
+            || (!group.isVoter()
+                && newest.filter(known -> confirms(known, group.number(), all)).isPresent());
+    long now = System.nanoTime();
+    shard.certainNanos = shard.isCertain ? now : shard.certainNanos;
+    shard.ledNanos = newest.isPresent() ? now : shard.ledNanos;
+    shard.highestEpoch = newest.map(KnownLeader::epoch).orElse(lowest);
+    publish(
+        shard,
+        newest.map(known -> new Leader(known.member().node(), known.epoch())),
+        shard.problem.filter(any -> newest.isEmpty()));
+  }
+
+  private boolean confirms(KnownLeader leader, int group, Map<Endpoint, NodeStatus> reports) {
+    Endpoint node = leader.member().node();
+    return reports.containsKey(node)
+        && leader.equals(reports.get(node).activity().leaders().get(group))
+        && (contacts.hears(node) || contacts.isStarting());
+  }
+
+  private void publish(Shard shard, Optional<Leader> leader, Optional<String> problem) {
+    if (leader.equals(shard.leader) && problem.equals(shard.problem)) {
       return;
     }
-    List<Endpoint> nodes = others.get();
-    reports.keySet().retainAll(nodes);
-    for (Endpoint node : nodes) {
-      if (asked.add(node)) {
-        var unused =
-            connections
-                .async(() -> ask.apply(node))
-                .exceptionally(failure -> Optional.empty())
-                .thenAcceptAsync(status -> onReport(node, status), thread);
-      }
+    if (!problem.equals(shard.problem) && !contacts.isStarting() && !isLeaving) {
+      problem.ifPresentOrElse(
+          reason -> LOG.warn("{}", reason),
+          () -> LOG.info("Raft group {} has a quorum again", shard.replica.number()));
+    }
+    shard.leader = leader;
+    shard.problem = problem;
+    if (listener != null) {
+      listener.leaderChanged(shard.replica.number());
     }
   }
 
-  private void onReport(Endpoint node, Optional<NodeStatus> status) {
-    asked.remove(node);
-    var unused = status.isEmpty() ? silent.add(node) : silent.remove(node);
-    reports.put(node, status.map(NodeStatus::leaders).orElse(Map.of()));
-    refresh();
+  /** Asks the members of the groups whose leader is in doubt, and finds out why there is none. */
+  private void poll() {
+    refresh(); // Ratis does not report that a follower has lost its leader
+    List<Shard> doubtful = tracked().stream().filter(shard -> !shard.isCertain).toList();
+    if (doubtful.isEmpty()) {
+      return;
+    }
+    Survey all = survey.get();
+    long now = System.nanoTime();
+    Set<Endpoint> asked = new HashSet<>();
+    for (Shard shard : doubtful) {
+      int number = shard.replica.number();
+      if (shard.replica.group().isVoter() || now - shard.certainNanos < SEARCH_NANOS) {
+        asked.addAll(all.involved(number));
+      }
+      if (shard.leader.isEmpty() && now - shard.ledNanos >= electionNanos) {
+        publish(shard, shard.leader, all.problem(number));
+      }
+    }
+    statuses.request(asked);
   }
 
   @Override
@@ -242,6 +332,7 @@ final class RaftLeadership implements Leadership {
 
   @Override
   public CompletionStage<Done> leave() {
+    isLeaving = true;
     shards.forEach(shard -> shard.replica.group().retire());
     return CompletableFuture.allOf(
             shards.stream()
@@ -294,7 +385,7 @@ final class RaftLeadership implements Leadership {
     if (target.isEmpty()) {
       return false;
     }
-    boolean hasMoved = resignFor(shard, target.get());
+    boolean hasMoved = resignFor(shard, transferTo(group, target.get()));
     if (hasMoved) {
       shard.retries = 0;
     } else {
@@ -315,7 +406,42 @@ final class RaftLeadership implements Leadership {
     CompletableFuture.anyOf(prepared, closed).join();
   }
 
-  private boolean resignFor(Shard shard, RaftMember target) {
+  private Supplier<CompletableFuture<Boolean>> transferTo(ReplicaGroup group, RaftMember target) {
+    return () -> connections.async(() -> group.transferLeadership(target));
+  }
+
+  /**
+   * Splits a group if this node leads it, the controller wants that, and all members are in sync.
+   * The topics restart only once the outcome is known. Blocks.
+   */
+  void trySplit(int number) {
+    Shard shard = shards.get(number);
+    if (!shard.transferring.tryLock()) {
+      return;
+    }
+    try {
+      ReplicaGroup group = shard.replica.group();
+      long term = group.leadingTerm();
+      ClusterMap map = group.keys().identity().map();
+      List<RaftMember> members = shard.replica.members();
+      if (term > 0
+          && map.wantsSplit(number)
+          && members.size() >= Placement.REPLICATION_FACTOR
+          && group.fitness() == Fitness.FIT
+          && shard.replica.others().stream()
+              .allMatch(other -> group.successor(List.of(other), Fitness.FIT).isPresent())) {
+        LOG.info("Splitting Raft group {}", number);
+        var unused =
+            resignFor(
+                shard, () -> group.commit(term, map.split(members)).thenApply(stays -> false));
+        statuses.announce();
+      }
+    } finally {
+      shard.transferring.unlock();
+    }
+  }
+
+  private boolean resignFor(Shard shard, Supplier<CompletableFuture<Boolean>> transfer) {
     ReplicaGroup group = shard.replica.group();
     if (group.fitness() == Fitness.FIT) {
       prepareTransfer(group.number());
@@ -324,8 +450,7 @@ final class RaftLeadership implements Leadership {
     var deadline =
         new CompletableFuture<Done>()
             .completeOnTimeout(Done.getInstance(), flushMillis, TimeUnit.MILLISECONDS);
-    Supplier<CompletableFuture<Boolean>> transfer =
-        () -> connections.async(() -> group.transferLeadership(target));
+
     return CompletableFuture.completedFuture(shard.rules)
         .thenComposeAsync(rules -> rules.transfer(deadline, transfer), thread)
         .exceptionally(failure -> false)

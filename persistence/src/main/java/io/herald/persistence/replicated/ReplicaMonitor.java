@@ -10,11 +10,13 @@ import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.RaftState;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
+import io.herald.persistence.replicated.raft.StoredIdentity;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +31,9 @@ final class ReplicaMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaMonitor.class);
 
   private static final int LOGGED_PERCENT_STEP = 10;
+
+  /** The time to measure a replica from a split or a move, before its lag affects readiness. */
+  private static final long NEW_REPLICA_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final Endpoint self;
   private final List<LocalReplica> groups;
@@ -57,18 +62,27 @@ final class ReplicaMonitor {
     return lagging;
   }
 
-  /** Takes the statuses that have arrived since the last call. */
-  void measure(Map<Endpoint, NodeStatus> answers) {
+  /**
+   * Takes the statuses that have arrived since the last call.
+   *
+   * @param isServing whether the node's startup is complete
+   */
+  void measure(Map<Endpoint, NodeStatus> answers, boolean isServing) {
     List<ReplicaSummary> measured = new ArrayList<>();
     List<String> behind = new ArrayList<>();
 
     for (LocalReplica group : groups) {
-      if (group.number() > 0 && isNotNeeded(group)) {
+      if (!isNeeded(group)) {
         replicas.remove(group.number());
         continue;
       }
-      Replica replica = replicas.computeIfAbsent(group.number(), number -> new Replica(group));
-      measured.add(replica.measure(NodeStatus.parts(answers, group.number())));
+      UUID id = group.group().definition().id();
+      Replica replica =
+          replicas.compute(
+              group.number(),
+              (number, known) ->
+                  known != null && known.id.equals(id) ? known : new Replica(group, id, isServing));
+      measured.add(replica.measure(NodeStatus.parts(answers, id)));
       replica.problem.ifPresent(behind::add);
     }
     statuses = List.copyOf(measured);
@@ -78,19 +92,20 @@ final class ReplicaMonitor {
             : Optional.of(String.join("; ", behind) + ". Do not stop another node");
   }
 
-  /**
-   * Whether a group has enough replicas without this node, which may be creating an additional
-   * replica.
-   */
-  private boolean isNotNeeded(LocalReplica group) {
+  /** Whether a group counts on this node. That excludes a replica that is being moved here. */
+  private boolean isNeeded(LocalReplica group) {
+    StoredIdentity identity = group.group().keys().identity();
     List<Endpoint> nodes = group.nodes();
-    return group.isElsewhere()
-        || (nodes.size() >= Placement.REPLICATION_FACTOR && !nodes.contains(self));
+    return nodes.contains(self)
+        || (nodes.size() < Placement.REPLICATION_FACTOR
+            && identity.map().wants(group.number(), identity.current().self()));
   }
 
   /** The state of one replica that is tracked between measurements. */
   private final class Replica {
     private final LocalReplica group;
+    private final UUID id;
+    private final long countsFromNanos;
     private final ReplicaLag lag = new ReplicaLag();
     private boolean isVoter;
     private boolean
@@ -105,7 +120,9 @@ final class ReplicaMonitor {
     private boolean wasInSync;
     private Optional<String> problem = Optional.empty();
 
-    Replica(LocalReplica group) {
+    Replica(LocalReplica group, UUID id, boolean isNew) {
+      this.id = id;
+      this.countsFromNanos = System.nanoTime() + (isNew ? NEW_REPLICA_NANOS : 0);
       this.group = group;
     }
 
@@ -169,6 +186,7 @@ final class ReplicaMonitor {
     private void updateProblem(boolean isInSync) {
       boolean isLagging =
           (isVoter || isListedByLeader)
+              && System.nanoTime() - countsFromNanos >= 0
               && !lag.isCaughtUp()
               && (lag.entries() > 0 || group.hasLeader());
       problem =

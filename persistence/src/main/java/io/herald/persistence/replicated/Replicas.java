@@ -4,6 +4,8 @@ import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
+import io.herald.cluster.membership.ClusterLayout;
+import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.DaemonThread;
@@ -12,14 +14,22 @@ import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
+import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.disk.StartupDiskCheck;
 import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
+import io.herald.persistence.replicated.membership.DiskStatus;
+import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
-import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.membership.PollSchedule;
+import io.herald.persistence.replicated.membership.Recovery;
+import io.herald.persistence.replicated.membership.Survey;
+import io.herald.persistence.replicated.raft.GroupKeys;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.LocalServer;
 import io.herald.persistence.replicated.raft.RemoteBackupPart;
@@ -28,6 +38,7 @@ import io.herald.persistence.replicated.raft.ReplicaComparison;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.persistence.replicated.raft.SlowDiskDetector;
+import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
@@ -45,12 +56,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -60,8 +69,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The replicas of the store across the cluster, as seen from this node. Topics and partitions are
- * sharded across a few Raft groups, each with its own leader. Only the leader changes a group's
- * data ({@link RaftLeadership}). {@link Placement} determines the members.
+ * sharded across Raft groups, each with its own leader. Only the leader changes a group's data
+ * ({@link RaftLeadership}). {@link Placement} determines the members.
  */
 public final class Replicas implements Replication, RaftGroups, PeerArchives, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
@@ -71,12 +80,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private static final long JOIN_MILLIS = 200;
 
-  /** Once admitted, a node checks the groups that it does not replicate only every fifth round. */
+  /** Once admitted, a node checks its groups only every fifth round. */
   private static final int JOINS_PER_CHECK = 5;
 
-  /** After startup, a leader keeps a group for at least this long before it is balanced. */
-  private static final long SETTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
-
+  private static final long CONTROL_MILLIS = 1000;
   private static final long LOG_MILLIS = 5000;
 
   private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
@@ -89,7 +96,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final ReplicaSettings settings;
   private final RaftConnections connections;
   private final LocalServer server;
-  private final StatusExchange statuses;
+  private final StatusExchange exchange;
   private final List<LocalReplica> groups = new CopyOnWriteArrayList<>();
   private final DiskMonitor disk = new DiskMonitor(groups, this::diskHasFailed);
   private final ReplicaMonitor monitor;
@@ -99,14 +106,17 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final StartupProgress startup;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final ScheduledExecutorService syncing = thread("herald-replica-sync");
+  private final ScheduledExecutorService joining = thread("herald-replica-join");
+  private final ScheduledExecutorService controlling = thread("herald-replica-controller");
   private final ScheduledExecutorService comparing = thread("herald-replica-compare");
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
   private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
   private final ArchiveProofs archiveProofs = new ArchiveProofs();
   private volatile String archiveProof = "";
-  private volatile DiskIdentity identity;
+  private volatile Optional<DiskStatus> diskStatus = Optional.empty(); // as last measured
   private volatile String obstacle = "Waiting for the other nodes";
-  private int joins; // sync thread only
+  private int joins; // joining thread only
+  private long measuredNanos = System.nanoTime(); // monitoring thread only
   private long watchedNanos = System.nanoTime(); // watcher thread only
   private int busyChecks; // watcher thread only: checks for which this node still counts as busy
   private int endedChecks; // watcher thread only: checks since Ratis closed a group
@@ -114,7 +124,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       Optional.empty(); // why this node stopped replicating
   private EmbeddedStore store;
   private DiskSpace space;
+  private StoredIdentity identity;
+  private PeerStatuses statuses;
   private GroupMembership members;
+  private Controller controller;
+  private volatile OperatorRequests requests; // null until the start
   private ReplicaComparison comparison;
 
   private static ScheduledExecutorService thread(String name) {
@@ -126,19 +140,14 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     this.settings = settings;
     this.connections =
         new RaftConnections(settings.self(), settings.tls(), Duration.ofMillis(tickMillis()));
-    this.server = new LocalServer(settings, connections, this::status);
-    this.statuses = new StatusExchange(connections);
+    this.server = new LocalServer(settings, connections, new Service());
+    this.exchange = new StatusExchange(settings.self(), connections);
     this.monitor = new ReplicaMonitor(settings.self(), groups);
-    this.leadership =
-        new RaftLeadership(settings.self(), connections, this::others, this::statusOf);
-    this.contacts = new Contacts(settings.self(), node -> connections.async(() -> statusOf(node)));
+    this.contacts =
+        new Contacts(settings.self(), () -> requests == null ? Map.of() : statuses.trusted());
+    this.leadership = new RaftLeadership(settings, connections, contacts, this::survey);
     this.transfers = new LeaderTransfers(settings.self(), leadership, contacts, connections);
     this.startup = new StartupProgress(settings.failureAfter());
-  }
-
-  /** Blocks; empty if the node does not respond or belongs to another cluster. */
-  private Optional<NodeStatus> statusOf(Endpoint node) {
-    return Optional.ofNullable(peers(statuses.ask(List.of(node))).get(node));
   }
 
   /**
@@ -149,27 +158,32 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
     space = DiskSpace.of(store);
-    identity = new StartupDiskCheck(settings, store, statuses).identify();
-    members =
-        new GroupMembership(
-            identity.self(),
-            settings.members(),
-            groups,
-            leadership,
-            this::groupOf,
-            new ConcurrentHashMap<>(Map.of(settings.self(), settings.zone())));
-    comparison = new ReplicaComparison(settings.self(), groups, comparing);
-    identity.cluster().ifPresent(this::createGroups); // Raft resumes the groups that already exist
-    server.start(identity, groups, this::createMachine);
-    if (identity.cluster().isPresent()) {
-      startGroups();
+    DiskIdentity checked = new StartupDiskCheck(settings, store, exchange).identify();
+    identity = new StoredIdentity(settings.directory(), checked, this::onIdentityChanged);
+    for (int group : checked.claims().keySet()) {
+      if (checked.superseded(group)) {
+        Detachment.release(store, settings.directory(), identity, group);
+      }
     }
+    statuses = new PeerStatuses(exchange, identity, this::onStatus);
+    members = new GroupMembership(settings, store, identity, groups, leadership, statuses);
+    controller = new Controller(members, this::survey);
+    comparison = new ReplicaComparison(settings.self(), groups, comparing);
+    requests = new OperatorRequests(members, controller, contacts, exchange, this::survey);
+    diskStatus = disk.status(space);
+    checked.map().ifPresent(map -> map.groups().forEach(group -> groups.add(replicaOf(group))));
+    server.start(checked, groups, this::createMachine); // resumes the replicas that exist
+    groups.forEach(server::attach);
+    leadership.start(statuses);
+    started.complete(Done.getInstance());
+    onIdentityChanged();
     var unusedReports = store.findMissing();
-    repeat(syncing, 0, JOIN_MILLIS, this::joinGroups);
+    repeat(joining, 0, JOIN_MILLIS, this::joinGroups);
+    repeat(controlling, 0, CONTROL_MILLIS, controller::round);
     repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
     repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, this::watch);
-    repeat(monitoring, 0, Contacts.INTERVAL_MILLIS, this::checkPeers);
+    repeat(monitoring, 0, PollSchedule.TICK.toMillis(), this::checkPeers);
     repeat(monitoring, LOG_MILLIS, LOG_MILLIS, this::logObstacle);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
   }
@@ -202,164 +216,191 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         .toList();
   }
 
-  /**
-   * Fails during startup, because the node would appear empty and others could bootstrap a new
-   * cluster.
-   */
-  private NodeStatus status() {
-    if (!groups.isEmpty() && !started.isDone()) {
-      throw new IllegalStateException("this node has not checked its data yet");
+  private final class Service implements StatusExchange.Service {
+    /**
+     * Fails during startup, because the node would appear empty and others could bootstrap a new
+     * cluster.
+     */
+    @Override
+    public NodeStatus status(StatusExchange.Poll poll) {
+      if (!started.isDone()) {
+        throw new IllegalStateException("this node has not checked its data yet");
+      }
+      statuses.onPoll(poll);
+      NodeStatus own = ownStatus(disk.status(space));
+      return poll.digest().equals(identity.digest()) ? own.withoutMap() : own;
     }
+
+    @Override
+    public Object administer(ByteBuffer request) throws IOException {
+      return requests.handle(Json.read(request, OperatorRequests.Request.class));
+    }
+  }
+
+  private NodeStatus ownStatus(Optional<DiskStatus> ownDisk) {
+    List<GroupStatus> parts = groups.stream().flatMap(group -> group.part().stream()).toList();
+    Set<Integer> quarantined =
+        groups.stream()
+            .filter(LocalReplica::isQuarantined)
+            .map(LocalReplica::number)
+            .collect(Collectors.toSet());
+    var activity =
+        new NodeStatus.Activity(
+            leadership.localLeaders(),
+            contacts.count(),
+            contacts.unstable(),
+            archiveProof,
+            stopReason.isPresent());
     return identity
-        .status(
-            settings.cluster(),
-            settings.zone(),
-            disk.status(space),
-            groups.stream().flatMap(group -> group.part().stream()).toList(),
-            groups.stream()
-                .filter(LocalReplica::isQuarantined)
-                .map(LocalReplica::number)
-                .collect(Collectors.toSet()))
-        .with(leadership.localLeaders(), contacts.count(), contacts.unstable(), archiveProof);
+        .current()
+        .status(settings.cluster(), settings.zone(), ownDisk, parts, quarantined)
+        .with(activity);
   }
 
-  private void createGroups(Cluster cluster) {
-    for (int number = 0; number < cluster.parts(); number++) {
-      var group =
-          new ReplicaGroup(
-              number,
-              cluster.group(number),
-              // Use a limit that every node accepts until the others' limits are known.
-              Math.min(identity.changeBytesMax(), ReplicaSettings.CHANGE_BYTES_SAFE),
-              settings.failureAfter(),
-              this::leaderHasChanged);
-      groups.add(
-          new LocalReplica(group, identity.self(), store, isIn(number), settings.directory()));
+  /** Includes this node, which must know its cluster. Does not block. */
+  private Survey survey() {
+    Map<Endpoint, NodeStatus> all = statuses.trusted();
+    all.put(settings.self(), ownStatus(diskStatus));
+    return new Survey(identity.map(), all);
+  }
+
+  private void onStatus(Optional<NodeStatus> status) {
+    status.ifPresent(
+        its ->
+            archiveProofs.received(
+                its.self().node(), its.activity().archiveProof(), System.nanoTime()));
+    leadership.onRaftEvent();
+  }
+
+  /** Tracks new groups at once, so that a leader knows of a split before it restarts its topics. */
+  private synchronized void onIdentityChanged() {
+    DiskIdentity own = identity.current();
+    if (!started.isDone() || own.map().isEmpty()) {
+      return;
     }
+    ClusterMap map = own.map().get();
+    for (ClusterMap.Group group : map.groups().subList(groups.size(), map.groups().size())) {
+      LocalReplica replica = replicaOf(group);
+      server.attach(replica);
+      if (startup.isAdmitted()) {
+        replica.group().admit();
+      }
+      if (stopReason.isPresent()) {
+        replica.withdraw();
+      }
+      groups.add(replica);
+    }
+    if (leadership.shards() < groups.size()) {
+      if (startup.isAdmitted()) {
+        limitChanges(statuses.trusted());
+      }
+      leadership.track(groups, map.keys());
+    }
+    for (LocalReplica group : groups) {
+      if (startup.isAdmitted()
+          && own.founds(group.number())) { // clients are waiting; a failure is retried
+        var unused =
+            connections.async(
+                () -> {
+                  group.found();
+                  return Done.getInstance();
+                });
+      }
+    }
+    own.rejection().ifPresent(this::stopReplication);
   }
 
-  private Predicate<String> isIn(int group) {
-    return key -> groupOf(key) == group;
+  private LocalReplica replicaOf(ClusterMap.Group definition) {
+    var group =
+        new ReplicaGroup(
+            definition,
+            new GroupKeys(identity, definition.number()),
+            // Use a limit that every node accepts until the others' limits are known.
+            Math.min(identity.current().changeBytesMax(), ReplicaSettings.CHANGE_BYTES_SAFE),
+            settings.failureAfter(),
+            this::leaderHasChanged);
+    return new LocalReplica(group, store, settings.directory());
   }
 
   private ReplicaStateMachine createMachine(LocalReplica group) {
     var machine =
-        new ReplicaStateMachine(
-            store,
-            group.group(),
-            isIn(group.number()),
-            settings.keptLogBytes(),
-            identity.begins()
-                ? identity.cluster().orElseThrow().founders(group.number())
-                : List.of(),
-            this::diskHasFailed);
+        new ReplicaStateMachine(store, group.group(), settings.keptLogBytes(), this::diskHasFailed);
     group.machine(machine);
     return machine;
   }
 
-  private void startGroups() {
-    groups.forEach(server::attach);
-    leadership.start(groups);
-    started.complete(Done.getInstance());
-  }
-
-  /** Bootstraps the groups in which this node is an initial member. */
-  private void begin(Cluster cluster) throws IOException {
-    for (LocalReplica group : groups) {
-      List<RaftMember> founders = cluster.founders(group.number());
-      if (founders.contains(identity.self()) && !group.isJoined()) {
-        group.join(founders);
-      }
-    }
-    DiskIdentity begun = identity.begun();
-    begun.write(settings.directory());
-    identity = begun;
-  }
-
-  /**
-   * Does nothing if this node has all of its replicas. If Ratis has closed a group locally, only
-   * the other nodes can confirm whether this node is still a member.
-   */
   private void joinGroups() {
     if (startup.isBalancing()) {
       balanceAtStart();
     }
-    joins++;
-    boolean isQuiet = startup.isAdmitted() && (joins % JOINS_PER_CHECK != 0 || isSettled());
-    if (isQuiet || startup.isRejected()) {
+    if ((startup.isAdmitted() && ++joins % JOINS_PER_CHECK != 0) || startup.isRejected()) {
       return;
     }
     try {
-      checkAdmitted(isSettled() ? Optional.empty() : discover());
+      Optional<String> refusal = groups.isEmpty() ? enter() : Optional.empty();
+      if (!groups.isEmpty()) {
+        members.update();
+        split();
+        refusal = startup.isAdmitted() ? Optional.empty() : discover();
+      }
+      checkAdmitted(refusal);
+      identity.flush();
     } catch (IOException | RuntimeException e) {
       LOG.debug("Cannot join the Raft groups yet", e);
     }
   }
 
-  private void checkAdmitted(Optional<String> refusal) {
+  private void split() {
+    int next = identity.map().keys().nextToSplit();
+    if (identity.map().wantsSplit(next)
+        && groups.get(next).leads()
+        && !leadership.damper().isLoading()) {
+      connections.threads().execute(() -> leadership.trySplit(next));
+    }
+  }
+
+  private synchronized void checkAdmitted(Optional<String> refusal) {
     leaderHasChanged();
-    if (startup.onGroups(groups.stream().map(this::progress).toList(), System.nanoTime())) {
+    if (!startup.isAdmitted()
+        && startup.onGroups(groups.stream().map(members::progress).toList(), System.nanoTime())) {
       groups.forEach(group -> group.group().admit());
       startup.admit();
+      statuses.announce();
     }
     refusal.ifPresent(startup::reject);
   }
 
-  private StartupProgress.Group progress(LocalReplica group) {
-    return new StartupProgress.Group(
-        group.hasPlace(), group.isMember() || group.isElsewhere(), members.canWait(group));
+  /** Bootstraps or finds this node's cluster. Returns the reason if this node is rejected. */
+  private Optional<String> enter() throws IOException {
+    Map<Endpoint, NodeStatus> answers = exchange.pollTransitively(settings.members());
+    Admission.Entry entry =
+        Admission.enter(ownStatus(diskStatus), !store.ids().isEmpty(), settings.members(), answers);
+    if (entry.cluster().isEmpty()) {
+      obstacle = entry.reason();
+      return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
+    }
+    identity.update(own -> own.in(entry.cluster().get()).learning(answers.values()));
+    var unused = statuses.fetch(answers.keySet());
+    statuses.announce();
+    return Optional.empty();
   }
 
-  /**
-   * Whether this node is a member of all groups, in which case it need not poll the other nodes.
-   */
-  private boolean isSettled() {
-    return !groups.isEmpty()
-        && !identity.begins()
-        && groups.stream().allMatch(group -> group.isMember() && group.hasPlace());
-  }
-
-  /**
-   * Polls the other nodes and performs the next admission step. Returns the reason if this node is
-   * rejected.
-   */
-  private Optional<String> discover() throws IOException {
-    Map<Endpoint, NodeStatus> answers = statuses.pollTransitively(settings.self(), others());
-    if (identity.cluster().isEmpty()) {
-      Admission.Entry entry =
-          Admission.enter(status(), !store.ids().isEmpty(), settings.members(), answers);
-      if (entry.cluster().isEmpty()) {
-        obstacle = entry.reason();
-        return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
-      }
-      DiskIdentity inCluster = identity.in(entry.cluster().get());
-      inCluster.write(settings.directory());
-      identity = inCluster;
-      createGroups(entry.cluster().get());
-      startGroups();
-    }
-    if (identity.begins()) {
-      begin(identity.cluster().orElseThrow());
-    }
-    if (Admission.isGone(status(), settings.members(), answers)) {
+  /** Finds out what this node is waiting for. Returns the reason if it is rejected. */
+  private Optional<String> discover() {
+    statuses.request(members.neighbors());
+    Map<Endpoint, NodeStatus> answers = statuses.all(); // a node with a new disk is not a peer yet
+    NodeStatus own = ownStatus(diskStatus);
+    if (Admission.isGone(own, others(), answers)) {
       return Optional.of(
-          "the cluster that this node was about to join no longer exists. Restart" + " this node");
+          "the cluster that this node was about to join no longer exists. Restart this node");
     }
-    Map<Endpoint, NodeStatus> peers = peers(answers);
+    Map<Endpoint, NodeStatus> peers = statuses.trusted();
     limitChanges(peers);
-    members.update(peers);
-    obstacle = members.obstacle(status(), answers); // a node with a new disk is not a peer yet
+    obstacle = members.obstacle(own, answers);
     return peers.isEmpty() // if there are peers, ignore seeds from another cluster
-        ? Admission.otherCluster(settings.cluster(), identity.cluster(), answers)
+        ? Admission.otherCluster(settings.cluster(), identity.current().cluster(), answers)
             .map(Admission.Entry::reason)
-        : members.rejectionReason();
-  }
-
-  private Map<Endpoint, NodeStatus> peers(Map<Endpoint, NodeStatus> answers) {
-    var peers = Admission.peers(settings.cluster(), identity.cluster().orElseThrow(), answers);
-    long now = System.nanoTime();
-    peers.forEach((node, status) -> archiveProofs.received(node, status.archiveProof(), now));
-    return peers;
+        : identity.current().rejection();
   }
 
   private void logObstacle() {
@@ -385,36 +426,21 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         + connections.misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
   }
 
-  /** Syncs the store, balances leadership and removes surplus members. */
+  /** Syncs the store, and compares this node's disk and limits with those of the others. */
   private void maintainGroups() {
     makeDurable();
-    if (groups.isEmpty()) {
-      return;
+    if (!groups.isEmpty()) {
+      var unused = compareDisks();
+      limitChanges(statuses.trusted());
     }
-    Map<Endpoint, NodeStatus> answers = compareDisks();
-    limitChanges(answers);
-    members.recordZones(answers);
-    Placement placement = members.placement();
-    for (LocalReplica group : groups) {
-      try {
-        if (group.isMember() && placement.isKnown()) {
-          if (group.group().hasLedFor(SETTLED_NANOS) && leadership.damper().mayBalance()) {
-            var unused = transfers.balance(group, placement);
-          }
-          members.removeSurplus(group, placement);
-        }
-      } catch (IOException | RuntimeException e) {
-        LOG.debug("Cannot maintain Raft group {}", group.number(), e);
-      }
-    }
-    members.forgetRemoved(placement);
   }
 
   private Map<Endpoint, NodeStatus> compareDisks() {
-    return disk.compareWith(settings.self(), space, () -> peers(statuses.ask(others())));
+    return disk.compareWith(settings.self(), space, () -> statuses.fetch(members.neighbors()));
   }
 
   void checkDisks() {
+    diskStatus = disk.status(space);
     groups.forEach(transfers::resignIfDamaged);
     disk.repair();
     if (disk.isPeerLowOnSpace()) {
@@ -426,7 +452,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private void limitChanges(Map<Endpoint, NodeStatus> peers) {
     int bytesMax =
         IntStream.concat(
-                IntStream.of(identity.changeBytesMax()),
+                IntStream.of(identity.current().changeBytesMax()),
                 peers.values().stream().mapToInt(NodeStatus::changeBytesMax))
             .min()
             .getAsInt();
@@ -447,12 +473,14 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       try {
         if (stopReason.isPresent()) {
           return;
+        } else if (each.machine().isEmpty()) {
+          continue;
         } else if (!group.refreshLeader() && !startup.isJoining() && !each.isInTransition()) {
-          if (each.number() == 0 || endedChecks == ENDED_CHECKS_MAX) {
+          if (endedChecks == ENDED_CHECKS_MAX) {
             stopReplication("its Raft server has closed a group", "Restart this node");
             return;
           }
-          hasLeft = true; // probably removed from the group, so only delete this replica
+          hasLeft |= members.isWanted(each); // unless it turns out to have been removed
           continue;
         }
         group.watchDisk(disk.isFailing(), disk.isSlow(), isBusy);
@@ -487,11 +515,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private void balanceAtStart() {
     boolean isBalanced = false;
     try {
-      Placement placement = members.placement();
-      isBalanced = placement.isKnown();
+      boolean isKnown = groups.stream().noneMatch(group -> group.members().isEmpty());
+      isBalanced = isKnown;
       for (LocalReplica group : groups) {
-        if (placement.isKnown() && group.leads()) {
-          isBalanced &= transfers.balance(group, placement);
+        if (isKnown && group.leads() && group.group().keys().hasMessages()) {
+          isBalanced &= transfers.balance(group, groups);
         }
       }
     } catch (IOException | RuntimeException e) {
@@ -503,14 +531,24 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   /** Measures the replicas' lag, and transfers groups to a replica that more nodes can reach. */
   private void checkPeers() {
-    if (!started.isDone()) {
+    if (groups.isEmpty()) {
       return;
     }
-    monitor.measure(contacts.takeStatuses());
-    boolean isInSync = monitor.statuses().stream().allMatch(ReplicaSummary::inSync);
+    long since = measuredNanos;
+    measuredNanos = System.nanoTime();
+    monitor.measure(statuses.receivedSince(since), startup.isComplete());
+    members.observe();
+    Set<Endpoint> neighbors = members.neighbors();
+    boolean isController = controller.isActive();
+    statuses.poll(
+        Stream.concat(others().stream(), neighbors.stream()).toList(),
+        node -> isController || neighbors.contains(node));
+    if (!monitor.statuses().stream().allMatch(ReplicaSummary::inSync)
+        || !contacts.nodes().containsAll(neighbors)) {
+      statuses.request(neighbors);
+    }
     List<Endpoint> better =
-        contacts.poll(
-            others(), connections.takeBroken(), isInSync, leadership.damper().isLoading());
+        contacts.update(connections.takeBroken(), leadership.damper().isLoading());
     groups.forEach(group -> transfers.preferConnected(group, better));
   }
 
@@ -572,12 +610,15 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   /** Stops Raft on this node; the others continue if they form a quorum. */
   private void stopReplication(String reason, String advice) {
+    stopReplication(
+        ("this node has stopped replicating because %s. The other nodes stay"
+                + " available if they form a majority. %s")
+            .formatted(reason, advice));
+  }
+
+  private void stopReplication(String message) {
     if (stopReason.isEmpty() && !syncing.isShutdown()) {
-      stopReason =
-          Optional.of(
-              ("this node has stopped replicating because %s. The other nodes stay"
-                      + " available if they form a majority. %s")
-                  .formatted(reason, advice));
+      stopReason = Optional.of(message);
       LOG.error("{}", stopReason.get());
       var unused = CompletableFuture.runAsync(this::stop);
     }
@@ -600,40 +641,54 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Removes a permanently lost node from all groups so that a new node can replace it.
-   *
-   * @return completes with false if the node is not a member
-   */
-  public CompletionStage<Boolean> removeMember(Endpoint gone) {
-    return connections.async(() -> admittedMembers().removeMember(gone));
-  }
-
-  /**
    * Moves a node's replicas to other nodes, and then removes it from the groups. This continues in
    * the background.
    *
    * @return completes with the number of groups that still have a replica on the node; fails with
-   *     an IllegalStateException for the operator if too few nodes would be left
+   *     an IllegalStateException for the operator if too few nodes would be left or a group has no
+   *     quorum
    */
   public CompletionStage<Integer> remove(Endpoint node) {
-    return connections.async(() -> admittedMembers().remove(node));
+    return connections.async(
+        () -> {
+          requireAdmitted();
+          return requests.remove(node);
+        });
   }
 
-  /** The nodes and groups. Does not block. */
-  public io.herald.cluster.membership.ClusterLayout layout() {
-    return io.herald.cluster.membership.ClusterLayout.NONE;
+  /** The nodes and groups, from statuses that are a few seconds old. Does not block. */
+  public ClusterLayout layout() {
+    if (leadership.shards() == 0) {
+      return ClusterLayout.NONE;
+    }
+    Survey all = survey();
+    Map<Endpoint, Duration> silences = statuses.silences();
+    return new ClusterLayout(
+        all.map().nodes().stream()
+            .map(node -> all.layout(node, silences.getOrDefault(node.address(), Duration.ZERO)))
+            .toList(),
+        all.map().groups().stream()
+            .map(ClusterMap.Group::number)
+            .map(
+                group ->
+                    all.layout(
+                        group,
+                        leadership.leader(group).map(Leadership.Leader::node),
+                        leadership.unavailableReason(group)))
+            .toList(),
+        controller.warnings(all));
   }
 
-  /** Recovers the groups that have lost their quorum. */
-  public CompletionStage<io.herald.cluster.membership.RecoveryReport> recover(
-      Set<Endpoint> lost, boolean isDryRun) {
-    return CompletableFuture.failedFuture(
-        new IllegalStateException("recovery is not available yet"));
-  }
-
-  private GroupMembership admittedMembers() {
-    requireAdmitted();
-    return members;
+  /**
+   * Restarts each group that has no quorum from its best surviving replica ({@link Recovery}). This
+   * node need not have a quorum itself.
+   *
+   * @param lost the nodes that are gone permanently
+   * @return completes once the recovery is decided, and the groups serve a little later. Fails with
+   *     an IllegalStateException for the operator if it is refused
+   */
+  public CompletionStage<RecoveryReport> recover(Set<Endpoint> lost, boolean isDryRun) {
+    return started.thenCompose(done -> connections.async(() -> requests.recover(lost, isDryRun)));
   }
 
   private void leaderHasChanged() {
@@ -683,23 +738,26 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    * not restored.
    */
   public long restoredMillis() {
-    return identity.cluster().map(Cluster::restoredMillis).orElse(0L);
+    return identity.current().cluster().map(Cluster::restoredMillis).orElse(0L);
   }
 
   @Override
   public Optional<String> clusterId() {
-    return identity.cluster().map(Cluster::id);
+    return identity.current().cluster().map(Cluster::id);
   }
 
-  /** Advice for the operator if this node's seed list includes nodes that hold no replicas. */
+  /**
+   * Advice for the operator if this node could not rejoin with a new disk, because no seed is a
+   * member.
+   */
   public Optional<String> staleSeeds() {
-    List<Endpoint> members = nodes();
-    return settings.members().containsAll(members)
+    List<Endpoint> others = nodes().stream().filter(node -> !node.equals(settings.self())).toList();
+    return others.isEmpty() || settings.members().stream().anyMatch(others::contains)
         ? Optional.empty()
         : Optional.of(
-            "the replicas are on "
-                + Admission.names(members, " and ")
-                + ": list these nodes in --cluster-seed");
+            "no other member of the cluster is a seed: list "
+                + Admission.names(others, " or ")
+                + " in --cluster-seed");
   }
 
   /**
@@ -718,8 +776,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     if (!startup.isComplete()) {
       return Optional.of(startingReason());
     }
-    if (!groups.stream().allMatch(this::isAvailable)) {
-      List<Endpoint> silent = leadership.silentNodes();
+    if (groups.stream().noneMatch(this::isAvailable)) {
+      Map<Endpoint, Duration> silences = statuses.silences();
+      List<Endpoint> silent = nodes().stream().filter(silences::containsKey).toList();
       return Optional.of(
           "this node has no Raft leader: a majority of the replica nodes must be"
               + " running with their data and be reachable"
@@ -734,18 +793,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   /** A node whose replica is cut off can still route to a leader that it learns from others. */
   private boolean isAvailable(LocalReplica group) {
-    return leadership.leader(group.number()).isPresent()
-        || group.hasLeader()
-        || members.canWait(group);
+    return group.group().keys().hasMessages()
+        && (leadership.leader(group.number()).isPresent()
+            || (group.hasLeader() && group.members().size() > 1));
   }
 
   private LocalReplica group(String key) {
-    return groups.get(groupOf(key));
-  }
-
-  /** The group of a persistence ID. */
-  private int groupOf(String id) {
-    return Placement.groupOf(TopicOrPartition.of(id).shardHash(), groups.size());
+    return groups.get(leadership.shardOf(TopicOrPartition.of(key)));
   }
 
   @Override
@@ -761,6 +815,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   public List<Backup.Part> parts(Collection<String> topics) {
     List<Backup.Part> parts = new ArrayList<>();
     for (LocalReplica group : groups) {
+      if (!group.group().keys().hasMessages()) {
+        continue;
+      }
       parts.add(
           group.isMember()
               ? machine(group).part(topics)
@@ -800,6 +857,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   @Override
   public void close() throws IOException {
     syncing.shutdown();
+    joining.shutdown();
+    controlling.shutdown();
     leadership.close();
     monitoring.shutdown();
     comparing.shutdownNow();

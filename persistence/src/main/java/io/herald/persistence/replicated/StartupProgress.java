@@ -43,7 +43,7 @@ final class StartupProgress {
   private final CompletableFuture<Done> balanced = new CompletableFuture<>();
   private volatile boolean isAdmitted;
   private volatile boolean hasLeaders;
-  private OptionalLong firstLedNanos = OptionalLong.empty(); // when the first group got a leader
+  private OptionalLong firstLedNanos = OptionalLong.empty(); // when any group first had a leader
   private OptionalLong balancingSinceNanos = OptionalLong.empty();
 
   StartupProgress(Duration failureAfter) {
@@ -52,7 +52,7 @@ final class StartupProgress {
 
   /** Reports all groups, in order, and returns whether this node may now be admitted. */
   boolean onGroups(List<Group> groups, long nanos) {
-    if (firstLedNanos.isEmpty() || groups.isEmpty() || !groups.get(0).hasPlace()) {
+    if (firstLedNanos.isEmpty() || groups.stream().noneMatch(Group::hasPlace)) {
       firstLedNanos = OptionalLong.of(nanos);
     }
     boolean isLate = nanos - firstLedNanos.getAsLong() > lateNanos;

@@ -7,8 +7,10 @@ import io.herald.persistence.journal.Replication;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.AppliedState;
+import io.herald.persistence.replicated.raft.GroupKeys;
 import io.herald.persistence.replicated.raft.GroupState;
 import io.herald.persistence.replicated.raft.StoredEntry;
+import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
@@ -52,10 +54,13 @@ public final class Detachment {
 
   private final EmbeddedStore store;
   private final Path directory;
+  private final StoredIdentity identity;
   private final boolean acceptsDamage;
   private long changes;
 
-  private Detachment(EmbeddedStore store, Path directory, boolean acceptsDamage) {
+  private Detachment(
+      EmbeddedStore store, Path directory, StoredIdentity identity, boolean acceptsDamage) {
+    this.identity = identity;
     this.store = store;
     this.directory = directory;
     this.acceptsDamage = acceptsDamage;
@@ -72,12 +77,31 @@ public final class Detachment {
    */
   public static long run(EmbeddedStore store, Path directory, boolean acceptsDamage)
       throws IOException {
-    var detachment = new Detachment(store, directory, acceptsDamage);
+    var identity = new StoredIdentity(directory, DiskIdentity.read(directory), () -> {});
+    var detachment = new Detachment(store, directory, identity, acceptsDamage);
     detachment.run();
     Path old = directory.resolveSibling(directory.getFileName() + ".old");
     RaftFiles.deleteAll(old); // left over from an earlier run
     RaftFiles.deleteAll(Files.move(directory, old));
     return detachment.changes;
+  }
+
+  /**
+   * Detaches the stopped replica of a group that a recovery has superseded, and releases its keys.
+   * If the recovery starts from it, its whole log is applied first, because any entry may have been
+   * acknowledged. Can be retried.
+   */
+  public static void release(
+      EmbeddedStore store, Path directory, StoredIdentity identity, int group) throws IOException {
+    identity.flush();
+    var detachment = new Detachment(store, directory, identity, true);
+    if (identity.current().feedsRecovery(group)) {
+      detachment.replay(group);
+      detachment.sync();
+    }
+    RaftFiles.deleteAll(detachment.files(group));
+    PrivateDirectory.sync(directory);
+    identity.update(own -> own.releasing(group));
   }
 
   /** Whether a detach has modified the replica but not completed. */
@@ -86,9 +110,9 @@ public final class Detachment {
   }
 
   private void run() throws IOException {
-    List<Path> groups = groups();
-    for (Path group : groups) { // finds gaps before anything is changed
-      read(group, applied(group), entry -> {});
+    List<Integer> groups = groups();
+    for (int group : groups) { // finds gaps before anything is changed
+      read(files(group), applied(files(group)), entry -> {});
     }
     Files.write(directory.resolve(BEGUN), new byte[0]);
     PrivateDirectory.sync(directory);
@@ -98,10 +122,7 @@ public final class Detachment {
       store.damaged().keySet().forEach(store::accept);
       applyAll(groups); // reapplies the changes that these logs rejected
     }
-    store.syncAll();
-    if (!store.health().isHealthy()) {
-      throw new IOException(store.health().reason());
-    }
+    sync();
     if (!store.damaged().isEmpty()) {
       throw new IllegalStateException(
           ("this replica is damaged: %s. If no other node has a better one, add"
@@ -110,29 +131,52 @@ public final class Detachment {
     }
   }
 
-  /** The directories of all groups in the cluster; empty if it was never bootstrapped. */
-  private List<Path> groups() throws IOException {
-    DiskIdentity own = DiskIdentity.read(directory);
-    List<Path> groups = new ArrayList<>();
-    for (Path live : own.cluster().map(all -> all.directories(directory)).orElse(List.of())) {
-      Path group = Files.exists(RaftFiles.quarantine(live)) ? RaftFiles.quarantine(live) : live;
-      if (Files.notExists(group)) {
-        throw new IllegalStateException(
-            ("this node has no replica of Raft group %d. Use a node that is in sync in all groups,"
-                    + " or remove other nodes from the cluster first")
-                .formatted(groups.size()));
-      } else if (!acceptsDamage
-          && (!group.equals(live)
-              || !isMember(own.self(), group)
-              || applied(group).isCatchingUp())) {
-        throw new IllegalStateException(
-            ("this node's replica of Raft group %d is incomplete. If no other node has a better"
-                    + " one, add --accept-damage")
-                .formatted(groups.size()));
+  private void sync() throws IOException {
+    store.syncAll();
+    if (!store.health().isHealthy()) {
+      throw new IOException(store.health().reason());
+    }
+  }
+
+  private Path files(int group) {
+    Path live = identity.current().directories(directory).get(group);
+    return Files.exists(RaftFiles.quarantine(live)) ? RaftFiles.quarantine(live) : live;
+  }
+
+  /**
+   * The groups whose replicas together have all keys; empty if the cluster was never bootstrapped.
+   */
+  private List<Integer> groups() throws IOException {
+    DiskIdentity own = identity.current();
+    List<Integer> groups = new ArrayList<>();
+    for (int group = 0; group < own.directories(directory).size(); group++) {
+      if (own.keysFor(group).hasMessages(group) && own.covering(group).isEmpty()) {
+        if (!own.founds(group) && !own.recovering().contains(group)) {
+          checkIsComplete(own, group);
+        }
+        groups.add(group);
       }
-      groups.add(group);
     }
     return groups;
+  }
+
+  private void checkIsComplete(DiskIdentity own, int number) throws IOException {
+    Path group = files(number);
+    if (Files.notExists(group)) {
+      throw new IllegalStateException(
+          ("this node has no replica of Raft group %d. Use a node that is in sync in all groups,"
+                  + " or remove other nodes from the cluster first")
+              .formatted(number));
+    } else if (!acceptsDamage
+        && (!own.directories(directory).contains(group)
+            || own.superseded(number)
+            || !isMember(own.self(), group)
+            || applied(group).isCatchingUp())) {
+      throw new IllegalStateException(
+          ("this node's replica of Raft group %d is incomplete. If no other node has a better"
+                  + " one, add --accept-damage")
+              .formatted(number));
+    }
   }
 
   /** Whether this replica is a member in the group's last configuration. */
@@ -152,20 +196,26 @@ public final class Detachment {
         .isPresent();
   }
 
-  private void applyAll(List<Path> groups) throws IOException {
+  private void applyAll(List<Integer> groups) throws IOException {
     changes = 0;
-    for (Path group : groups) {
-      AppliedState applied = applied(group);
-      applied.lengths().forEach(store::expect);
-      read(
-          group,
-          applied,
-          entry -> {
-            if (entry.index() > applied.index() && entry.proposal().isPresent()) {
-              apply(entry, applied.state());
-            }
-          });
+    for (int group : groups) {
+      applied(files(group)).lengths().entrySet().stream()
+          .filter(log -> identity.current().owns(group, log.getKey()))
+          .forEach(log -> store.expect(log.getKey(), log.getValue()));
+      replay(group);
     }
+  }
+
+  private void replay(int group) throws IOException {
+    AppliedState applied = applied(files(group));
+    read(
+        files(group),
+        applied,
+        entry -> {
+          if (entry.index() > applied.index() && entry.proposal().isPresent()) {
+            apply(entry, applied.state(), new GroupKeys(identity, group));
+          }
+        });
   }
 
   private void read(Path group, AppliedState applied, Consumer<StoredEntry> entries)
@@ -194,10 +244,12 @@ public final class Detachment {
     }
   }
 
-  private void apply(StoredEntry entry, GroupState state) {
+  private void apply(StoredEntry entry, GroupState state, GroupKeys keys) {
     ByteBuffer content = entry.proposal().orElseThrow();
     try {
-      List<CompletableFuture<?>> all = state.apply(entry.term(), content, store::apply);
+      // Maps are skipped, because they may not have been committed.
+      List<CompletableFuture<?>> all =
+          state.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
       changes += all.size();
       CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
           .exceptionally(refused -> null) // duplicates; the store records all other failures

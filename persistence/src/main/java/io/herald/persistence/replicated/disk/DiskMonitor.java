@@ -165,7 +165,8 @@ public final class DiskMonitor implements PeerDisks {
     long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // avoids overflow in sums
     return space.absence().isPresent()
         ? Optional.empty()
-        : Optional.of(new DiskStatus(free, reserveBytes, !isFailing(), compresses));
+        : Optional.of(
+            new DiskStatus(space.totalBytes(), free, reserveBytes, !isFailing(), compresses));
   }
 
   /** The free space that other nodes must have to justify running without this replica. */
@@ -189,7 +190,7 @@ public final class DiskMonitor implements PeerDisks {
     wasOtherShort = false;
     for (LocalReplica group : groups) {
       Optional<GroupStatus> part = group.part();
-      if (part.isPresent() && Placement.hasMessages(group.number(), groups.size())) {
+      if (part.isPresent() && group.group().keys().hasMessages()) {
         var now = new Committed(0, part.get().committed(), System.nanoTime());
         long index = committed.merge(group, now, Committed::then).older();
         List<ReplicaDisk> copies = copies(group, answers, index);
@@ -220,7 +221,7 @@ public final class DiskMonitor implements PeerDisks {
       LocalReplica group, Map<Endpoint, NodeStatus> answers, long index) {
     List<ReplicaDisk> copies = new ArrayList<>();
     List<RaftMember> others = group.others();
-    for (GroupStatus part : NodeStatus.parts(answers, group.number())) {
+    for (GroupStatus part : NodeStatus.parts(answers, group.group().definition().id())) {
       Endpoint node = part.self().node();
       boolean keepsUp = part.committed() >= index;
       disk(answers, node)

@@ -5,6 +5,7 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -25,8 +26,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,18 +52,20 @@ public record StartupDiskCheck(
   public DiskIdentity identify() throws IOException {
     Path directory = settings.directory();
     Endpoint self = settings.self();
-    Map<Endpoint, NodeStatus> answers = statuses.pollTransitively(self, others());
+    Optional<DiskIdentity> stored =
+        Files.exists(directory) ? Optional.of(DiskIdentity.read(directory)) : Optional.empty();
+    Map<Endpoint, NodeStatus> answers = statuses.pollTransitively(nodes(stored));
     int bytesMax = // anything the others have stored must fit into the local Raft log
         IntStream.concat(
                 IntStream.of(settings.changeBytesMax()),
                 answers.values().stream().mapToInt(NodeStatus::changeBytesMax))
             .max()
             .getAsInt();
-    if (Files.notExists(directory)) {
+    if (stored.isEmpty()) {
       return create(bytesMax, answers);
     }
     PrivateDirectory.create(directory);
-    DiskIdentity known = DiskIdentity.read(directory);
+    DiskIdentity known = stored.get();
     if (!known.self().node().equals(self)) {
       throw new IllegalStateException(
           ("%s belongs to %s, but this node is %s. Start it with that"
@@ -67,11 +73,8 @@ public record StartupDiskCheck(
                   + " everything from the other nodes")
               .formatted(directory, known.self().node(), self));
     }
-    DiskIdentity own = known.taking(bytesMax);
-    if (hasNothing(own)
-        && store.ids().isEmpty()
-        && (own.cluster().isPresent()
-            || Admission.hasLostEntries(own.self(), 0, -1, answers.values()))) {
+    DiskIdentity own = updated(known.taking(bytesMax), answers.values());
+    if (needsNewId(own, answers.values())) {
       deleteGroups(own);
       own = own.alone(ThreadLocalRandom.current());
     }
@@ -80,11 +83,34 @@ public record StartupDiskCheck(
     return own;
   }
 
+  /** Merges the other nodes' maps, so that a removed disk never resumes its groups. */
+  private DiskIdentity updated(DiskIdentity stored, Collection<NodeStatus> others)
+      throws IOException {
+    DiskIdentity own = stored.learning(others);
+    if (own.rejection().isPresent()) {
+      own.write(settings.directory());
+      throw new IllegalStateException(own.rejection().get());
+    }
+    return own;
+  }
+
+  /** Whether the disk has no data, although it may have had some. */
+  private boolean needsNewId(DiskIdentity own, Collection<NodeStatus> others) throws IOException {
+    boolean isSpare =
+        own.claims().isEmpty()
+            && own.map().filter(map -> map.hasRegistered(own.self())).isPresent();
+    return !isSpare
+        && hasNothing(own)
+        && store.ids().isEmpty()
+        && (own.cluster().isPresent()
+            || Admission.hasLostEntries(own.self(), any -> true, -1, others));
+  }
+
   /** Creates the identity for a new disk. The directory is created atomically. */
   private DiskIdentity create(int bytesMax, Map<Endpoint, NodeStatus> answers) throws IOException {
     Path directory = settings.directory();
     RaftMember self = RaftMember.create(settings.self(), ThreadLocalRandom.current());
-    var first = new DiskIdentity(self, bytesMax, Optional.empty(), false);
+    var first = DiskIdentity.of(self, bytesMax);
     if (!store.ids().isEmpty()) {
       Admission.Entry entry =
           Admission.enter(
@@ -105,8 +131,14 @@ public record StartupDiskCheck(
     return first;
   }
 
-  private List<Endpoint> others() {
-    return settings.members().stream().filter(each -> !each.equals(settings.self())).toList();
+  /** The seeds may all have been removed since this node joined. */
+  private List<Endpoint> nodes(Optional<DiskIdentity> stored) {
+    return Stream.concat(
+            settings.members().stream(),
+            stored.flatMap(DiskIdentity::map).stream()
+                .flatMap(map -> map.nodes().stream())
+                .map(Assignment.Node::address))
+        .toList();
   }
 
   /**
@@ -117,14 +149,17 @@ public record StartupDiskCheck(
       throws IOException {
     List<Path> groups = files(own);
     Map<Integer, String> losses = new HashMap<>();
-    if (!groups.isEmpty() && hasNothing(own)) {
-      losses.put(0, "the Raft logs are missing in " + settings.directory());
+    if (hasNothing(own)) {
+      own.claims()
+          .keySet()
+          .forEach(
+              group -> losses.put(group, "the Raft logs are missing in " + settings.directory()));
     }
     List<Integer> acknowledgedMore = new ArrayList<>();
     for (int number = 0; number < groups.size(); number++) {
       try {
         if (Files.notExists(RaftFiles.quarantine(groups.get(number)))
-            && Admission.hasLostEntries(own.self(), number, check(groups.get(number)), others)) {
+            && hasLostEntries(own, number, others)) {
           acknowledgedMore.add(number);
         }
       } catch (RaftFiles.DamagedException damaged) {
@@ -143,11 +178,24 @@ public record StartupDiskCheck(
     if (losses.isEmpty()) {
       return own;
     }
-    own.begun().write(settings.directory());
+    DiskIdentity cautious = own.bootstrappingNothing();
+    for (int number : acknowledgedMore) {
+      cautious = cautious.notRecovering(number);
+    }
+    cautious.write(settings.directory());
     for (Map.Entry<Integer, String> loss : losses.entrySet()) {
       quarantine(loss.getKey(), groups.get(loss.getKey()), loss.getValue());
     }
-    return own.begun();
+    return cautious;
+  }
+
+  /** A superseded replica has no entries of the group that has replaced it. */
+  private boolean hasLostEntries(DiskIdentity own, int number, Collection<NodeStatus> others)
+      throws IOException {
+    long last = check(files(own).get(number), id -> own.owns(number, id));
+    UUID group = own.map().orElseThrow().group(number).id();
+    return Admission.hasLostEntries(
+        own.self(), group::equals, own.superseded(number) ? -1 : last, others);
   }
 
   /**
@@ -155,13 +203,15 @@ public record StartupDiskCheck(
    *
    * @return the index of the last entry; −1 if there is none
    */
-  private long check(Path group) throws IOException {
+  private long check(Path group, Predicate<String> isMine) throws IOException {
     if (RaftFiles.hasNeverStarted(group)) {
       RaftFiles.deleteAll(group);
     }
     RaftFiles.restoreVote(group);
     AppliedState applied = AppliedState.read(group);
     Map<String, Long> lengths = new HashMap<>(applied.lengths());
+    lengths.keySet().removeIf(isMine.negate()); // it may have split since
+
     // The logs that later entries purge may already be deleted.
     long last =
         StoredEntry.readAll(
@@ -181,7 +231,7 @@ public record StartupDiskCheck(
     LOG.warn(
         "This node's replica of Raft group {} is damaged: {}. It rejoins the group and catches up"
             + " as soon as the other members have a leader. Do not delete any data directory. If"
-            + " those members are lost permanently, see herald cluster detach",
+            + " those members are lost permanently, see herald cluster recover",
         number,
         reason);
     if (Files.exists(group)) {
@@ -193,7 +243,7 @@ public record StartupDiskCheck(
   }
 
   private List<Path> files(DiskIdentity own) {
-    return own.cluster().map(all -> all.directories(settings.directory())).orElse(List.of());
+    return own.directories(settings.directory());
   }
 
   private void deleteGroups(DiskIdentity own) throws IOException {
@@ -205,7 +255,7 @@ public record StartupDiskCheck(
   /** Whether this node has no replicas on disk and is not about to bootstrap any. */
   private boolean hasNothing(DiskIdentity own) throws IOException {
     for (Path files : files(own)) {
-      if (own.begins()
+      if (own.bootstraps()
           || Files.exists(RaftFiles.quarantine(files))
           || (Files.exists(files) && !RaftFiles.hasNeverStarted(files))) {
         return false;

@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -73,7 +75,7 @@ public final class Admission {
    * Chooses the cluster for a node that has not joined one yet.
    *
    * @param hasStore whether it has data from running as a single node
-   * @param seeds all replica nodes, according to this node's settings
+   * @param seeds this node's seeds. It bootstraps a cluster only if it is one of at least three
    * @param others the status of each other node that has responded
    */
   public static Entry enter(
@@ -92,11 +94,18 @@ public final class Admission {
       }
       return cluster.founders().contains(own.self())
               || parts(cluster, others.values())
-                  .anyMatch(part -> part.leads() && part.number() == 0)
+                  .anyMatch(part -> part.leads() && part.number() == KeySpace.METADATA)
           ? Entry.into(cluster)
           : Entry.waiting(
               "This node will join once the cluster that %s belongs to has a leader. %s"
-                  .formatted(node, whyNoLeader(own, 0, List.of(), seeds, others)));
+                  .formatted(node, whyNoLeader(own, KeySpace.METADATA, List.of(), seeds, others)));
+    } else if (seeds.size() < Placement.REPLICATION_FACTOR || !seeds.contains(own.self().node())) {
+      String bootstrap =
+          "To bootstrap a new cluster, list at least three seeds, including this node";
+      return hasStore
+          ? Entry.refused("this node has data, so it cannot join another cluster. " + bootstrap)
+          : Entry.waiting(
+              "Waiting to join the cluster of %s. %s".formatted(names(seeds, " or "), bootstrap));
     } else if (hasStore) {
       return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }
@@ -176,23 +185,11 @@ public final class Admission {
   }
 
   /**
-   * The statuses of the nodes in the same cluster. Other clusters must be ignored: otherwise this
-   * node would delete its replica because their groups do not list it as a member.
-   */
-  public static Map<Endpoint, NodeStatus> peers(
-      String name, Cluster cluster, Map<Endpoint, NodeStatus> others) {
-    return others.entrySet().stream()
-        .filter(other -> other.getValue().name().equals(name))
-        .filter(other -> other.getValue().cluster().equals(Optional.of(cluster)))
-        .collect(Collectors.toUnmodifiableMap(Map.Entry::getKey, Map.Entry::getValue));
-  }
-
-  /**
    * Decides a node's next step for its replica of a group.
    *
    * @param own the status of its replica; empty if it has none
    * @param others the statuses of the replicas on other nodes
-   * @param isWanted whether it should have a replica according to {@link Placement}
+   * @param isWanted whether it should have a replica according to {@link ClusterMap#wants}
    */
   public static Step next(
       RaftMember self,
@@ -210,9 +207,23 @@ public final class Admission {
     } else if (own.isEmpty() && !leader.get().hasReleased(self)) {
       return leader.get().members().contains(self) ? Step.RESIGN : Step.WAIT;
     }
-    return own.isPresent() || isWanted || replacesLostDisk(self, leader.get().members())
-        ? Step.COPY
-        : Step.PASS;
+    if (isWanted || replacesLostDisk(self, leader.get().members())) {
+      return Step.COPY;
+    }
+    return leader.get().hasReleased(self) ? Step.PASS : Step.WAIT; // a move may have been canceled
+  }
+
+  /**
+   * The members that a group no longer needs, because all of its assigned nodes have joined. They
+   * may be removed once the replicas of those nodes are known to be intact.
+   */
+  public static List<RaftMember> surplus(List<RaftMember> members, List<Endpoint> assigned) {
+    boolean isComplete =
+        assigned.size() >= Placement.REPLICATION_FACTOR
+            && members.stream().map(RaftMember::node).toList().containsAll(assigned);
+    return members.stream()
+        .filter(member -> isComplete && !assigned.contains(member.node()))
+        .toList();
   }
 
   /**
@@ -222,10 +233,10 @@ public final class Admission {
    * @param last the index of its last entry; −1 if it has none
    */
   public static boolean hasLostEntries(
-      RaftMember self, int number, long last, Collection<NodeStatus> others) {
+      RaftMember self, Predicate<UUID> group, long last, Collection<NodeStatus> others) {
     return others.stream()
         .flatMap(other -> other.parts().stream())
-        .anyMatch(part -> part.number() == number && part.hasConfirmed(self, last + 1));
+        .anyMatch(part -> group.test(part.id()) && part.hasConfirmed(self, last + 1));
   }
 
   private static Stream<GroupStatus> parts(Cluster cluster, Collection<NodeStatus> others) {
@@ -290,7 +301,10 @@ public final class Admission {
     List<RaftMember> members =
         Stream.concat(
                 Stream.of(known),
-                NodeStatus.parts(answers, number).stream().map(GroupStatus::members))
+                answers.values().stream()
+                    .flatMap(answer -> answer.parts().stream())
+                    .filter(part -> part.number() == number)
+                    .map(GroupStatus::members))
             .filter(each -> !each.isEmpty())
             .findFirst()
             .orElseGet(() -> seeds.stream().map(seed -> new RaftMember("", seed)).toList());
@@ -319,7 +333,7 @@ public final class Admission {
         "%s came back with a new or damaged disk and cannot vote. Do not delete any data directory"
             .formatted(names(renewed, " and "));
     if (missing > silent.size()) {
-      return "No leader can be elected: %s; see herald cluster detach".formatted(lost);
+      return "No leader can be elected: %s; see herald cluster recover".formatted(lost);
     }
     String awaited =
         missing == 1

@@ -2,40 +2,53 @@ package io.herald.persistence.replicated.membership;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.config.Endpoint;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * This node's member ID and cluster, stored in a file alongside the Raft logs. It changes when the
- * node bootstraps or discovers its cluster.
+ * This node's member ID, its cluster and its replicas. They share one file alongside the Raft logs,
+ * so that keys pass from one replica to another atomically.
  *
  * @param changeBytesMax the largest change that this node must be able to read, regardless of the
  *     current settings
  * @param cluster empty until the node has bootstrapped or discovered one
- * @param begins whether this node is bootstrapping the cluster and may not have created all of its
- *     groups yet. Once this is false, a missing group means that the node has left that group
+ * @param map this node's copy; present exactly if the cluster is
+ * @param claims by group, from before a replica's files are created until its data is deleted
+ * @param recovering the groups that a recovery restarts on this node, until they have a claim
  */
 public record DiskIdentity(
-    RaftMember self, int changeBytesMax, Optional<Cluster> cluster, boolean begins) {
-  private static final String FILE = "identity.json";
+    RaftMember self,
+    int changeBytesMax,
+    Optional<Cluster> cluster,
+    Optional<ClusterMap> map,
+    Map<Integer, Claim> claims,
+    Set<Integer> recovering) {
+  private static final String FILE = "membership.json";
+
+  /** Has neither a map nor claims. Without it, versions that cannot split groups fail to start. */
+  private static final String LEGACY_FILE = "identity.json";
 
   /**
    * A cluster's bootstrap configuration.
    *
    * @param id unique, even among clusters with the same name
-   * @param parts the number of Raft groups, which never changes
+   * @param parts the initial number of Raft groups
    * @param founders the initial members, in the order of {@link Placement#ring}
    * @param restoredMillis the {@link RestoreMark} of the bootstrapping node, which all nodes need
    */
@@ -45,50 +58,83 @@ public record DiskIdentity(
      * ID.
      */
     static Cluster begin(String name, RaftMember first, List<RaftMember> founders, int nodes) {
-      return new Cluster(name + "/" + first.disk(), Placement.groups(nodes), founders, 0);
+      return new Cluster(name + "/" + first.disk(), KeySpace.initialGroups(nodes), founders, 0);
     }
 
     public Cluster restoredAt(long millis) {
       return new Cluster(id, parts, founders, millis);
     }
 
-    public UUID group(int number) {
-      return UUID.nameUUIDFromBytes((id + "/" + number).getBytes(UTF_8));
+    ClusterMap initialMap() {
+      return new ClusterMap(
+          parts,
+          IntStream.range(0, parts).mapToObj(this::group).toList(),
+          List.of(),
+          Assignment.NONE);
     }
 
-    /** The directories of all groups, in group order. */
-    public List<Path> directories(Path directory) {
-      return IntStream.range(0, parts)
-          .mapToObj(number -> directory.resolve(group(number).toString()))
-          .toList();
-    }
-
-    public List<RaftMember> founders(int number) {
-      List<Endpoint> nodes =
-          Placement.founders(number, founders.stream().map(RaftMember::node).toList());
-      return founders.stream().filter(founder -> nodes.contains(founder.node())).toList();
+    private ClusterMap.Group group(int number) {
+      UUID group = UUID.nameUUIDFromBytes((id + "/" + number).getBytes(UTF_8));
+      return new ClusterMap.Group(number, group, 0, Placement.founders(number, founders), 0);
     }
   }
 
+  /** The identity of a disk that has no cluster yet. */
+  public static DiskIdentity of(RaftMember self, int changeBytesMax) {
+    return new DiskIdentity(
+        self, changeBytesMax, Optional.empty(), Optional.empty(), Map.of(), Set.of());
+  }
+
   public static DiskIdentity read(Path directory) throws IOException {
-    byte[] content = Files.readAllBytes(directory.resolve(FILE));
-    return Json.read(ByteBuffer.wrap(content), DiskIdentity.class);
+    boolean isLegacy =
+        Files.notExists(directory.resolve(FILE)) && Files.exists(directory.resolve(LEGACY_FILE));
+    byte[] content = Files.readAllBytes(directory.resolve(isLegacy ? LEGACY_FILE : FILE));
+    DiskIdentity stored = Json.read(ByteBuffer.wrap(content), DiskIdentity.class);
+    if (!isLegacy) {
+      return stored;
+    }
+    // Any group may have data here. The node releases those in which it is not a member.
+    return stored
+        .cluster
+        .map(found -> stored.in(found, any -> true).bootstrappingNothing())
+        .orElse(of(stored.self, stored.changeBytesMax));
   }
 
   public void write(Path directory) throws IOException {
     PrivateDirectory.replace(directory.resolve(FILE), Json.write(this));
     PrivateDirectory.sync(directory);
+    Files.deleteIfExists(directory.resolve(LEGACY_FILE));
   }
 
-  /** Returns a copy that belongs to the given cluster. */
+  /** The directory of this node's replica of each group, in group order; it may not exist. */
+  public List<Path> directories(Path directory) {
+    return map.stream()
+        .flatMap(known -> known.groups().stream())
+        .map(group -> claim(group.number()).map(Claim::id).orElse(group.id()))
+        .map(id -> directory.resolve(id.toString()))
+        .toList();
+  }
+
+  /** Returns a copy that belongs to the given cluster, and bootstraps the groups that it founds. */
   public DiskIdentity in(Cluster found) {
+    return in(found, group -> group.founders().contains(self));
+  }
+
+  private DiskIdentity in(Cluster found, Predicate<ClusterMap.Group> isClaimed) {
+    ClusterMap initial = found.initialMap();
+    Map<Integer, Claim> founded =
+        initial.groups().stream()
+            .filter(isClaimed)
+            .collect(
+                Collectors.toUnmodifiableMap(
+                    ClusterMap.Group::number, group -> new Claim(group.id(), found.parts(), true)));
     return new DiskIdentity(
-        self, changeBytesMax, Optional.of(found), found.founders().contains(self));
+        self, changeBytesMax, Optional.of(found), Optional.of(initial), founded, Set.of());
   }
 
   /**
-   * The status to report to other nodes. It includes the cluster only if this node is bootstrapping
-   * it or holds some of its data.
+   * The status to report to other nodes. It offers the cluster to new nodes only if this node is
+   * bootstrapping it or holds some of its data.
    */
   public NodeStatus status(
       String name,
@@ -97,20 +143,23 @@ public record DiskIdentity(
       List<GroupStatus> parts,
       Set<Integer> quarantined) {
     boolean hasData =
-        !quarantined.isEmpty() || parts.stream().anyMatch(part -> !part.members().isEmpty());
+        !quarantined.isEmpty()
+            || bootstraps()
+            || parts.stream().anyMatch(part -> !part.members().isEmpty());
     return new NodeStatus(
         name,
         self,
         zone,
         changeBytesMax,
         disk,
-        cluster.filter(found -> begins || hasData),
+        cluster.filter(found -> hasData),
+        cluster.map(Cluster::id).orElse(""),
+        map,
+        claims,
+        recovering,
         parts,
         quarantined,
-        Map.of(),
-        0,
-        Set.of(),
-        "");
+        NodeStatus.Activity.NONE);
   }
 
   /**
@@ -118,16 +167,191 @@ public record DiskIdentity(
    * of its data. If the node was an initial member, its data may have been lost.
    */
   public DiskIdentity alone(RandomGenerator random) {
-    return new DiskIdentity(
-        RaftMember.create(self.node(), random), changeBytesMax, Optional.empty(), false);
-  }
-
-  /** Returns a copy that records that all initial groups have been created on disk. */
-  public DiskIdentity begun() {
-    return new DiskIdentity(self, changeBytesMax, cluster, false);
+    return of(RaftMember.create(self.node(), random), changeBytesMax);
   }
 
   public DiskIdentity taking(int bytesMax) {
-    return new DiskIdentity(self, Math.max(changeBytesMax, bytesMax), cluster, begins);
+    return new DiskIdentity(
+        self, Math.max(changeBytesMax, bytesMax), cluster, map, claims, recovering);
+  }
+
+  /** Why this disk must not take part in its cluster; empty if it may. */
+  public Optional<String> rejection() {
+    return map.filter(known -> known.removed().contains(self))
+        .map(
+            any ->
+                ("this node (%s) has been removed from the replicated store. To add it"
+                        + " again, move its data directory aside and restart it")
+                    .formatted(self.node()));
+  }
+
+  /** Whether a status comes from this cluster, and not from a disk that has been removed. */
+  public boolean trusts(NodeStatus other) {
+    return cluster.filter(own -> own.id().equals(other.clusterId())).isPresent()
+        && !map.orElseThrow().removed().contains(other.self());
+  }
+
+  /** Merges the maps in the statuses that can be trusted, which those maps may restrict further. */
+  public DiskIdentity learning(Collection<NodeStatus> others) {
+    List<NodeStatus> trusted =
+        others.stream().filter(this::trusts).filter(other -> other.map().isPresent()).toList();
+    DiskIdentity next = this;
+    for (NodeStatus other : trusted) {
+      if (trusted.stream()
+          .noneMatch(any -> any.map().orElseThrow().removed().contains(other.self()))) {
+        next = next.learning(other.map().orElseThrow());
+      }
+    }
+    return next;
+  }
+
+  /** Merges another copy of the map. Each recovery is noticed once, so its group starts once. */
+  public DiskIdentity learning(ClusterMap other) {
+    ClusterMap before = map.orElseThrow();
+    ClusterMap merged = before.merge(other);
+    if (merged.equals(before)) {
+      return this;
+    }
+    Set<Integer> mine =
+        merged.groups().stream()
+            .filter(group -> group.founders().equals(List.of(self)))
+            .filter(
+                group -> recovering.contains(group.number()) || !before.groups().contains(group))
+            .map(ClusterMap.Group::number)
+            .collect(Collectors.toUnmodifiableSet());
+    return new DiskIdentity(self, changeBytesMax, cluster, Optional.of(merged), claims, mine);
+  }
+
+  public Optional<Claim> claim(int group) {
+    return Optional.ofNullable(claims.get(group));
+  }
+
+  /** How keys are divided for this node's replica of a group, or for a new one. */
+  public KeySpace keysFor(int group) {
+    KeySpace newest = map.orElseThrow().keys();
+    Claim claim = claims.get(group);
+    return claim == null ? newest : newest.at(claim.groups());
+  }
+
+  /** Whether a persistence ID belongs to this node's replica of a group. */
+  public boolean owns(int group, String id) {
+    return keysFor(group).groupOf(id) == group;
+  }
+
+  /** The group whose replica here still has the keys of another, because it has not split yet. */
+  public Optional<Integer> covering(int group) {
+    return Claim.covering(claims, map.orElseThrow().keys(), group);
+  }
+
+  /** Whether this node has yet to bootstrap a group. */
+  public boolean founds(int group) {
+    return claim(group).filter(Claim::founds).isPresent();
+  }
+
+  /** Whether this node has yet to bootstrap any group. */
+  public boolean bootstraps() {
+    return !recovering.isEmpty() || claims.values().stream().anyMatch(Claim::founds);
+  }
+
+  /** Whether a recovery has replaced the group to which this node's replica belongs. */
+  public boolean superseded(int group) {
+    return claim(group)
+        .filter(own -> !own.id().equals(map.orElseThrow().group(group).id()))
+        .isPresent();
+  }
+
+  /** Whether this node may join or leave a group, because no split or recovery needs its keys. */
+  public boolean mayChange(int group) {
+    return !founds(group)
+        && !superseded(group)
+        && !feedsRecovery(group)
+        && covering(group).isEmpty();
+  }
+
+  /** Whether a recovery on this node starts from the data of its replica of a group. */
+  public boolean feedsRecovery(int group) {
+    return recovering.stream().anyMatch(each -> keysFor(group).holderOf(each) == group);
+  }
+
+  /** Claims a group's current keys for a new replica. */
+  public DiskIdentity joining(ClusterMap.Group group) {
+    return with(group.number(), new Claim(group.id(), map.orElseThrow().groups().size(), false));
+  }
+
+  /** Records that a replica no longer uses its keys. */
+  public DiskIdentity releasing(int group) {
+    Map<Integer, Claim> next = new HashMap<>(claims);
+    next.remove(group);
+    return new DiskIdentity(self, changeBytesMax, cluster, map, Map.copyOf(next), recovering);
+  }
+
+  /** Whether a map in a group's Raft log is a split that the local replica has yet to perform. */
+  public boolean splits(int group, ClusterMap entry) {
+    return entry.keys().hasSplitSince(group, keysFor(group).groups());
+  }
+
+  /**
+   * Passes keys from a replica to the last group of a map that {@link #splits} it.
+   *
+   * @param hasData whether the store durably has all of their data. Otherwise even a founder joins
+   *     the new group like a node that has lost its replica
+   */
+  public DiskIdentity splitting(int parent, ClusterMap entry, boolean hasData) {
+    int groups = entry.groups().size();
+    ClusterMap.Group child = entry.group(groups - 1);
+    DiskIdentity next = skipping(parent, entry, groups);
+    return hasData && child.founders().contains(self)
+        ? next.with(child.number(), new Claim(child.id(), groups, true))
+        : next;
+  }
+
+  /** Shrinks a claim to that of a snapshot's source. Splits that are skipped bootstrap nothing. */
+  public DiskIdentity skipping(int group, ClusterMap theirs, int groups) {
+    Claim own = claim(group).orElseThrow();
+    return learning(theirs)
+        .with(group, new Claim(own.id(), Math.max(own.groups(), groups), own.founds()));
+  }
+
+  /** Claims the keys of those recovered groups whose former replicas have released them. */
+  public DiskIdentity claimingRecovered() {
+    DiskIdentity next = this;
+    for (int group : recovering) {
+      if (claim(group).isEmpty() && covering(group).isEmpty()) {
+        ClusterMap known = map.orElseThrow();
+        next =
+            next.notRecovering(group)
+                .with(group, new Claim(known.group(group).id(), known.groups().size(), true));
+      }
+    }
+    return next;
+  }
+
+  /** Returns a copy that will not restart a recovered group. */
+  public DiskIdentity notRecovering(int group) {
+    Set<Integer> rest = new HashSet<>(recovering);
+    rest.remove(group);
+    return new DiskIdentity(self, changeBytesMax, cluster, map, claims, Set.copyOf(rest));
+  }
+
+  /** Records that a group must not be bootstrapped again. */
+  public DiskIdentity founded(int group) {
+    return claim(group)
+        .map(own -> with(group, new Claim(own.id(), own.groups(), false)))
+        .orElse(this);
+  }
+
+  /** Returns a copy in which no claim bootstraps its group. */
+  public DiskIdentity bootstrappingNothing() {
+    DiskIdentity next = this;
+    for (int group : claims.keySet()) {
+      next = next.founded(group);
+    }
+    return next;
+  }
+
+  private DiskIdentity with(int group, Claim claim) {
+    Map<Integer, Claim> next = new HashMap<>(claims);
+    next.put(group, claim);
+    return new DiskIdentity(self, changeBytesMax, cluster, map, Map.copyOf(next), recovering);
   }
 }

@@ -8,4 +8,4 @@ package io.herald.persistence.replicated.membership;
  * @param compresses whether compression may soon free space
  */
 public record DiskStatus(
-    long freeBytes, long reserveBytes, boolean takesTopics, boolean compresses) {}
+    long totalBytes, long freeBytes, long reserveBytes, boolean takesTopics, boolean compresses) {}

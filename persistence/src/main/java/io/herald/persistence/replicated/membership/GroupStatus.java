@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.membership;
 
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 
 /**
  * The status of one replica of a group.
@@ -10,18 +11,42 @@ import java.util.Map;
  * @param committed its commit index
  * @param members the members in its latest configuration
  * @param joining the members being added by a configuration change in progress
+ * @param leaving the members being removed by it
  * @param since the index of that configuration
  * @param confirmed the last entry that each member is known to have stored
  */
 public record GroupStatus(
     int number,
+    UUID id,
     RaftMember self,
     long committed,
     boolean leads,
     List<RaftMember> members,
     List<RaftMember> joining,
+    List<RaftMember> leaving,
     long since,
-    Map<String, Long> confirmed) {
+    Map<String, Long> confirmed,
+    Content content) {
+  /**
+   * What a replica has stored.
+   *
+   * @param lastTerm with {@code lastIndex}, its last entry, committed or not
+   * @param bytes the approximate size of its data
+   * @param copiedPercent 100 unless a catch-up is incomplete
+   * @param intact whether none of its logs is damaged
+   */
+  public record Content(
+      long lastTerm, long lastIndex, long bytes, int copiedPercent, boolean intact) {
+    public static final int ALL_COPIED = 100;
+
+    /** For a status that describes only the members. */
+    public static final Content UNKNOWN = new Content(0, -1, 0, 0, false);
+
+    boolean complete() {
+      return intact && copiedPercent == ALL_COPIED;
+    }
+  }
+
   /** Whether a committed configuration has removed a member that is not yet aware of it. */
   boolean excludes(RaftMember member, GroupStatus its) {
     return since > its.since() && since <= committed && !members.contains(member);

@@ -1,9 +1,15 @@
 package io.herald.persistence.replicated.membership;
 
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.herald.config.Endpoint;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -13,10 +19,23 @@ public final class Json {
   private static final ObjectMapper MAPPER =
       JsonMapper.builder()
           .addModule(new Jdk8Module())
+          .addModule(
+              new SimpleModule()
+                  .addSerializer(Endpoint.class, ToStringSerializer.instance)
+                  .addDeserializer(Endpoint.class, new EndpointParser()))
           .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .build();
 
   private Json() {}
+
+  /** Addresses are strings, because the bean properties of an endpoint would query DNS. */
+  private static final class EndpointParser extends JsonDeserializer<Endpoint> {
+    @Override
+    public Endpoint deserialize(JsonParser parser, DeserializationContext context)
+        throws IOException {
+      return Endpoint.parse(parser.getText());
+    }
+  }
 
   public static byte[] write(Object record) {
     try {

@@ -1,4 +1,4 @@
 package io.herald.persistence.replicated.membership;
 
-/** The leader of a group in a term. */
-public record KnownLeader(RaftMember member, long term) {}
+/** The leader of a group in an {@linkplain ClusterMap.Group#epoch epoch}. */
+public record KnownLeader(RaftMember member, long epoch) {}

@@ -4,8 +4,11 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * The status that a node reports.
@@ -13,13 +16,12 @@ import java.util.Set;
  * @param name the configured cluster name
  * @param zone its failure domain; empty if it has none
  * @param disk empty if its data directory is missing
- * @param cluster empty until the node has data from a cluster
- * @param parts the statuses of its replicas
+ * @param cluster empty unless the node has data from a cluster
+ * @param clusterId the cluster that it has joined, even without data; otherwise empty
+ * @param map omitted if the requesting node has the same
+ * @param claims see {@link DiskIdentity}, also for {@code recovering}
+ * @param parts the statuses of its running replicas
  * @param quarantined the groups whose replica on this node is damaged and has no vote
- * @param leaders the leaders that its replicas know of, by group
- * @param contacts the number of nodes that it reaches on both ports
- * @param unstable the nodes to which its connections keep breaking
- * @param archiveProof shows which archive it can read; empty if it has none or cannot read it
  */
 public record NodeStatus(
     String name,
@@ -28,20 +30,41 @@ public record NodeStatus(
     int changeBytesMax,
     Optional<DiskStatus> disk,
     Optional<Cluster> cluster,
+    String clusterId,
+    Optional<ClusterMap> map,
+    Map<Integer, Claim> claims,
+    Set<Integer> recovering,
     List<GroupStatus> parts,
     Set<Integer> quarantined,
-    Map<Integer, KnownLeader> leaders,
-    int contacts,
-    Set<Endpoint> unstable,
-    String archiveProof) {
-  /** Accepts the status of a node that does not report unstable links or its archive. */
+    Activity activity) {
+  /** Rejects the status of a version that cannot split groups, which then counts as silent. */
   public NodeStatus {
-    unstable = unstable == null ? Set.of() : unstable;
-    archiveProof = archiveProof == null ? "" : archiveProof;
+    Objects.requireNonNull(claims, "the node runs an earlier version");
   }
 
-  public NodeStatus with(
-      Map<Integer, KnownLeader> known, int count, Set<Endpoint> breaking, String proof) {
+  /**
+   * What a node knows only while it is running.
+   *
+   * @param leaders the leaders that its replicas know of, by group
+   * @param contacts the number of nodes that it reaches on both ports
+   * @param unstable the nodes to which its connections keep breaking
+   * @param archiveProof shows which archive it can read; empty if it has none or cannot read it
+   * @param stopped whether it has stopped replicating until its next restart
+   */
+  public record Activity(
+      Map<Integer, KnownLeader> leaders,
+      int contacts,
+      Set<Endpoint> unstable,
+      String archiveProof,
+      boolean stopped) {
+    static final Activity NONE = new Activity(Map.of(), 0, Set.of(), "", false);
+  }
+
+  public NodeStatus with(Activity now) {
+    return with(map, now);
+  }
+
+  private NodeStatus with(Optional<ClusterMap> known, Activity now) {
     return new NodeStatus(
         name,
         self,
@@ -49,19 +72,31 @@ public record NodeStatus(
         changeBytesMax,
         disk,
         cluster,
+        clusterId,
+        known,
+        claims,
+        recovering,
         parts,
         quarantined,
-        known,
-        count,
-        breaking,
-        proof);
+        now);
+  }
+
+  public NodeStatus withoutMap() {
+    return with(Optional.empty(), activity);
+  }
+
+  /** The nodes that this status mentions, with duplicates. */
+  public Stream<Endpoint> nodes() {
+    return Stream.concat(
+        parts.stream().flatMap(part -> part.members().stream()).map(RaftMember::node),
+        map.stream().flatMap(known -> known.nodes().stream()).map(Assignment.Node::address));
   }
 
   /** The statuses of the replicas of one group. */
-  public static List<GroupStatus> parts(Map<Endpoint, NodeStatus> answers, int number) {
+  public static List<GroupStatus> parts(Map<Endpoint, NodeStatus> answers, UUID group) {
     return answers.values().stream()
         .flatMap(answer -> answer.parts().stream())
-        .filter(part -> part.number() == number)
+        .filter(part -> part.id().equals(group))
         .toList();
   }
 }

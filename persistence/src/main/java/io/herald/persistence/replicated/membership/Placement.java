@@ -1,7 +1,10 @@
 package io.herald.persistence.replicated.membership;
 
+import io.herald.cluster.membership.ClusterLayout.NodeState;
 import io.herald.config.Endpoint;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -9,48 +12,443 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
-import java.util.function.Predicate;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Computes which nodes should hold a replica of each group. The first group, which stores the
- * removal markers, is on all nodes; every other group is on three. All nodes compute the same
- * result, and each node changes only its own replicas. A group's replicas are spread across as many
- * zones as possible; subject to that, replicas are balanced across nodes.
+ * One round of the controller: registers nodes, and decides where replicas belong and when a group
+ * splits. Each group is considered separately, and one without a leader is left as it is. In order
+ * of priority:
  *
- * @param members the nodes that currently have a replica, by group; empty if unknown
- * @param leaving nodes that are marked for removal
- * @param expected nodes that are about to join
- * @param zones the zone of each reachable node; the empty string if it has none
+ * <ol>
+ *   <li>Every group has enough replicas on active nodes.
+ *   <li>A group's replicas are in as many zones as possible.
+ *   <li>No disk is nearly full while others have space.
+ *   <li>There is a group for every node to lead, and all nodes have equally many replicas.
+ * </ol>
+ *
+ * <p>While a third of the nodes is silent, the cause is probably the network, and only an
+ * operator's requests are carried out.
  */
-public record Placement(
-    List<Set<Endpoint>> members,
-    Set<Endpoint> leaving,
-    Set<Endpoint> expected,
-    Map<Endpoint, String> zones) {
+public final class Placement {
   public static final int REPLICATION_FACTOR = 3;
 
-  private static final Comparator<Endpoint> BY_NAME = Comparator.comparing(Endpoint::toString);
+  /** The most replicas with messages on one node, because each has threads and buffers. */
+  public static final int REPLICAS_MAX = 12;
+
+  static final int METADATA_VOTERS_MAX = 5;
+
+  /** The most groups that are rebalanced at a time. Repairs are not limited. */
+  static final int MOVES_MAX = 16;
+
+  /** A move is canceled if its target has been silent for this long. */
+  static final Duration CANCEL_AFTER = Duration.ofSeconds(30);
+
+  static final Comparator<Endpoint> BY_NAME =
+      Comparator.comparing(Endpoint::host).thenComparingInt(Endpoint::port);
 
   /**
-   * The number of groups in a new cluster. Each group has a separate log and fsyncs, so a
-   * three-node cluster gets only three groups, and its first group also stores messages.
+   * Replicas leave a disk that is fuller than this. The gap to the next limit stops their return.
    */
-  static int groups(int nodes) {
-    return nodes <= REPLICATION_FACTOR ? REPLICATION_FACTOR : nodes + 1;
+  private static final double USAGE_HIGH = 0.8;
+
+  private static final double USAGE_LOW = 0.7;
+
+  /** A smaller share of a disk does not matter. */
+  private static final double USAGE_STEP = 0.02;
+
+  private final Survey survey;
+  private final ClusterMap map;
+  private final Map<Endpoint, Duration> silences;
+  private final Map<Endpoint, Assignment.Node> nodes = new TreeMap<>(BY_NAME);
+  private final List<List<Endpoint>> members; // by group
+  private final List<List<Endpoint>> replicas = new ArrayList<>(); // by group
+  private final Map<Endpoint, Integer> counts = new HashMap<>(); // of replicas with messages
+  private final Map<Endpoint, Long> incomingBytes = new HashMap<>(); // only targets of moves
+  private final List<String> warnings = new ArrayList<>();
+
+  /**
+   * The result of a round.
+   *
+   * @param map equal to the surveyed one if there is nothing to do
+   * @param warnings about what cannot be done, for the operator
+   */
+  public record Plan(ClusterMap map, List<String> warnings) {}
+
+  private Placement(Survey survey, Map<Endpoint, Duration> silences) {
+    this.survey = survey;
+    this.map = survey.map();
+    this.silences = silences;
+    this.members = survey.groups().mapToObj(survey::nodes).toList();
   }
 
-  /** The group that stores a partition or a topic's metadata. */
-  public static int groupOf(int hash, int groups) {
-    return groups == REPLICATION_FACTOR
-        ? Math.floorMod(hash, groups)
-        : 1 + Math.floorMod(hash, groups - 1);
+  /**
+   * Plans the next step.
+   *
+   * @param survey of all nodes, including this one
+   * @param silences for how long each node that is down has not responded or replicated
+   * @param replaceAfter the silence after which a node's replicas are rebuilt; 0 = never
+   * @param isCalm whether the cluster has been stable for long enough to split and rebalance
+   */
+  public static Plan plan(
+      Survey survey, Map<Endpoint, Duration> silences, Duration replaceAfter, boolean isCalm) {
+    return new Placement(survey, silences).plan(replaceAfter, isCalm);
   }
 
-  public static boolean hasMessages(int group, int groups) {
-    return group > 0 || groups == REPLICATION_FACTOR;
+  private Plan plan(Duration replaceAfter, boolean isCalm) {
+    register();
+    survey.groups().forEach(this::load);
+    boolean isSuspended = isSuspended();
+    if (!isSuspended && !replaceAfter.isZero()) {
+      nodes.replaceAll(
+          (address, node) ->
+              isActive(address) && isSilentFor(address, replaceAfter)
+                  ? node.in(NodeState.REPLACED)
+                  : node);
+    }
+    survey.groups().filter(this::isLed).forEach(group -> repair(group, isSuspended));
+    boolean splits = isCalm && !isSuspended && rebalanceOrSplit();
+    List<RaftMember> gone =
+        nodes.values().stream().filter(this::hasLeft).map(Assignment.Node::member).toList();
+    gone.forEach(member -> nodes.remove(member.node()));
+    ClusterMap next =
+        map.assigned(
+            List.copyOf(nodes.values()),
+            replicas.stream().map(List::copyOf).toList(),
+            replicas.size() + (splits ? 1 : 0));
+    return new Plan(next.without(gone), List.copyOf(warnings));
+  }
+
+  /** A new disk takes over the replicas of its address. */
+  private void register() {
+    map.nodes().forEach(node -> nodes.put(node.address(), node));
+    survey
+        .statuses()
+        .forEach(
+            (address, status) -> {
+              Assignment.Node known = nodes.get(address);
+              boolean keepsState =
+                  known != null
+                      && known.member().equals(status.self())
+                      && (known.state() == NodeState.LEAVING || !survey.isUp(address));
+              nodes.put(
+                  address,
+                  new Assignment.Node(
+                      status.self(), status.zone(), keepsState ? known.state() : NodeState.ACTIVE));
+            });
+    // Members that have been silent since the bootstrap or an upgrade.
+    survey
+        .groups()
+        .filter(group -> isLed(group) && map.assignment().of(group).isEmpty())
+        .boxed()
+        .flatMap(group -> survey.members(group).stream())
+        .filter(member -> !map.removed().contains(member))
+        .forEach(
+            member ->
+                nodes.putIfAbsent(
+                    member.node(), new Assignment.Node(member, "", NodeState.ACTIVE)));
+  }
+
+  private void load(int group) {
+    List<Endpoint> assigned = map.assignment().of(group);
+    replicas.add(new ArrayList<>());
+    for (Endpoint node : assigned.isEmpty() && isLed(group) ? members.get(group) : assigned) {
+      if (nodes.containsKey(node)) {
+        add(group, node);
+      }
+    }
+  }
+
+  private void add(int group, Endpoint node) {
+    replicas.get(group).add(node);
+    counts.merge(node, weight(group), Integer::sum);
+    if (isLed(group) && !members.get(group).contains(node)) {
+      incomingBytes.merge(node, survey.bytes(group), Long::sum);
+    }
+  }
+
+  private void drop(int group, Endpoint node) {
+    replicas.get(group).remove(node);
+    counts.merge(node, -weight(group), Integer::sum);
+  }
+
+  private int weight(int group) {
+    return map.keys().hasMessages(group) ? 1 : 0;
+  }
+
+  private int count(Endpoint node) {
+    return counts.getOrDefault(node, 0);
+  }
+
+  private boolean isLed(int group) {
+    return survey.leader(group).isPresent();
+  }
+
+  private boolean isActive(Endpoint node) {
+    return nodes.get(node).state() == NodeState.ACTIVE;
+  }
+
+  private boolean isUsable(Endpoint node) {
+    return isActive(node) && survey.isUp(node);
+  }
+
+  private boolean isSilentFor(Endpoint node, Duration time) {
+    return !survey.isUp(node)
+        && silences.containsKey(node)
+        && silences.get(node).compareTo(time) >= 0;
+  }
+
+  private boolean isNeeded(Endpoint node) {
+    return Stream.concat(replicas.stream(), members.stream()).anyMatch(all -> all.contains(node));
+  }
+
+  private boolean hasLeft(Assignment.Node node) {
+    return node.state() == NodeState.LEAVING
+        && isSilentFor(node.address(), Duration.ZERO)
+        && !isNeeded(node.address());
+  }
+
+  /** Nodes whose replicas have all been rebuilt no longer count. */
+  private boolean isSuspended() {
+    List<Endpoint> counted =
+        nodes.keySet().stream().filter(node -> isActive(node) || isNeeded(node)).toList();
+    long silent = counted.stream().filter(node -> !survey.isUp(node)).count();
+    boolean isSuspended = 3 * silent >= counted.size();
+    if (isSuspended && counted.size() > REPLICATION_FACTOR) {
+      warnings.add(
+          ("Automatic repair is suspended because %d of %d nodes are down. Restart them, or run"
+                  + " herald cluster remove for each one that is lost permanently")
+              .formatted(silent, counted.size()));
+    }
+    return isSuspended;
+  }
+
+  private void repair(int group, boolean isSuspended) {
+    List<Endpoint> assigned = replicas.get(group);
+    int size =
+        weight(group) > 0
+            ? REPLICATION_FACTOR
+            : metadataVoters((int) nodes.keySet().stream().filter(this::isActive).count());
+    while (assigned.size() > size) {
+      drop(
+          group,
+          Collections.max(
+              assigned,
+              Comparator.comparing((Endpoint node) -> !isActive(node))
+                  .thenComparing(node -> !survey.isUp(node))
+                  .thenComparing(byPreference(group))));
+    }
+    for (Endpoint node : List.copyOf(assigned)) {
+      NodeState state = nodes.get(node).state();
+      boolean hasFailed =
+          !members.get(group).contains(node)
+              && (state != NodeState.ACTIVE
+                  || isSilentFor(node, CANCEL_AFTER)
+                  || (survey.isUp(node) && !isHealthy(node)));
+      if (state == NodeState.LEAVING || hasFailed) {
+        replace(group, node, Integer.MAX_VALUE);
+      } else if (state == NodeState.REPLACED && !isSuspended) {
+        replace(group, node, zoneMates(group, node));
+      }
+    }
+    for (int missing = size - assigned.size(); missing > 0; missing--) {
+      target(group).ifPresent(node -> add(group, node));
+    }
+    if (assigned.size() < REPLICATION_FACTOR && weight(group) > 0) {
+      warnings.add(
+          "Raft group %d needs another replica, but no other node has room for it. Add a node"
+              .formatted(group));
+    }
+  }
+
+  private void replace(int group, Endpoint node, int zoneMatesMax) {
+    int position = replicas.get(group).indexOf(node);
+    drop(group, node);
+    Optional<Endpoint> target = target(group).filter(to -> zoneMates(group, to) <= zoneMatesMax);
+    add(group, target.orElse(node));
+    Collections.rotate(replicas.get(group).subList(position, replicas.get(group).size()), 1);
+    if (target.isEmpty()) {
+      warnings.add(
+          "The replica of Raft group %d on %s cannot be rebuilt: no other node %shas room for it. Add a node"
+              .formatted(group, node, target(group).isPresent() ? "in a suitable zone " : ""));
+    }
+  }
+
+  /** The best node for another replica of a group. */
+  private Optional<Endpoint> target(int group) {
+    return nodes.keySet().stream().filter(node -> accepts(node, group)).min(byPreference(group));
+  }
+
+  private Comparator<Endpoint> byPreference(int group) {
+    return Comparator.comparingInt((Endpoint node) -> zoneMates(group, node))
+        .thenComparing(node -> !members.get(group).contains(node))
+        .thenComparing(node -> usage(node, survey.bytes(group)) > USAGE_HIGH)
+        .thenComparingInt(this::count)
+        .thenComparingDouble(node -> usage(node, 0))
+        .thenComparing(BY_NAME);
+  }
+
+  private boolean accepts(Endpoint node, int group) {
+    return isUsable(node)
+        && !replicas.get(group).contains(node)
+        && (members.get(group).contains(node)
+            || (count(node) + weight(group) <= REPLICAS_MAX
+                && isHealthy(node)
+                && spareBytes(node) > survey.bytes(group)));
+  }
+
+  private boolean isHealthy(Endpoint node) {
+    return survey
+        .disk(node)
+        .filter(disk -> disk.takesTopics() && disk.freeBytes() > disk.reserveBytes())
+        .isPresent();
+  }
+
+  private long spareBytes(Endpoint node) {
+    return survey.disk(node).map(disk -> disk.freeBytes() - disk.reserveBytes()).orElse(0L)
+        - incomingBytes.getOrDefault(node, 0L);
+  }
+
+  /**
+   * The share of a disk that is used or reserved once its moves and some more bytes have arrived.
+   */
+  private double usage(Endpoint node, long moreBytes) {
+    return survey
+        .disk(node)
+        .map(disk -> 1 - (double) (spareBytes(node) - moreBytes) / Math.max(1, disk.totalBytes()))
+        .orElse(1.0);
+  }
+
+  /** The number of a group's other replicas that are in a node's zone. */
+  private int zoneMates(int group, Endpoint node) {
+    int mates = 0;
+    for (Endpoint other : replicas.get(group)) {
+      mates += !other.equals(node) && shareZone(node, other) ? 1 : 0;
+    }
+    return mates;
+  }
+
+  private boolean shareZone(Endpoint one, Endpoint other) {
+    String zone = nodes.get(one).zone();
+    return !zone.isEmpty() && zone.equals(nodes.get(other).zone());
+  }
+
+  private boolean isMoving(int group) {
+    return isLed(group) && !Set.copyOf(replicas.get(group)).equals(Set.copyOf(members.get(group)));
+  }
+
+  private boolean isSettled(int group) {
+    return isLed(group)
+        && !isMoving(group)
+        && replicas.get(group).size() >= REPLICATION_FACTOR
+        && replicas.get(group).stream().allMatch(this::isUsable);
+  }
+
+  /**
+   * Returns whether the next group should split. Splitting first makes the moves smaller, but adds
+   * replicas to the nodes that already have the most.
+   */
+  private boolean rebalanceOrSplit() {
+    if (maySplit(2 * REPLICATION_FACTOR)) {
+      return true;
+    }
+    long moving = survey.groups().filter(this::isMoving).count();
+    for (; moving < Math.min(MOVES_MAX, nodes.size() / 2); moving++) {
+      Optional<Move> best = bestMove();
+      if (best.isEmpty()) {
+        break;
+      }
+      drop(best.get().group(), best.get().from());
+      add(best.get().group(), best.get().to());
+    }
+    return incomingBytes.isEmpty() && maySplit(REPLICAS_MAX);
+  }
+
+  private boolean maySplit(int replicasMax) {
+    KeySpace keys = map.keys();
+    int parent = keys.nextToSplit();
+    return keys.groups()
+            < keys.groupsFor((int) nodes.keySet().stream().filter(this::isUsable).count())
+        && isSettled(parent)
+        && !replicas.get(keys.groups() - 1).isEmpty()
+        && replicas.get(parent).stream().allMatch(node -> count(node) < replicasMax);
+  }
+
+  /**
+   * A possible move of one replica.
+   *
+   * @param zoneGain the reduction in the number of replica pairs that share a zone
+   * @param relievesDisk whether it frees a nearly full disk
+   * @param countGap how many more replicas the source has than the target
+   * @param usageGap the same for the used share of their disks
+   */
+  private record Move(
+      int group,
+      Endpoint from,
+      Endpoint to,
+      int zoneGain,
+      boolean relievesDisk,
+      int countGap,
+      double usageGap) {
+    static final Comparator<Move> BY_GAIN =
+        Comparator.comparingInt(Move::zoneGain)
+            .thenComparing(Move::relievesDisk)
+            .thenComparingInt(Move::countGap)
+            .thenComparingDouble(Move::usageGap);
+  }
+
+  /** A node receives one replica at a time. */
+  private Optional<Move> bestMove() {
+    List<Endpoint> idle =
+        nodes.keySet().stream().filter(node -> !incomingBytes.containsKey(node)).toList();
+    Set<Endpoint> shrinking = new HashSet<>();
+    survey
+        .groups()
+        .filter(this::isMoving)
+        .forEach(
+            group ->
+                members.get(group).stream()
+                    .filter(node -> !replicas.get(group).contains(node))
+                    .forEach(shrinking::add));
+    List<Move> moves = new ArrayList<>();
+    for (int group : survey.groups().filter(this::isSettled).toArray()) {
+      for (Endpoint to : idle) {
+        if (accepts(to, group)) {
+          replicas
+              .get(group)
+              .forEach(
+                  from -> move(group, from, to, shrinking.contains(from)).ifPresent(moves::add));
+        }
+      }
+    }
+    return moves.stream().max(Move.BY_GAIN);
+  }
+
+  /** Empty unless the move is an improvement. A shrinking source is about to have more space. */
+  private Optional<Move> move(int group, Endpoint from, Endpoint to, boolean isShrinking) {
+    int zoneGain = zoneMates(group, from) - zoneMates(group, to) + (shareZone(from, to) ? 1 : 0);
+    if (zoneGain < 0) {
+      return Optional.empty();
+    }
+    long bytes = survey.bytes(group);
+    double source = usage(from, 0);
+    double target = usage(to, bytes);
+    boolean relievesDisk =
+        !isShrinking
+            && source > USAGE_HIGH
+            && target < USAGE_LOW
+            && source - usage(from, -bytes) >= USAGE_STEP;
+    int countGap = weight(group) * (count(from) - count(to));
+    boolean evensCounts = countGap > 1 && target < Math.max(USAGE_LOW, source + USAGE_STEP);
+    return zoneGain > 0 || relievesDisk || evensCounts
+        ? Optional.of(new Move(group, from, to, zoneGain, relievesDisk, countGap, source - target))
+        : Optional.empty();
+  }
+
+  /** An even number would tolerate no more failures. */
+  private static int metadataVoters(int nodes) {
+    return nodes < METADATA_VOTERS_MAX ? REPLICATION_FACTOR : METADATA_VOTERS_MAX;
   }
 
   /** Orders a cluster's initial members so that neighbors are in different zones. */
@@ -65,185 +463,11 @@ public record Placement(
         .toList();
   }
 
-  /** The initial members of a group in a new cluster, given the nodes of its {@link #ring}. */
-  static List<Endpoint> founders(int group, List<Endpoint> ring) {
-    return group == 0 || ring.size() <= REPLICATION_FACTOR
-        ? ring
-        : IntStream.range(group, group + REPLICATION_FACTOR)
-            .mapToObj(next -> ring.get(next % ring.size()))
-            .toList();
-  }
-
-  /**
-   * Whether the first group keeps its quorum if all leaving nodes are shut down at the same time.
-   */
-  public static boolean keepsQuorum(long staying, int nodes) {
-    return 2 * staying > nodes;
-  }
-
-  public boolean isKnown() {
-    return members.stream().noneMatch(Set::isEmpty);
-  }
-
-  /** The nodes that should hold replicas. */
-  private Set<Endpoint> nodes() {
-    Set<Endpoint> nodes = new TreeSet<>(BY_NAME);
-    Stream.of(members.get(0), expected).forEach(nodes::addAll);
-    nodes.removeAll(leaving);
-    return nodes;
-  }
-
-  /** The number of replicas on each node, excluding the first group. */
-  private Map<Endpoint, Integer> loads() {
-    Map<Endpoint, Integer> loads = new HashMap<>();
-    members.stream()
-        .skip(1)
-        .flatMap(Set::stream)
-        .forEach(member -> loads.merge(member, 1, Integer::sum));
-    return loads;
-  }
-
-  private static Comparator<Endpoint> by(Map<Endpoint, Integer> counts) {
-    return Comparator.<Endpoint>comparingInt(node -> counts.getOrDefault(node, 0))
-        .thenComparing(BY_NAME);
-  }
-
-  /** The number of other members that are in a node's zone. */
-  private long zoneMates(Endpoint node, Set<Endpoint> group) {
-    String zone = zones.getOrDefault(node, "");
-    return group.stream()
-        .filter(other -> !zone.isEmpty() && !other.equals(node) && zone.equals(zones.get(other)))
-        .count();
-  }
-
-  /** The groups that a node should join now, unless it is a member already. */
-  public Set<Integer> wanted(Endpoint node) {
-    Set<Integer> wanted = missing(node);
-    wanted.add(0);
-    groupToRebalance(node).ifPresent(wanted::add);
-    return wanted;
-  }
-
-  /** The under-replicated groups that a node should join. */
-  Set<Integer> missing(Endpoint node) {
-    Set<Integer> missing = new HashSet<>();
-    Set<Endpoint> nodes = nodes();
-    Map<Endpoint, Integer> loads = loads();
-    for (int group = 1; group < members.size() && isKnown(); group++) {
-      Set<Endpoint> assigned = new HashSet<>(members.get(group));
-      assigned.removeAll(leaving);
-      while (assigned.size() < Math.min(REPLICATION_FACTOR, nodes.size())) {
-        Endpoint next =
-            nodes.stream()
-                .filter(Predicate.not(assigned::contains))
-                .min(
-                    Comparator.<Endpoint, Boolean>comparing(any -> !zones.containsKey(any))
-                        .thenComparingLong(any -> zoneMates(any, assigned))
-                        .thenComparing(by(loads)))
-                .orElseThrow();
-        assigned.add(next);
-        loads.merge(next, 1, Integer::sum);
-        if (next.equals(node)) {
-          missing.add(group);
-        }
-      }
-    }
-    return missing;
-  }
-
-  /**
-   * A node joins a group, and its {@link #surplus} member leaves.
-   *
-   * @param zoneGain the reduction in the number of member pairs that share a zone
-   * @param loadGap the replica count of the departing node minus that of the joining node
-   */
-  private record Move(int group, Endpoint to, long zoneGain, int loadGap) {
-    boolean isImprovement() {
-      return zoneGain > 0 || (zoneGain == 0 && loadGap > 1);
-    }
-  }
-
-  /**
-   * The group that a node should join to improve zone spread or replica balance. One replica moves
-   * at a time: empty while any group has too few or too many members, or a node is unreachable.
-   */
-  Optional<Integer> groupToRebalance(Endpoint node) {
-    Set<Endpoint> nodes = nodes();
-    if (!isKnown()
-        || nodes.size() <= REPLICATION_FACTOR
-        || !members.get(0).contains(node)
-        || !zones.keySet().containsAll(nodes)
-        || members.stream()
-            .skip(1)
-            .anyMatch(all -> all.size() != REPLICATION_FACTOR || !nodes.containsAll(all))) {
-      return Optional.empty();
-    }
-    List<Move> moves = new ArrayList<>();
-    for (int group = 1; group < members.size(); group++) {
-      for (Endpoint to : nodes) {
-        if (!members.get(group).contains(to)) {
-          moves.add(move(group, to));
-        }
-      }
-    }
-    return moves.stream()
-        .filter(Move::isImprovement)
-        .max(Comparator.comparingLong(Move::zoneGain).thenComparingInt(Move::loadGap))
-        .filter(best -> best.to().equals(node))
-        .map(Move::group);
-  }
-
-  private Move move(int group, Endpoint to) {
-    Set<Endpoint> all = new HashSet<>(members.get(group));
-    all.add(to);
-    Map<Endpoint, Integer> loads = loads();
-    int before = loads.merge(to, 1, Integer::sum) - 1;
-    Endpoint from = leastNeeded(all, loads);
-    return new Move(group, to, zoneMates(from, all) - zoneMates(to, all), loads.get(from) - before);
-  }
-
-  private Endpoint leastNeeded(Set<Endpoint> group, Map<Endpoint, Integer> loads) {
-    return group.stream()
-        .max(
-            Comparator.<Endpoint, Boolean>comparing(leaving::contains)
-                .thenComparingLong(member -> zoneMates(member, group))
-                .thenComparing(by(loads)))
-        .orElseThrow();
-  }
-
-  /** The member to remove from a group that has enough replicas without it. */
-  public Optional<Endpoint> surplus(int group) {
-    Set<Endpoint> all = members.get(group);
-    Map<Endpoint, Integer> loads = loads();
-    if (!isKnown()) {
-      return Optional.empty();
-    } else if (group == 0) {
-      return leaving.stream()
-          .filter(all::contains)
-          .filter(gone -> !loads.containsKey(gone))
-          .min(BY_NAME);
-    }
-    long staying = all.stream().filter(member -> !leaving.contains(member)).count();
-    return all.size() > REPLICATION_FACTOR && staying >= REPLICATION_FACTOR
-        ? Optional.of(leastNeeded(all, loads))
-        : Optional.empty();
-  }
-
-  /** The preferred leader of a group, chosen so that leadership is balanced across nodes. */
-  public Endpoint preferredLeader(int group) {
-    Map<Endpoint, Integer> led = new HashMap<>();
-    Endpoint leader = null;
-    for (int each = 0; each <= group; each++) {
-      Optional<Endpoint> surplus = surplus(each);
-      leader =
-          members.get(each).stream()
-              .min(
-                  Comparator.<Endpoint, Boolean>comparing(
-                          member -> leaving.contains(member) || surplus.equals(Optional.of(member)))
-                      .thenComparing(by(led)))
-              .orElseThrow();
-      led.merge(leader, 1, Integer::sum);
-    }
-    return leader;
+  /** The initial members of a group in a new cluster, given its {@link #ring}. */
+  static List<RaftMember> founders(int group, List<RaftMember> ring) {
+    int size = group == KeySpace.METADATA ? metadataVoters(ring.size()) : REPLICATION_FACTOR;
+    return IntStream.range(group, group + Math.min(size, ring.size()))
+        .mapToObj(next -> ring.get(next % ring.size()))
+        .toList();
   }
 }

@@ -1,10 +1,9 @@
 package io.herald.persistence.replicated.raft;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import akka.Done;
-import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
+import io.herald.persistence.replicated.membership.ClusterMap;
+import io.herald.persistence.replicated.membership.Json;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -14,48 +13,37 @@ import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 
 /**
- * Applies a group's Raft log entries, with the same result on every replica, and holds the
- * replicated state that is not in the store: the nodes that are marked for removal. One thread at a
- * time may use it, but any thread may call {@link #leaving}.
+ * Applies a group's Raft log entries, with the same result on every replica. It has state only
+ * while it replays the entries of earlier versions. Not thread-safe.
  *
  * <pre>
  *  0  format   4  −1; earlier versions stored a lease table here ({@link LegacyLeases})
- *  4  markers  4  their number, then each node's address, then any legacy writer rows
+ *  4  markers  4  0; earlier versions listed the nodes that were being removed
+ *  8  any legacy writer rows
  * </pre>
  */
 public final class GroupState {
   private static final int FORMAT = -1;
 
-  // The first byte of a marker change, which a node's address follows. Store changes start with 0
-  // or more.
-  private static final byte MARK = -2;
-  private static final byte UNMARK = -3;
+  // The first byte of a change. Store changes start with 0 or more.
+  private static final byte LEGACY_MARK = -2;
+  private static final byte LEGACY_UNMARK = -3;
+  private static final byte MAP = -4;
 
   private static final CompletableFuture<Done> DONE =
       CompletableFuture.completedFuture(Done.getInstance());
 
-  private final Set<String> leaving = ConcurrentHashMap.newKeySet();
   private final LegacyLeases legacy = new LegacyLeases();
 
-  /** A change that adds or deletes a node's removal marker. */
-  public static ByteBuffer marker(Endpoint node, boolean isLeaving) {
-    byte[] address = node.toString().getBytes(UTF_8);
-    return ByteBuffer.allocate(1 + address.length)
-        .put(isLeaving ? MARK : UNMARK)
-        .put(address)
-        .flip();
-  }
-
-  /** The nodes that are marked for removal. */
-  public Set<Endpoint> leaving() {
-    return leaving.stream().map(Endpoint::parse).collect(Collectors.toUnmodifiableSet());
+  /** A change that commits a new map: an assignment of the controller, or a split of this group. */
+  public static ByteBuffer mapChange(ClusterMap map) {
+    byte[] json = Json.write(map);
+    return ByteBuffer.allocate(1 + json.length).put(MAP).put(json).flip();
   }
 
   /**
@@ -65,32 +53,43 @@ public final class GroupState {
    *
    * @param term the term of the Raft log entry
    * @param store applies a store change
+   * @param maps applies a {@link #mapChange}
    * @return the result of each change; one that is rejected or unreadable fails on all nodes
    * @throws BufferUnderflowException if the entry cannot be read; likewise {@link
    *     IndexOutOfBoundsException}
    */
   public List<CompletableFuture<?>> apply(
-      long term, ByteBuffer entry, Function<ByteBuffer, CompletableFuture<?>> store) {
+      long term,
+      ByteBuffer entry,
+      Function<ByteBuffer, CompletableFuture<?>> store,
+      Consumer<ClusterMap> maps) {
     List<ByteBuffer> changes = Proposal.changes(entry);
     Function<ByteBuffer, CompletableFuture<?>> action;
     if (Proposal.isLegacy(entry)) {
       action = change -> replay(change, entry.getLong(0), entry.getLong(Long.BYTES), store);
     } else {
       legacy.clear();
-      action = Proposal.term(entry) == term ? change -> apply(change, store) : change -> fenced();
+      action =
+          Proposal.term(entry) == term ? change -> apply(change, store, maps) : change -> fenced();
     }
     return changes.stream().map(action).toList();
   }
 
-  private CompletableFuture<?> apply(
-      ByteBuffer change, Function<ByteBuffer, CompletableFuture<?>> store) {
+  private static CompletableFuture<?> apply(
+      ByteBuffer change,
+      Function<ByteBuffer, CompletableFuture<?>> store,
+      Consumer<ClusterMap> maps) {
     byte kind = change.hasRemaining() ? change.get(0) : 0;
-    if (kind != MARK && kind != UNMARK) {
-      return store.apply(change);
+    if (kind != MAP) {
+      return kind == LEGACY_MARK || kind == LEGACY_UNMARK ? DONE : store.apply(change);
     }
-    String node = UTF_8.decode(change.position(1)).toString();
-    var unused = kind == MARK ? leaving.add(node) : leaving.remove(node);
-    return DONE;
+    try {
+      maps.accept(Json.read(change.position(1), ClusterMap.class));
+      return DONE;
+    } catch (IOException malformed) {
+      return CompletableFuture.failedFuture(
+          new UnreadableException(new UncheckedIOException(malformed)));
+    }
   }
 
   private CompletableFuture<?> replay(
@@ -99,7 +98,7 @@ public final class GroupState {
       if (change.get(0) == LegacyLeases.OPERATION) {
         var operation = new byte[change.remaining() - 1];
         change.get(1, operation);
-        legacy.replay(stream(operation), run, number, leaving);
+        legacy.replay(stream(operation), run, number);
         return DONE;
       } else if (!legacy.accepts(change, run, number)) {
         return fenced();
@@ -131,10 +130,10 @@ public final class GroupState {
     int format = in.readInt();
     if (format == FORMAT) {
       for (int left = in.readInt(); left > 0; left--) {
-        state.leaving.add(in.readUTF());
+        in.skipNBytes(in.readUnsignedShort());
       }
     } else {
-      LegacyLeases.readTable(in, format, state.leaving);
+      LegacyLeases.readTable(in, format);
     }
     state.legacy.readWriters(in);
     return state;
@@ -144,10 +143,7 @@ public final class GroupState {
     var bytes = new ByteArrayOutputStream();
     try (var out = new DataOutputStream(bytes)) {
       out.writeInt(FORMAT);
-      out.writeInt(leaving.size());
-      for (String node : leaving) {
-        out.writeUTF(node);
-      }
+      out.writeInt(0);
       legacy.writeWriters(out);
     } catch (IOException impossible) {
       throw new UncheckedIOException(impossible);

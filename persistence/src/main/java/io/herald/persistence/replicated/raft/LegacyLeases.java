@@ -9,21 +9,16 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Set;
 
 /**
  * Reads what earlier versions stored. They kept a lease table in Raft, and fenced each topic and
  * partition with a writer row. Their log entries must have the same effect on a replica that
  * replays them now as on one that applied them then, so the writer rows are kept until the log has
- * an entry in the current format. Of the lease table, only the removal markers still matter. Not
- * thread-safe.
+ * an entry in the current format. The lease table is ignored. Not thread-safe.
  */
 final class LegacyLeases {
   /** The first byte of a lease operation. */
   static final byte OPERATION = -1;
-
-  /** The session that owned the removal markers. */
-  private static final String LEAVING = "leaving";
 
   private final Map<String, Writer> writers = new HashMap<>();
 
@@ -36,23 +31,13 @@ final class LegacyLeases {
   private record Writer(long epoch, long run, long since) {}
 
   /** Replays a lease operation, whose first byte has been read, from a proposal of a process. */
-  void replay(DataInputStream in, long run, long number, Set<String> leaving) throws IOException {
+  void replay(DataInputStream in, long run, long number) throws IOException {
     String kind = in.readUTF();
     String key = in.readUTF();
     if (kind.equals("WRITER")) {
       var writer = new Writer(in.available() > 0 ? in.readLong() : 0, run, number);
       writers.merge(key, writer, (last, next) -> last.epoch() > next.epoch() ? last : next);
-    } else if (kind.equals("CHANGE") && !in.readBoolean() && readsMarker(in)) {
-      leaving.add(key);
-    } else if (kind.equals("FORGET") && readsMarker(in)) {
-      leaving.remove(key);
     }
-  }
-
-  /** Reads the owner of a lease, and returns whether the lease is a removal marker. */
-  private static boolean readsMarker(DataInputStream in) throws IOException {
-    in.skipNBytes(Long.BYTES);
-    return in.readUTF().equals(LEAVING);
   }
 
   /** Replays the check of a store change, and returns whether the change was accepted. */
@@ -76,16 +61,14 @@ final class LegacyLeases {
     writers.clear();
   }
 
-  /** Reads the lease table, which starts with the given number of sessions. */
-  static void readTable(DataInputStream in, int sessions, Set<String> leaving) throws IOException {
+  /** Skips the lease table, which starts with the given number of sessions. */
+  static void readTable(DataInputStream in, int sessions) throws IOException {
     for (int left = sessions; left > 0; left--) {
       in.skipNBytes(in.readUnsignedShort() + (long) Long.BYTES);
     }
     for (int left = in.readInt(); left > 0; left--) {
-      String key = in.readUTF();
-      if (readsMarker(in)) {
-        leaving.add(key);
-      }
+      in.skipNBytes(in.readUnsignedShort() + (long) Long.BYTES);
+      in.skipNBytes(in.readUnsignedShort());
     }
   }
 

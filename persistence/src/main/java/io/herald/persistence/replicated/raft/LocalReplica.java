@@ -3,7 +3,9 @@ package io.herald.persistence.replicated.raft;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
@@ -17,9 +19,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
-import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.GroupManagementRequest;
@@ -33,6 +35,8 @@ import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Manages this node's replica of one Raft group. The Raft configuration determines whether this
@@ -50,6 +54,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
  * Step.RESIGN.
  */
 public final class LocalReplica {
+  private static final Logger LOG = LoggerFactory.getLogger(LocalReplica.class);
+
   /**
    * The leader responds only after it has transferred its entire store, and serves one node at a
    * time.
@@ -60,10 +66,12 @@ public final class LocalReplica {
   private final ReplicaGroup group;
   private final RaftMember self;
   private final EmbeddedStore store;
-  private final Predicate<String> isMine;
-  private final Path files;
+  private final StoredIdentity identity;
+  private final Path directory;
+  private final Object founding = new Object();
   private volatile boolean isQuarantined;
   private RaftTransport transport;
+  private Executor calls;
   private volatile RaftServer server; // null until Raft has started
   private volatile Optional<ReplicaStateMachine> machine = Optional.empty(); // of the local replica
   private volatile Optional<GroupStatus> seenLeader =
@@ -77,25 +85,24 @@ public final class LocalReplica {
   /**
    * Creates an instance that is inactive until {@link #start}.
    *
-   * @param isMine selects the persistence IDs of the group
    * @param directory contains the Raft logs of all groups
    */
-  public LocalReplica(
-      ReplicaGroup group,
-      RaftMember self,
-      EmbeddedStore store,
-      Predicate<String> isMine,
-      Path directory) {
+  public LocalReplica(ReplicaGroup group, EmbeddedStore store, Path directory) {
     this.number = group.number();
-    this.store = store;
-    this.isMine = isMine;
-    this.files = directory.resolve(group.id().getUuid().toString());
-    this.isQuarantined = Files.exists(RaftFiles.quarantine(files));
     this.group = group;
-    this.self = self;
+    this.store = store;
+    this.identity = group.keys().identity();
+    this.self = identity.current().self();
+    this.directory = directory;
+    this.isQuarantined = Files.exists(RaftFiles.quarantine(files()));
   }
 
-  void start(RaftServer started, RaftTransport others) {
+  private Path files() {
+    return directory.resolve(group.definition().id().toString());
+  }
+
+  void start(RaftServer started, RaftTransport others, Executor threads) {
+    calls = threads;
     transport = others;
     server = started;
     group.start(started, others);
@@ -143,11 +150,11 @@ public final class LocalReplica {
 
   /** The status of the local replica; empty if there is none. */
   public Optional<GroupStatus> part() {
-    return part(LocalReplica::confirmed);
+    return part(true);
   }
 
-  private Optional<GroupStatus> part(Function<RaftServer.Division, Map<String, Long>> confirmed) {
-    if (hasWithdrawn || server == null) {
+  private Optional<GroupStatus> part(boolean withProgress) {
+    if (hasWithdrawn || server == null || machine.isEmpty()) {
       return Optional.empty();
     }
     try {
@@ -160,17 +167,30 @@ public final class LocalReplica {
       return Optional.of(
           new GroupStatus(
               number,
+              own.getMemberId().getGroupId().getUuid(),
               self,
               committed,
               own.getInfo().isLeaderReady(),
               // Departing members are included until the configuration change completes.
               members.getAllPeers().stream().map(RaftPeers::member).toList(),
               joining(members),
+              leaving(members),
               members.getLogEntryIndex(),
-              confirmed.apply(own)));
+              withProgress ? confirmed(own) : Map.of(),
+              machine
+                  .filter(any -> withProgress)
+                  .map(running -> running.content(own.getRaftLog()))
+                  .orElse(GroupStatus.Content.UNKNOWN)));
     } catch (IOException | IllegalStateException notJoined) { // or Raft is about to read its log
       return Optional.empty();
     }
+  }
+
+  private static List<RaftMember> leaving(RaftConfiguration members) {
+    return members.getPreviousPeers().stream()
+        .filter(peer -> !members.getCurrentPeers().contains(peer))
+        .map(RaftPeers::member)
+        .toList();
   }
 
   private static List<RaftMember> joining(RaftConfiguration members) {
@@ -212,7 +232,7 @@ public final class LocalReplica {
 
   /** Omits the progress of the members, which is too costly for the periodic checks. */
   private Optional<GroupStatus> asMember() {
-    return part(any -> Map.of()).filter(own -> own.hasMember(self));
+    return part(false).filter(own -> own.hasMember(self));
   }
 
   /**
@@ -238,14 +258,18 @@ public final class LocalReplica {
     return step == Admission.Step.PASS;
   }
 
-  /** Whether this replica was removed from the group while it was offline. */
-  public boolean isExcluded() {
-    return step == Admission.Step.LEAVE;
+  /**
+   * Whether the group has a leader and more than one member, or this node cannot help with that.
+   */
+  public boolean hasPlace() {
+    return hasWithdrawn || (!isQuarantined && members().size() > 1 && leader().isPresent());
   }
 
-  /** Whether the group has a leader and more than one member, or does not need this node. */
-  public boolean hasPlace() {
-    return isElsewhere() || (!isQuarantined && members().size() > 1 && leader().isPresent());
+  /** Whether the group has enough members without this node, which may be copying it. */
+  public boolean isCompleteElsewhere() {
+    List<Endpoint> nodes = nodes();
+    return hasWithdrawn
+        || (nodes.size() >= Placement.REPLICATION_FACTOR && !nodes.contains(self.node()));
   }
 
   /** Turns this node into an observer of the group after it has stopped replicating. */
@@ -295,32 +319,105 @@ public final class LocalReplica {
     return isMember() ? group.hasLeader() : leader().isPresent();
   }
 
-  /** Records the statuses of the other replicas, and joins the group if necessary. */
-  public void update(Collection<GroupStatus> others, boolean isWanted) throws IOException {
-    seenLeader = Admission.leader(others);
-    if (hasWithdrawn) {
+  /**
+   * Records the statuses of the other replicas, and joins or leaves the group if necessary.
+   *
+   * @param refetch asks them again, because only current statuses may justify a change
+   */
+  public void update(Collection<GroupStatus> others, Supplier<Collection<GroupStatus>> refetch)
+      throws IOException {
+    observe(others);
+    if (!mayChange()) {
       return;
     }
     if (isJoined() && isInTransition() && isClosed()) {
       stopGroup();
       startGroup(List.of());
     }
-    Admission.Step next = Admission.next(self, part(), others, isWanted || isQuarantined);
-    if (next == Admission.Step.PASS && step != next) {
-      leave(); // the node may have stopped while deleting its logs
+    Admission.Step next = nextStep(others);
+    if (changesReplica(next)) {
+      next = nextStep(refetch.get());
     }
-    if (next != Admission.Step.WAIT) { // replica placement does not change while there is no leader
-      step = next;
+    if (next == Admission.Step.WAIT || !mayChange()) {
+      return; // replica placement does not change while there is no leader
     }
+    boolean changes = changesReplica(next);
+    step = next;
     if (next == Admission.Step.RESIGN) {
-      remove(self.node());
+      remove(members(), self.node());
     } else if (next == Admission.Step.COPY) {
-      if (!isJoined()) {
-        RaftFiles.deleteAll(RaftFiles.quarantine(files)); // retain the logs for the catch-up
-        isQuarantined = false;
+      if (changes) {
+        discardQuarantine(); // the store's logs remain for the catch-up
+        identity.update(own -> own.joining(group.definition()));
         join(List.of());
       }
       requestMembership();
+    } else if (changes) {
+      leave();
+    }
+  }
+
+  /** Records the statuses of the other replicas. Does not block. */
+  public void observe(Collection<GroupStatus> others) {
+    seenLeader = Admission.leader(others);
+  }
+
+  private boolean mayChange() {
+    return !hasWithdrawn && !isSuperseded() && identity.current().mayChange(number);
+  }
+
+  private Admission.Step nextStep(Collection<GroupStatus> others) {
+    observe(others);
+    return Admission.next(self, part(false), others, identity.map().wants(number, self));
+  }
+
+  /** The first PASS deletes any data that a split or a recovery has left behind. */
+  private boolean changesReplica(Admission.Step next) {
+    return switch (next) {
+      case STAY, WAIT -> false;
+      case COPY -> !isJoined();
+      case PASS -> step != next || identity.current().claim(number).isPresent();
+      case RESIGN, LEAVE -> true;
+    };
+  }
+
+  private void discardQuarantine() throws IOException {
+    RaftFiles.deleteAll(RaftFiles.quarantine(files()));
+    isQuarantined = false;
+  }
+
+  /** Bootstraps the group if this node's claim says so. Thread-safe. */
+  public void found() throws IOException {
+    synchronized (founding) {
+      DiskIdentity now = identity.current();
+      if (now.founds(number) && !now.superseded(number) && !isSuperseded() && !hasWithdrawn) {
+        if (!isJoined() && !isQuarantined) {
+          join(group.definition().founders());
+        }
+        identity.update(own -> own.founded(number));
+      }
+    }
+  }
+
+  /** Whether a recovery has replaced the group, so that it needs {@link #succeed}. */
+  public boolean isSuperseded() {
+    return !identity.map().group(number).equals(group.definition());
+  }
+
+  /**
+   * Stops the replica of a superseded group, retaining its files, and tracks the new group instead.
+   */
+  public void succeed() throws IOException {
+    synchronized (founding) {
+      if (!hasWithdrawn) {
+        if (isJoined()) {
+          stopGroup();
+        }
+        step = Admission.Step.WAIT;
+      }
+      isQuarantined = false;
+      seenLeader = Optional.empty();
+      group.replace(identity.map().group(number));
     }
   }
 
@@ -330,9 +427,9 @@ public final class LocalReplica {
    * @param founders the initial members, if this replica is one of them. Otherwise it receives
    *     entries but cannot vote until the configuration includes it
    */
-  public void join(List<RaftMember> founders) throws IOException {
-    if (RaftFiles.hasNoEntries(files)) {
-      RaftFiles.deleteAll(files); // left over from a failed attempt, and still locked by Ratis
+  private void join(List<RaftMember> founders) throws IOException {
+    if (RaftFiles.hasNoEntries(files())) {
+      RaftFiles.deleteAll(files()); // left over from a failed attempt, and still locked by Ratis
     }
     startGroup(founders);
   }
@@ -346,12 +443,15 @@ public final class LocalReplica {
 
   /** Stops the group but retains its files. */
   private void stopGroup() throws IOException {
-    machine.ifPresent(own -> own.backups().endAll());
+    Optional<ReplicaStateMachine> running = machine;
+    running.ifPresent(own -> own.backups().endAll());
     machine(null);
     check(
         server.groupManagement(
             GroupManagementRequest.newRemove(
                 ClientId.randomId(), server.getId(), 0, group.id(), false, false)));
+    running.ifPresent(ReplicaStateMachine::awaitIdle);
+    group.onLeaderChanged("");
   }
 
   private static List<RaftPeer> peers(Collection<RaftMember> members) {
@@ -370,28 +470,37 @@ public final class LocalReplica {
         Admission.Step
             .PASS; // set first, or the replica would be reported as lagging in the meantime
     if (isJoined()) {
+      LOG.info("This node is no longer a member of Raft group {}; deleting its replica", number);
       stopGroup();
     }
-    RaftFiles.deleteAll(files);
-    for (String id : ReplicaStateMachine.allIds(store, isMine)) {
+    RaftFiles.deleteAll(files());
+    discardQuarantine();
+    for (String id : ReplicaStateMachine.allIds(store, group.keys())) {
       store.purgeHere(id).join();
     }
+    identity.update(own -> own.releasing(number));
   }
 
   /** Asks the leader to add this replica as a member once it has caught up. */
-  private void requestMembership() throws IOException {
+  private void requestMembership() {
     long now = System.nanoTime();
     Optional<GroupStatus> leader = seenLeader;
     if (leader.isPresent() && now - askedNanos >= ASK_AGAIN_NANOS) {
       askedNanos = now;
       List<RaftMember> members = leader.get().members();
-      change(members, Admission.with(self, members), leader.get().self());
+      calls.execute(
+          () -> {
+            try {
+              change(members, Admission.with(self, members), leader.get().self());
+            } catch (IOException | RuntimeException e) {
+              LOG.debug("Cannot become a voting member of Raft group {} yet", number, e);
+            }
+          });
     }
   }
 
-  /** Asks the leader to remove a node, unless the configuration has changed in the meantime. */
-  public void remove(Endpoint node) throws IOException {
-    List<RaftMember> members = members();
+  /** Asks the leader to remove a node, unless the members have changed in the meantime. */
+  public void remove(List<RaftMember> members, Endpoint node) throws IOException {
     RaftMember leader = leader().orElseThrow(() -> new IOException("the Raft group has no leader"));
     change(members, members.stream().filter(each -> !each.node().equals(node)).toList(), leader);
   }

@@ -1,7 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.persistence.replicated.membership.DiskIdentity;
-import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
@@ -11,7 +10,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -29,20 +27,20 @@ public final class LocalServer {
   private static final long RETRY_MILLIS = 100;
 
   private final ReplicaSettings settings;
+  private final RaftConnections connections;
   private final RaftTransport transport;
   private volatile RaftServer server;
 
   /**
    * Creates an instance that is inactive until {@link #start}.
    *
-   * @param status supplies the response for {@link StatusExchange}
+   * @param service handles the requests of {@link StatusExchange}
    */
   public LocalServer(
-      ReplicaSettings settings, RaftConnections connections, Supplier<NodeStatus> status) {
+      ReplicaSettings settings, RaftConnections connections, StatusExchange.Service service) {
+    this.connections = connections;
     this.settings = settings;
-    this.transport =
-        new RaftTransport(
-            settings.listen(), connections, () -> StatusExchange.answer(status.get()));
+    this.transport = new RaftTransport(settings.listen(), connections, service);
   }
 
   /**
@@ -89,7 +87,7 @@ public final class LocalServer {
 
   /** Lets a group use this server, which must have started. */
   public void attach(LocalReplica group) {
-    group.start(server, transport);
+    group.start(server, transport, connections.threads());
   }
 
   public boolean hasStarted() {

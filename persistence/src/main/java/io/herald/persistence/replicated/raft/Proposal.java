@@ -18,7 +18,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * <pre>
  *  0  term     8  in which the changes were made; see {@link GroupState#apply}
  *  8  number   8  negated; of the first change, counted since the proposing node started
- * 16  changes: length 4, then a store change or a removal marker
+ * 16  changes: length 4, then a store change or a cluster map
  * </pre>
  *
  * <p>Earlier versions wrote a process ID and a positive number instead ({@link LegacyLeases}).

@@ -1,6 +1,5 @@
 package io.herald.persistence.replicated.raft;
 
-import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.StoreCopy.Page;
@@ -22,6 +21,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /**
  * A client for the replica of a group on another node.
@@ -61,18 +61,30 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     LACKS,
     IDS,
     BACKUP,
-    END_BACKUP,
-    MARK_LEAVING
+    END_BACKUP
   }
 
-  /** A query to another node. The numbers are the arguments of the method with the same name. */
-  private record Query(Kind kind, String id, List<Long> numbers, List<Position> positions) {}
+  /**
+   * A query to another node. The numbers are the arguments of the method with the same name.
+   *
+   * @param groups the sender's {@link GroupKeys#groups}
+   */
+  private record Query(
+      Kind kind, String id, List<Long> numbers, List<Position> positions, int groups) {
+    /** Any other response would pass off the keys that a split has moved as missing. */
+    void check(GroupKeys keys) throws IOException {
+      if (kind != Kind.FITNESS && kind != Kind.SNAPSHOT && kind != Kind.END_BACKUP) {
+        keys.checkHasKeysOf(groups);
+      }
+    }
+  }
 
   /** Serves a query from another node. An empty response means that it should retry later. */
   static ByteBuffer answer(ByteBuffer query, ReplicaStateMachine machine) throws IOException {
     Query asked = Json.read(query, Query.class);
     String id = asked.id();
     List<Long> numbers = asked.numbers();
+    asked.check(machine.keys());
     try {
       Object answer =
           switch (asked.kind()) {
@@ -86,8 +98,8 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
             case IDS -> machine.ids();
             case BACKUP -> machine.backups().answer(numbers.get(0), numbers.get(1), id);
             case END_BACKUP -> machine.backups().end(numbers.get(0));
-            case MARK_LEAVING -> machine.markLeaving(Endpoint.parse(id));
           };
+      asked.check(machine.keys());
       return answer instanceof ByteBuffer page ? page : ByteBuffer.wrap(Json.write(answer));
     } catch (BehindException behind) {
       return ByteBuffer.allocate(0);
@@ -121,7 +133,9 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   }
 
   private ByteBuffer ask(Kind kind, String id, long... numbers) throws IOException {
-    return ask(new Query(kind, id, LongStream.of(numbers).boxed().toList(), List.of()));
+    return ask(
+        new Query(
+            kind, id, LongStream.of(numbers).boxed().toList(), List.of(), group.keys().groups()));
   }
 
   private ByteBuffer ask(Query query) throws IOException {
@@ -153,7 +167,8 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   /** Calls {@link ReplicaStateMachine#page} remotely. */
   Page page(List<Position> positions, long index) throws IOException {
     List<ByteBuffer> parts =
-        Proposal.split(ask(new Query(Kind.PAGE, "", List.of(index), positions)));
+        Proposal.split(
+            ask(new Query(Kind.PAGE, "", List.of(index), positions, group.keys().groups())));
     if (parts.isEmpty()) {
       throw new BehindException();
     }
@@ -186,22 +201,19 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
 
   /** Calls {@link ReplicaStateMachine#lengths} remotely. */
   Lengths lengths() throws IOException {
-    return ask(Lengths.class, Kind.LENGTHS, "");
+    Lengths theirs = ask(Lengths.class, Kind.LENGTHS, "");
+    theirs.byId().keySet().removeIf(group.keys().negate()); // it may not have split yet
+    return theirs;
   }
 
   /** Calls {@link ReplicaStateMachine#ids} remotely. */
   public List<String> ids() throws IOException {
-    return List.of(ask(String[].class, Kind.IDS, ""));
+    return Stream.of(ask(String[].class, Kind.IDS, "")).filter(group.keys()).toList();
   }
 
   /** Notifies the node that it is missing the end of a log. */
   void lacks(String id, long highest) throws IOException {
     var unused = ask(Boolean.class, Kind.LACKS, id, highest);
-  }
-
-  /** Calls {@link ReplicaStateMachine#markLeaving} remotely. */
-  public boolean markLeaving(Endpoint node) throws IOException {
-    return ask(Boolean.class, Kind.MARK_LEAVING, node.toString());
   }
 
   /** See {@link RemoteBackupPart}. */

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import akka.Done;
 import io.herald.config.DaemonThread;
+import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KnownLeader;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
@@ -14,7 +15,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
@@ -60,7 +60,8 @@ public final class ReplicaGroup {
   private static final long FLUSH_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final int number;
-  private final RaftGroupId id;
+  private final GroupKeys keys;
+  private volatile ClusterMap.Group definition;
   private final ProposalQueue queue;
   private final long answeredMillis; // a follower that responded within this time is alive
   private final long electionNanos;
@@ -81,9 +82,14 @@ public final class ReplicaGroup {
   private final AtomicLong readyTerm = new AtomicLong(); // the last in which this node could lead
 
   public ReplicaGroup(
-      int number, UUID id, int entryBytesMax, Duration failureAfter, Runnable leaderHasChanged) {
-    this.number = number;
-    this.id = RaftGroupId.valueOf(id);
+      ClusterMap.Group definition,
+      GroupKeys keys,
+      int entryBytesMax,
+      Duration failureAfter,
+      Runnable leaderHasChanged) {
+    this.number = definition.number();
+    this.definition = definition;
+    this.keys = keys;
     this.queue = new ProposalQueue(number, entryBytesMax);
     this.answeredMillis = failureAfter.toMillis() / 2; // more than two heartbeat intervals
     this.electionNanos = 2 * failureAfter.toNanos();
@@ -114,7 +120,25 @@ public final class ReplicaGroup {
   }
 
   RaftGroupId id() {
-    return id;
+    return RaftGroupId.valueOf(definition.id());
+  }
+
+  public ClusterMap.Group definition() {
+    return definition;
+  }
+
+  public GroupKeys keys() {
+    return keys;
+  }
+
+  /** Continues as the group that a recovery has created. The local replica must have stopped. */
+  void replace(ClusterMap.Group recovered) {
+    division = null;
+    readyTerm.set(0);
+    queue.close();
+    queue.open(0); // the new group counts its terms from the start
+    definition = recovered;
+    onLeaderChanged("");
   }
 
   /** The leader's {@code RaftMember.disk}; empty if there is no leader. */
@@ -134,7 +158,7 @@ public final class ReplicaGroup {
    *     no longer a member
    */
   public boolean refreshLeader() throws IOException {
-    DivisionInfo info = server.getDivision(id).getInfo();
+    DivisionInfo info = server.getDivision(id()).getInfo();
     boolean isRunning = !info.getLifeCycleState().isClosingOrClosed();
     String now = isRunning && info.getLeaderId() != null ? info.getLeaderId().toString() : "";
     if (!now.equals(leader)) {
@@ -159,7 +183,38 @@ public final class ReplicaGroup {
     leaderHasChanged.run();
   }
 
-  /** The term for {@code LeaderRules.update}. Does not block. */
+  /**
+   * The epoch for {@code LeaderRules.update}. A sole member does not serve, because nothing may be
+   * acknowledged with one replica. Does not block.
+   */
+  public long leadingEpoch() {
+    long term = leadingTerm();
+    return term > 0 && asVoter().isPresent() ? definition.epoch(term) : 0;
+  }
+
+  /** Whether the local replica is one of at least two members. Does not block. */
+  public boolean isVoter() {
+    return asVoter().isPresent();
+  }
+
+  private Optional<RaftServer.Division> asVoter() {
+    return running()
+        .filter(own -> own.getRaftConf().getPeer(own.getId()) != null)
+        .filter(own -> own.getRaftConf().getCurrentPeers().size() > 1);
+  }
+
+  /** The index of the latest configuration if this node leads; otherwise −1. Does not block. */
+  public long ledConfiguration() {
+    return running()
+        .filter(own -> leadingTerm() > 0)
+        .map(own -> own.getRaftConf().getLogEntryIndex())
+        .orElse(-1L);
+  }
+
+  /**
+   * The term in which this node leads and has applied all earlier ones; otherwise 0. Does not
+   * block.
+   */
   public long leadingTerm() {
     long term = readyTerm.get();
     return running()
@@ -171,8 +226,7 @@ public final class ReplicaGroup {
 
   /** The leader that the local replica follows or is; empty if it is no member. Does not block. */
   public Optional<KnownLeader> knownLeader() {
-    return running()
-        .filter(own -> own.getRaftConf().getPeer(own.getId()) != null)
+    return asVoter()
         .flatMap(
             own -> {
               long term = own.getInfo().getCurrentTerm();
@@ -180,7 +234,7 @@ public final class ReplicaGroup {
                   .filter(known -> !known.equals(own.getId()) || own.getInfo().isLeader())
                   .map(known -> own.getRaftConf().getPeer(known))
                   .filter(peer -> own.getInfo().getCurrentTerm() == term)
-                  .map(peer -> new KnownLeader(RaftPeers.member(peer), term));
+                  .map(peer -> new KnownLeader(RaftPeers.member(peer), definition.epoch(term)));
             });
   }
 
@@ -199,6 +253,23 @@ public final class ReplicaGroup {
     CompletableFuture<Done> outcome = queue.add(change, System.nanoTime());
     proposeLater();
     return outcome;
+  }
+
+  /**
+   * Commits a map after all earlier proposals, even while the queue is closed. It has no effect
+   * outside the given term.
+   *
+   * @return completes when the entry has been applied here, or Raft has rejected it or ended the
+   *     term; never fails
+   */
+  public CompletableFuture<Done> commit(long term, ClusterMap map) {
+    var change =
+        new Proposal.Change(
+            Long.MAX_VALUE, GroupState.mapChange(map), 0, new CompletableFuture<>());
+    return CompletableFuture.completedFuture(new Proposal(term, List.of(change)))
+        .thenComposeAsync(
+            proposal -> submit(RaftClientRequest.writeRequestType(), proposal), proposer)
+        .handle((reply, failure) -> Done.getInstance());
   }
 
   /** Queries the state machine of this group on another node. */
@@ -247,7 +318,7 @@ public final class ReplicaGroup {
 
   /** A joining member is a follower before it is in the configuration. */
   private boolean isStable() throws IOException {
-    RaftServer.Division own = server.getDivision(id);
+    RaftServer.Division own = server.getDivision(id());
     RaftConfiguration members = own.getRaftConf();
     return own.getInfo().isLeaderReady()
         && members.getPreviousPeers().isEmpty()
@@ -258,7 +329,7 @@ public final class ReplicaGroup {
   public boolean transferLeadership(RaftMember to) throws IOException {
     var request =
         new TransferLeadershipRequest(
-            directClient, server.getId(), id, 0, RaftPeers.id(to), TRANSFER_MILLIS);
+            directClient, server.getId(), id(), 0, RaftPeers.id(to), TRANSFER_MILLIS);
     return server.transferLeadership(request).isSuccess();
   }
 
@@ -267,7 +338,7 @@ public final class ReplicaGroup {
    * writes until it does.
    */
   private boolean isInSync(RaftMember follower) throws IOException {
-    RaftServer.Division own = server.getDivision(id);
+    RaftServer.Division own = server.getDivision(id());
     long committed =
         own.getRaftLog()
             .getLastCommittedIndex(); // read this first, before followers acknowledge more entries
@@ -288,7 +359,7 @@ public final class ReplicaGroup {
    * @param isBusy whether this node is starting, loading or short of CPU time
    */
   public void watchDisk(boolean isFailing, boolean isSlow, boolean isBusy) throws IOException {
-    RaftServer.Division own = server.getDivision(id);
+    RaftServer.Division own = server.getDivision(id());
     RaftLog log = own.getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
     long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
@@ -370,7 +441,7 @@ public final class ReplicaGroup {
   /** Empty unless this node is the leader. */
   private Stream<ServerRpcProto> followers() throws IOException {
     return server
-        .getDivision(id)
+        .getDivision(id())
         .getInfo()
         .getRoleInfoProto()
         .getLeaderInfo()
@@ -408,7 +479,7 @@ public final class ReplicaGroup {
 
   private CompletableFuture<RaftClientReply> submit(RaftClientRequest.Type type, Message message) {
     try {
-      return RatisInternals.forClients(server.getDivision(id))
+      return RatisInternals.forClients(server.getDivision(id()))
           .submitClientRequestAsync(request(server.getId(), type, message));
     } catch (IOException | RuntimeException failure) {
       return CompletableFuture.failedFuture(failure);
@@ -428,7 +499,7 @@ public final class ReplicaGroup {
                 })
             .orTimeout(TIMEOUT_NANOS, TimeUnit.NANOSECONDS);
     if (!read.isDone()) {
-      transport.confirm(read, id);
+      transport.confirm(read, id());
     }
     return read;
   }
@@ -437,7 +508,7 @@ public final class ReplicaGroup {
     return RaftClientRequest.newBuilder()
         .setClientId(directClient)
         .setServerId(to)
-        .setGroupId(id)
+        .setGroupId(id())
         .setCallId(CallId.getAndIncrement())
         .setType(type)
         .setMessage(message)

@@ -1,7 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.config.DaemonThread;
-import io.herald.config.Endpoint;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.LogChecksum;
@@ -10,6 +9,8 @@ import io.herald.persistence.journal.StoreChange.UnreadableException;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
+import io.herald.persistence.replicated.membership.ClusterMap;
+import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
@@ -92,7 +93,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
 
   private final EmbeddedStore store;
   private final ReplicaGroup group;
-  private final Predicate<String> isMine;
+  private final GroupKeys isMine;
+  private final StoredIdentity identity;
   private final Consumer<Throwable> diskHasFailed;
   private final long keptLogBytes;
   private final List<RaftMember> founders;
@@ -114,7 +116,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private volatile IntSupplier copiedPercent = () -> 0;
   private volatile LongSupplier fetchedBytes = () -> 0;
   private volatile long pageServedNanos = System.nanoTime() - CATCH_UP_IDLE_NANOS;
-  private long catchUpIndex; // see AppliedState; guarded by marking
+  private volatile long catchUpIndex; // see AppliedState; changed only under marking
   private volatile CompletableFuture<TermIndex> catchingUp =
       CompletableFuture.completedFuture(null);
   private final AtomicInteger failedCatchUps =
@@ -124,25 +126,19 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private volatile boolean isCopying;
   private volatile long appliedBefore = RaftLog.INVALID_LOG_INDEX;
 
-  /**
-   * Creates the state machine of a group.
-   *
-   * @param isMine selects the persistence IDs of the group
-   * @param founders the initial members, if this node bootstraps the group. A single member
-   *     bootstraps it with the store's existing data
-   */
+  /** Creates the state machine of a group, which this node bootstraps if its claim says so. */
   public ReplicaStateMachine(
       EmbeddedStore store,
       ReplicaGroup group,
-      Predicate<String> isMine,
       long keptLogBytes,
-      List<RaftMember> founders,
       Consumer<Throwable> diskHasFailed) {
     this.store = store;
     this.group = group;
-    this.isMine = isMine;
+    this.isMine = group.keys();
+    this.identity = isMine.identity();
     this.keptLogBytes = keptLogBytes;
-    this.founders = founders;
+    this.founders =
+        identity.current().founds(group.number()) ? group.definition().founders() : List.of();
     this.diskHasFailed = diskHasFailed;
   }
 
@@ -155,7 +151,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     files = new RaftFiles(directory, PrivateDirectory::sync);
     files.makeDurable();
     files.begin(founders.stream().map(RaftPeers::peer).toList());
-    if (founders.size() == 1 && AppliedState.read(directory).index() < 0) {
+    if (!founders.isEmpty()
+        && group.definition().inheritsData()
+        && AppliedState.read(directory).index() < 0) {
       // Start the Raft log after the existing data, so that other nodes fetch that data as a
       // snapshot.
       new AppliedState(0, 0, state, lengths().byId(), -1).write(directory);
@@ -203,7 +201,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     List<CompletableFuture<?>> all = List.of();
     try {
       own = group.queue().proposalOf(content);
-      all = state.apply(entry.getTerm(), content, store::apply);
+      all =
+          state.apply(entry.getTerm(), content, change -> isMine.apply(store, change), this::onMap);
       for (int i = 0; i < all.size(); i++) {
         var unused = all.get(i).whenComplete(this::logUnreadable);
         if (own != null) {
@@ -239,15 +238,56 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         malformed.toString());
   }
 
-  /** The nodes that are marked for removal. */
-  public Set<Endpoint> leaving() {
-    return state.leaving();
+  GroupKeys keys() {
+    return isMine;
   }
 
-  /** Marks a node for removal. Blocks, and fails unless this node is the leader. */
-  public boolean markLeaving(Endpoint node) {
-    var unused = group.replicate(GroupState.marker(node, true)).join();
-    return true;
+  /**
+   * Applies a new map. In a split, the child's data must be durable first, because this group never
+   * replays it again.
+   */
+  private void onMap(ClusterMap map) {
+    if (!identity.current().splits(group.number(), map)) {
+      identity.learn(map);
+      return;
+    }
+    int child = map.groups().size() - 1;
+    applying.join();
+    store.syncAll();
+    boolean hasData =
+        store.health().isHealthy()
+            && damaged().keySet().stream().noneMatch(id -> map.keys().groupOf(id) == child);
+    try {
+      identity.update(own -> own.splitting(group.number(), map, hasData));
+    } catch (IOException e) {
+      diskHasFailed.accept(e);
+      throw new UncheckedIOException(e);
+    }
+    LOG.info("Raft group {} has split off group {}", group.number(), child);
+  }
+
+  /** What this replica has stored. Does not block. */
+  GroupStatus.Content content(RaftLog log) {
+    TermIndex applied = getLastAppliedTermIndex();
+    TermIndex logged = log.getLastEntryTermIndex();
+    TermIndex last = logged == null || logged.compareTo(applied) < 0 ? applied : logged;
+    boolean isPartial = isCopying || applied.getIndex() < catchUpIndex;
+    return new GroupStatus.Content(
+        last.getTerm(),
+        last.getIndex(),
+        storeBytes,
+        isPartial ? copiedPercent() : GroupStatus.Content.ALL_COPIED,
+        isIntact());
+  }
+
+  /** Waits until a closed state machine no longer changes the store or its files. */
+  void awaitIdle() {
+    catchingUp.handle((reached, failure) -> null).join();
+    synchronized (order) {
+      synchronized (marking) {
+        applied().join();
+      }
+    }
   }
 
   /** Completes when all entries so far have been applied to the store, snapshots included. */
@@ -282,11 +322,12 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     now.applying().join();
     Map<String, Long> lengths = lengths().byId();
     store.syncAll();
+    identity.flush();
     boolean isInLog = // a leader may have applied entries that only its followers have fsynced
         division().getRaftLog().getFlushIndex() >= applied.getIndex();
     synchronized (marking) {
       // A catch-up may have deleted some of these logs in the meantime.
-      if (isInLog && isIntact() && !isCopying && catchUpIndex == before) {
+      if (isInLog && !isClosed && isIntact() && !isCopying && catchUpIndex == before) {
         writeMark(applied, now.group(), lengths);
         bytesDurable = now.bytes();
       }
@@ -383,8 +424,22 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    * @param bytes the approximate size of the group's logs
    * @param state the {@link GroupState} after that entry
    * @param ids the persistence IDs of the group
+   * @param groups the source's {@link GroupKeys#groups}
+   * @param map includes all maps up to that entry
    */
-  public record Snapshot(long term, long index, long bytes, ByteBuffer state, List<String> ids) {}
+  public record Snapshot(
+      long term,
+      long index,
+      long bytes,
+      ByteBuffer state,
+      List<String> ids,
+      int groups,
+      ClusterMap map) {
+    Snapshot only(Predicate<String> keys) {
+      return new Snapshot(
+          term, index, bytes, state, ids.stream().filter(keys).toList(), groups, map);
+    }
+  }
 
   /** Describes this replica's state to a replica that is about to catch up from it. */
   public Snapshot snapshot() throws IOException {
@@ -403,7 +458,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         now.applied().getIndex(),
         storeBytes,
         ByteBuffer.wrap(now.group()),
-        List.copyOf(ids));
+        List.copyOf(ids),
+        isMine.groups(),
+        identity.map());
   }
 
   /** Whether a log is intact and reaches {@code highest}, once {@code index} is applied. */
@@ -520,10 +577,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     awaitApplied();
     var remote =
         new RemoteReplica(group, leader, () -> !isClosed && group.leader().equals(leader.disk()));
-    Snapshot snapshot = remote.snapshot();
-    if (snapshot.index() < getLastAppliedTermIndex().getIndex()) {
-      throw new IOException("the leader has applied fewer entries than this replica");
-    }
+    Snapshot snapshot = snapshotOf(remote);
     deleteObsolete(snapshot);
     long kept = StoreCopy.bytes(store, snapshot.ids());
     if (failedCatchUps.get() == 0) {
@@ -550,6 +604,17 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     failedCatchUps.set(0);
     LOG.info("Raft group {} has caught up: fetched {} bytes", group.number(), catchUp.bytes());
     return reached;
+  }
+
+  /** Fetches a snapshot's description, and gives up the keys of any splits that it skips. */
+  private Snapshot snapshotOf(RemoteReplica leader) throws IOException {
+    Snapshot snapshot = leader.snapshot();
+    if (snapshot.index() < getLastAppliedTermIndex().getIndex()) {
+      throw new IOException("the leader has applied fewer entries than this replica");
+    }
+    checkIsOpen();
+    identity.update(own -> own.skipping(group.number(), snapshot.map(), snapshot.groups()));
+    return snapshot.only(isMine);
   }
 
   /** Records the start of a catch-up and frees space by deleting logs that the leader deleted. */
@@ -693,7 +758,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     for (Map.Entry<String, Long> log : damaged().entrySet()) {
       synchronized (order) { // keeps the copy consistent; later changes are applied on top
         applying.join();
-        if (isCopying || !isRepaired(log.getKey(), log.getValue(), sources)) {
+        if (isCopying
+            || isClosed
+            || !isMine.test(log.getKey())
+            || !isRepaired(log.getKey(), log.getValue(), sources)) {
           return;
         }
       }

@@ -26,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -104,7 +105,8 @@ public final class RaftConnections implements AutoCloseable {
     ELECTION,
     READ_INDEX,
     REQUEST,
-    MEMBERS;
+    MEMBERS,
+    ADMIN;
 
     @SuppressWarnings("EnumOrdinal") // see above
     int code() {
@@ -230,6 +232,11 @@ public final class RaftConnections implements AutoCloseable {
   /** Describes the addresses that currently resolve to the wrong node; empty if there are none. */
   public Optional<String> misdirected() {
     return misdirected.values().stream().sorted().reduce((one, next) -> one + "; " + next);
+  }
+
+  /** Threads that may block. They reject tasks once the connections are closed. */
+  public Executor threads() {
+    return threads;
   }
 
   /** Runs calls on another thread. */

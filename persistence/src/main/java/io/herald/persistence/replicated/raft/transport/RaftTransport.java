@@ -19,7 +19,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
@@ -70,7 +69,7 @@ public final class RaftTransport
 
   private final Endpoint listen;
   private final RaftConnections connections;
-  private final Supplier<MessageLite> status;
+  private final StatusExchange.Service service;
   private final Map<RaftGroupMemberId, LogAppender> appenders = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, Endpoint> nodes = new ConcurrentHashMap<>();
   private final Map<List<?>, CompletableFuture<ReadIndexReplyProto>> nextReads =
@@ -82,12 +81,13 @@ public final class RaftTransport
   /**
    * The transport is inactive until Ratis starts it.
    *
-   * @param status supplies the response for {@link StatusExchange}
+   * @param service handles the requests of {@link StatusExchange}
    */
-  public RaftTransport(Endpoint listen, RaftConnections connections, Supplier<MessageLite> status) {
+  public RaftTransport(
+      Endpoint listen, RaftConnections connections, StatusExchange.Service service) {
     this.listen = listen;
     this.connections = connections;
-    this.status = status;
+    this.service = service;
   }
 
   /** Loaded by Ratis by class name. Looks up the transport in {@link #parameters}. */
@@ -312,7 +312,7 @@ public final class RaftTransport
 
   private MessageLite answer(Kind kind, byte[] request) throws IOException {
     return switch (kind) {
-      case HELLO, STATUS -> status.get();
+      case HELLO, STATUS, ADMIN -> StatusExchange.answer(service, kind, request);
       case ENTRIES, HEARTBEAT -> append(AppendEntriesRequestProto.parseFrom(request), kind);
       case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
       case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));

@@ -3,84 +3,124 @@ package io.herald.persistence.replicated.raft.transport;
 import static io.herald.persistence.replicated.raft.transport.RaftConnections.RESPONSE_TIMEOUT;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.NodeStatus;
-import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.transport.RaftConnections.Kind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Exchanges node identities and replica statuses over the Raft port, even before the nodes share a
- * cluster.
+ * Exchanges statuses and operator requests over the Raft port, as JSON. This needs no quorum, and
+ * works even before the nodes share a cluster.
  */
 public final class StatusExchange {
   private static final Logger LOG = LoggerFactory.getLogger(StatusExchange.class);
 
+  private final Endpoint self;
   private final RaftConnections connections;
 
-  public StatusExchange(RaftConnections connections) {
+  /**
+   * A request for a node's status.
+   *
+   * @param digest that of the sender's {@link ClusterMap}; empty if it has none
+   * @param announces whether the receiver should ask for the sender's status now
+   */
+  public record Poll(Endpoint from, String digest, boolean announces) {}
+
+  /** The receiving side; may block. */
+  public interface Service {
+    NodeStatus status(Poll poll);
+
+    /** Handles a JSON request of {@link #call}, possibly twice, and returns a record. */
+    Object administer(ByteBuffer request) throws IOException;
+  }
+
+  public StatusExchange(Endpoint self, RaftConnections connections) {
+    this.self = self;
     this.connections = connections;
   }
 
-  /** The response to {@link #ask}. */
-  public static BytesValue answer(NodeStatus own) {
-    return BytesValue.of(ByteString.copyFrom(Json.write(own)));
+  static BytesValue answer(Service service, Kind kind, byte[] request) throws IOException {
+    return encode(
+        kind == Kind.ADMIN
+            ? service.administer(decode(request))
+            : service.status(Json.read(decode(request), Poll.class)));
   }
 
-  /** Polls nodes concurrently. Nodes that do not respond in time are omitted from the result. */
-  public Map<Endpoint, NodeStatus> ask(Collection<Endpoint> nodes) {
-    Map<Endpoint, Future<byte[]>> asked = new HashMap<>();
-    for (Endpoint node : nodes) {
-      asked.put(
-          node,
-          connections
-              .async(
-                  () ->
-                      connections.call(
-                          node, Kind.STATUS, BytesValue.getDefaultInstance(), RESPONSE_TIMEOUT))
-              .orTimeout(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
-    }
-    Map<Endpoint, NodeStatus> answers = new HashMap<>();
-    asked.forEach(
-        (node, answer) -> {
-          try {
-            ByteBuffer status =
-                BytesValue.parseFrom(answer.get()).getValue().asReadOnlyByteBuffer();
-            answers.put(node, Json.read(status, NodeStatus.class));
-          } catch (InterruptedException closing) {
-            Thread.currentThread().interrupt();
-          } catch (ExecutionException | IOException silent) {
-            LOG.debug("{} did not report its status", node, silent);
-          }
-        });
-    return answers;
+  private static BytesValue encode(Object record) {
+    return BytesValue.of(ByteString.copyFrom(Json.write(record)));
+  }
+
+  private static ByteBuffer decode(byte[] message) throws IOException {
+    return BytesValue.parseFrom(message).getValue().asReadOnlyByteBuffer();
+  }
+
+  /** See {@link RaftConnections#threads}. */
+  public Executor threads() {
+    return connections.threads();
+  }
+
+  /** Sends an operator request to another node, and waits for up to 30 s. */
+  public <T> T call(Endpoint node, Object request, Class<T> response) throws IOException {
+    return Json.read(
+        decode(connections.call(node, Kind.ADMIN, encode(request), RaftConnections.LONG_TIMEOUT)),
+        response);
+  }
+
+  /** Sends a {@link Poll}. Completes with empty if the node does not respond within 3 s. */
+  public CompletableFuture<Optional<NodeStatus>> ask(
+      Endpoint node, String digest, boolean announces) {
+    BytesValue poll = encode(new Poll(self, digest, announces));
+    return connections
+        .async(
+            () ->
+                Json.read(
+                    decode(connections.call(node, Kind.STATUS, poll, RESPONSE_TIMEOUT)),
+                    NodeStatus.class))
+        .orTimeout(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+        .thenApply(Optional::of)
+        .exceptionally(
+            silent -> {
+              LOG.debug("{} did not report its status", node, silent);
+              return Optional.empty();
+            });
   }
 
   /**
    * Polls the given nodes and any other nodes that they report, because not every node is a seed.
+   * Omits those that do not respond.
    */
-  public Map<Endpoint, NodeStatus> pollTransitively(Endpoint self, Collection<Endpoint> nodes) {
-    Map<Endpoint, NodeStatus> answers = ask(nodes);
-    Set<Endpoint> more =
-        answers.values().stream()
-            .flatMap(answer -> answer.parts().stream())
-            .flatMap(part -> part.members().stream().map(RaftMember::node))
-            .filter(node -> !nodes.contains(node) && !node.equals(self))
-            .collect(Collectors.toSet());
-    answers.putAll(ask(more));
+  public Map<Endpoint, NodeStatus> pollTransitively(Collection<Endpoint> nodes) {
+    Map<Endpoint, NodeStatus> answers = askAll(nodes.stream());
+    answers.putAll(
+        askAll(
+            answers.values().stream()
+                .flatMap(NodeStatus::nodes)
+                .filter(node -> !nodes.contains(node))));
+    return answers;
+  }
+
+  private Map<Endpoint, NodeStatus> askAll(Stream<Endpoint> nodes) {
+    Map<Endpoint, NodeStatus> answers = new HashMap<>();
+    nodes
+        .distinct()
+        .filter(node -> !node.equals(self))
+        .collect(Collectors.toMap(node -> node, node -> ask(node, "", false)))
+        .forEach((node, answer) -> answer.join().ifPresent(status -> answers.put(node, status)));
     return answers;
   }
 }

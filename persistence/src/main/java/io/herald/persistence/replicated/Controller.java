@@ -1,0 +1,162 @@
+package io.herald.persistence.replicated;
+
+import akka.Done;
+import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.Assignment;
+import io.herald.persistence.replicated.membership.ClusterMap;
+import io.herald.persistence.replicated.membership.KeySpace;
+import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.membership.Removal;
+import io.herald.persistence.replicated.membership.Survey;
+import io.herald.persistence.replicated.raft.ReplicaGroup;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Changes the {@link Assignment} while this node leads the metadata group. It keeps no durable
+ * state, so any successor continues from the map. Thread-safe.
+ */
+final class Controller {
+  private static final Logger LOG = LoggerFactory.getLogger(Controller.class);
+
+  /** Nodes are often added or removed together, so rebalancing waits this long for the next one. */
+  private static final long CALM_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private static final long COMMIT_SECONDS = 10;
+
+  private final Duration replaceAfter;
+  private final GroupMembership members;
+  private final Supplier<Survey> survey;
+
+  // Guarded by this.
+  private long term; // in which this node has last asked all others
+  private Set<Endpoint> responding = Set.of();
+  private long changedNanos;
+  private List<String> warnings = List.of();
+
+  /** Creates an instance that takes surveys of all nodes from a supplier. */
+  Controller(GroupMembership members, Supplier<Survey> survey) {
+    this.replaceAfter = members.settings().replaceAfter();
+    this.members = members;
+    this.survey = survey;
+  }
+
+  private ReplicaGroup group() {
+    return members.groups().get(KeySpace.METADATA).group();
+  }
+
+  /** Whether this node is the controller. Does not block. */
+  boolean isActive() {
+    return !members.groups().isEmpty() && group().leadingTerm() > 0;
+  }
+
+  /** The repairs and removals that cannot proceed. Any node can tell. Does not block. */
+  List<String> warnings(Survey all) {
+    return plan(all, false).warnings();
+  }
+
+  private Placement.Plan plan(Survey all, boolean isCalm) {
+    return Placement.plan(all, members.statuses().silences(), replaceAfter, isCalm);
+  }
+
+  /** Runs one round of {@link Placement}. */
+  synchronized void round() {
+    if (!isActive()) {
+      return;
+    }
+    try {
+      begin();
+      Set<Endpoint> now = members.statuses().trusted().keySet();
+      changedNanos = now.equals(responding) ? changedNanos : System.nanoTime();
+      responding = now;
+      Survey all = survey.get();
+      boolean isStable = System.nanoTime() - changedNanos >= CALM_NANOS;
+      Placement.Plan plan = plan(all, isStable && members.leadership().damper().mayBalance());
+      commit(all.map(), plan.map());
+      if (isStable) {
+        plan.warnings().stream()
+            .filter(each -> !warnings.contains(each))
+            .forEach(each -> LOG.warn("{}", each));
+        warnings = plan.warnings();
+      }
+    } catch (IOException e) {
+      LOG.debug("Cannot change the assignment of replicas", e);
+    }
+  }
+
+  /** See {@link Replicas#remove}. */
+  synchronized int remove(Endpoint node) throws IOException {
+    begin();
+    Survey all = survey.get();
+    Removal removal = Removal.of(all, node);
+    commit(all.map(), removal.map());
+    return removal.remainingReplicas();
+  }
+
+  /** Fixes the term before the map is read. Until now, this node has polled most others rarely. */
+  private void begin() throws IOException {
+    long now = group().leadingTerm();
+    if (now == 0) {
+      throw new IOException("this node does not lead the metadata group");
+    }
+    if (now != term) {
+      var unused = members.statuses().fetch(members.nodes());
+      term = now;
+      changedNanos = System.nanoTime();
+    }
+  }
+
+  private void commit(ClusterMap before, ClusterMap after) throws IOException {
+    if (after.equals(before)) {
+      return;
+    }
+    group()
+        .commit(term, after)
+        .completeOnTimeout(Done.getInstance(), COMMIT_SECONDS, TimeUnit.SECONDS)
+        .join();
+    if (!members.identity().map().assignment().equals(after.assignment())) {
+      throw new IOException("the metadata group has not confirmed the change");
+    }
+    members.statuses().announce();
+    if (before.assignment().version() > 0) {
+      after.nodes().stream()
+          .filter(node -> !before.nodes().contains(node))
+          .forEach(Controller::log);
+      for (int group = 0; group < after.groups().size(); group++) {
+        logMove(group, before.assignment().of(group), after.assignment().of(group));
+      }
+    }
+  }
+
+  private static void log(Assignment.Node node) {
+    switch (node.state()) {
+      case ACTIVE -> LOG.info("{} is available for replicas", node.address());
+      case LEAVING ->
+          LOG.info("{} is being removed; moving its replicas to other nodes", node.address());
+      case REPLACED ->
+          LOG.warn(
+              "{} has been down for longer than --replace-after; rebuilding its replicas on other"
+                  + " nodes. It can still return",
+              node.address());
+    }
+  }
+
+  private static void logMove(int group, List<Endpoint> before, List<Endpoint> after) {
+    String from =
+        Admission.names(before.stream().filter(node -> !after.contains(node)).toList(), " and ");
+    String to =
+        Admission.names(after.stream().filter(node -> !before.contains(node)).toList(), " and ");
+    if (!from.isEmpty() && !to.isEmpty()) {
+      LOG.info("Moving a replica of Raft group {} from {} to {}", group, from, to);
+    } else if (!before.isEmpty() && !from.equals(to)) {
+      LOG.info("Raft group {} is now assigned to {}", group, Admission.names(after, " and "));
+    }
+  }
+}

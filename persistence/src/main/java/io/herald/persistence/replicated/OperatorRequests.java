@@ -1,0 +1,189 @@
+package io.herald.persistence.replicated;
+
+import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.membership.RecoveryReport;
+import io.herald.config.Endpoint;
+import io.herald.config.NodeClock;
+import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.replicated.membership.KeySpace;
+import io.herald.persistence.replicated.membership.Recovery;
+import io.herald.persistence.replicated.membership.Survey;
+import io.herald.persistence.replicated.raft.RemoteReplica;
+import io.herald.persistence.replicated.raft.transport.StatusExchange;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Takes a removal or a recovery to the one node that may decide it. For a removal, that is the
+ * controller. A recovery cannot rely on any election, so the responding node with the lowest
+ * address serializes them. All methods block.
+ *
+ * @param survey supplies a survey of all nodes
+ */
+record OperatorRequests(
+    GroupMembership members,
+    Controller controller,
+    Contacts contacts,
+    StatusExchange exchange,
+    Supplier<Survey> survey) {
+  private static final Logger LOG = LoggerFactory.getLogger(OperatorRequests.class);
+
+  /** Long enough for an election, or for a map to spread. */
+  private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  enum Kind {
+    REMOVE,
+    DRY_RUN,
+    RECOVER,
+    LIST_TOPICS
+  }
+
+  /** Only {@code LIST_TOPICS} has a group, and only the others have nodes. */
+  record Request(Kind kind, List<Endpoint> nodes, int group) {}
+
+  /** Either the reason for a permanent refusal, or the result as JSON. */
+  record Response(Optional<String> refusal, ByteBuffer result) {}
+
+  /** See {@link Replicas#remove}. */
+  int remove(Endpoint node) throws IOException {
+    var request = new Request(Kind.REMOVE, List.of(node), 0);
+    return RemoteReplica.withRetries(
+        () -> send(controllerAddress(), request, Integer.class),
+        RETRY_NANOS,
+        IOException.class::isInstance);
+  }
+
+  private Endpoint controllerAddress() throws IOException {
+    Optional<GroupStatus> leader = survey.get().leader(KeySpace.METADATA);
+    Optional<String> problem = members.leadership().unavailableReason(KeySpace.METADATA);
+    if (leader.isEmpty() && problem.isPresent()) {
+      throw new IllegalStateException("the members cannot be changed. " + problem.get());
+    }
+    return leader
+        .orElseThrow(() -> new IOException("the metadata group has no leader"))
+        .self()
+        .node();
+  }
+
+  /** See {@link Replicas#recover}. A node that is waiting to join passes the request on. */
+  RecoveryReport recover(Set<Endpoint> lost, boolean isDryRun) throws IOException {
+    Stream<Endpoint> survivors =
+        members.groups().isEmpty()
+            ? exchange.pollTransitively(members.settings().members()).values().stream()
+                .filter(node -> !node.clusterId().isEmpty())
+                .map(node -> node.self().node())
+            : Stream.concat(
+                Stream.of(members.settings().self()),
+                members.statuses().fetch(members.nodes()).keySet().stream());
+    Endpoint coordinator =
+        survivors
+            .min(Comparator.comparing(Endpoint::toString))
+            .orElseThrow(
+                () ->
+                    new IllegalStateException(
+                        "no node with data of the cluster is responding. Start one, or restore a backup"));
+    return send(
+        coordinator,
+        new Request(isDryRun ? Kind.DRY_RUN : Kind.RECOVER, List.copyOf(lost), 0),
+        RecoveryReport.class);
+  }
+
+  private <T> T send(Endpoint node, Request request, Class<T> result) throws IOException {
+    Response response =
+        node.equals(members.settings().self())
+            ? handle(request)
+            : exchange.call(node, request, Response.class);
+    if (response.refusal().isPresent()) {
+      throw new IllegalStateException(response.refusal().get());
+    }
+    return Json.read(response.result(), result);
+  }
+
+  Response handle(Request request) throws IOException {
+    try {
+      Object result =
+          switch (request.kind()) {
+            case REMOVE -> controller.remove(request.nodes().get(0));
+            case DRY_RUN, RECOVER ->
+                coordinate(Set.copyOf(request.nodes()), request.kind() == Kind.DRY_RUN);
+            case LIST_TOPICS -> topicsIn(request.group());
+          };
+      return new Response(Optional.empty(), ByteBuffer.wrap(Json.write(result)));
+    } catch (IllegalStateException refused) {
+      return new Response(Optional.of(refused.getMessage()), ByteBuffer.allocate(0));
+    }
+  }
+
+  private List<String> topicsIn(int group) throws IOException {
+    KeySpace keys = members.identity().map().keys();
+    return members.store().ids().stream()
+        .filter(id -> keys.groupOf(id) == group)
+        .map(id -> TopicOrPartition.of(id).topic())
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private synchronized RecoveryReport coordinate(Set<Endpoint> lost, boolean isDryRun)
+      throws IOException {
+    Set<Endpoint> responding =
+        RemoteReplica.withRetries(
+            () -> awaitAgreement(lost), RETRY_NANOS, IOException.class::isInstance);
+    lost.stream().filter(contacts::hears).forEach(responding::add);
+    Recovery recovery = Recovery.of(survey.get(), lost, responding, NodeClock.millis());
+    List<RecoveryReport.Group> groups = new ArrayList<>();
+    for (Recovery.Restart restart : recovery.restarts()) {
+      Endpoint node = restart.founder().node();
+      String[] topics =
+          send(node, new Request(Kind.LIST_TOPICS, List.of(), restart.group()), String[].class);
+      groups.add(
+          new RecoveryReport.Group(
+              restart.group(),
+              recovery.map().keys().hasMessages(restart.group()),
+              node.toString(),
+              restart.source(),
+              List.of(topics)));
+    }
+    if (!isDryRun) {
+      members.identity().update(own -> own.learning(recovery.map()));
+      members.statuses().announce();
+      groups.forEach(
+          group ->
+              LOG.warn(
+                  "Recovering Raft group {} on {}; its newest changes may be lost",
+                  group.number(),
+                  group.address()));
+    }
+    return new RecoveryReport(groups, responding.size());
+  }
+
+  /** Asks all nodes, and returns those that respond. Fails while their maps differ. */
+  private Set<Endpoint> awaitAgreement(Set<Endpoint> lost) throws IOException {
+    Set<Endpoint> asked = new HashSet<>(members.nodes());
+    asked.addAll(lost);
+    Optional<String> rejection = members.identity().current().rejection();
+    if (rejection.isPresent()) {
+      throw new IllegalStateException(rejection.get());
+    }
+    if (members.statuses().fetch(asked).values().stream()
+        .anyMatch(node -> node.map().isPresent())) {
+      members.statuses().announce();
+      throw new IOException("the nodes are still applying an earlier change");
+    }
+    asked.retainAll(members.statuses().all().keySet());
+    asked.add(members.settings().self());
+    return asked;
+  }
+}

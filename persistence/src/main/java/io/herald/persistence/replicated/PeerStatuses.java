@@ -1,0 +1,206 @@
+package io.herald.persistence.replicated;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.NodeStatus;
+import io.herald.persistence.replicated.membership.PollSchedule;
+import io.herald.persistence.replicated.raft.StoredIdentity;
+import io.herald.persistence.replicated.raft.transport.StatusExchange;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * The latest status of every other node. All polling goes through this class, which also merges the
+ * nodes' maps. Each node is asked separately, so that a silent one delays nothing. Thread-safe;
+ * only {@link #fetch} blocks.
+ */
+final class PeerStatuses {
+  private final Endpoint self;
+  private final StatusExchange exchange;
+  private final StoredIdentity identity;
+  private final Consumer<Optional<NodeStatus>> listener;
+
+  // Guarded by this.
+  private final PollSchedule schedule = new PollSchedule();
+  private final Map<Endpoint, Peer> peers = new HashMap<>();
+
+  private static final class Peer {
+    Optional<NodeStatus> status = Optional.empty();
+    long askedNanos = System.nanoTime(); // of the request that has produced the status
+    long receivedNanos;
+    OptionalLong downSinceNanos = OptionalLong.empty();
+    boolean isAsking;
+    boolean asksAgain; // the pending response may be out of date already
+    boolean announces;
+  }
+
+  /**
+   * Creates an instance that knows no nodes.
+   *
+   * @param listener called after each request, with the status if it is trusted; must not block
+   */
+  PeerStatuses(
+      StatusExchange exchange, StoredIdentity identity, Consumer<Optional<NodeStatus>> listener) {
+    this.self = identity.current().self().node();
+    this.exchange = exchange;
+    this.identity = identity;
+    this.listener = listener;
+  }
+
+  /**
+   * Sends the routine requests of a {@link PollSchedule#TICK}.
+   *
+   * @param known the nodes to track. Others are tracked while they respond, so that they can
+   *     register
+   */
+  synchronized void poll(Collection<Endpoint> known, Predicate<Endpoint> isNeighbor) {
+    Set<Endpoint> others = new HashSet<>(known);
+    others.addAll(trusted().keySet());
+    others.remove(self);
+    peers.entrySet().removeIf(peer -> !others.contains(peer.getKey()) && !peer.getValue().isAsking);
+    request(
+        schedule.due(
+            others,
+            others.stream().filter(isNeighbor).collect(Collectors.toSet()),
+            System.nanoTime()));
+  }
+
+  /** Asks nodes now, unless a request is pending. */
+  synchronized void request(Collection<Endpoint> nodes) {
+    nodes.stream().filter(node -> !node.equals(self) && !peer(node).isAsking).forEach(this::ask);
+  }
+
+  /** Makes all other nodes ask for this node's status. */
+  synchronized void announce() {
+    for (Endpoint node : List.copyOf(peers.keySet())) {
+      peer(node).announces = true;
+      ask(node);
+    }
+  }
+
+  /**
+   * Asks back if the sender has news, or is new. One that has no cluster yet has nothing to say.
+   */
+  synchronized void onPoll(StatusExchange.Poll poll) {
+    if (poll.announces() || (!poll.digest().isEmpty() && !peers.containsKey(poll.from()))) {
+      ask(poll.from());
+    }
+  }
+
+  private Peer peer(Endpoint node) {
+    return peers.computeIfAbsent(node, any -> new Peer());
+  }
+
+  private void ask(Endpoint node) {
+    Peer peer = peer(node);
+    peer.asksAgain = peer.isAsking;
+    if (!peer.isAsking) {
+      peer.isAsking = true;
+      var unused = send(node, peer).whenComplete((status, failure) -> onAnswered(node, peer));
+    }
+  }
+
+  private synchronized void onAnswered(Endpoint node, Peer peer) {
+    peer.isAsking = false;
+    if (peer.asksAgain) {
+      ask(node);
+    }
+  }
+
+  private CompletableFuture<Void> send(Endpoint node, Peer peer) {
+    long now = System.nanoTime();
+    boolean announces = peer.announces;
+    peer.announces = false;
+    schedule.onAsked(node, now);
+    // On another thread, because the listeners must not run under this lock.
+    return exchange
+        .ask(node, identity.digest(), announces)
+        .thenAcceptAsync(status -> onStatus(peer, status, now), exchange.threads());
+  }
+
+  private void onStatus(Peer peer, Optional<NodeStatus> status, long askedNanos) {
+    Optional<NodeStatus> trusted = status.filter(identity.current()::trusts);
+    trusted.flatMap(NodeStatus::map).ifPresent(identity::learn);
+    synchronized (this) {
+      if (askedNanos - peer.askedNanos < 0) {
+        return;
+      }
+      peer.status = status;
+      peer.askedNanos = askedNanos;
+      peer.receivedNanos = System.nanoTime();
+      boolean isUp = trusted.filter(node -> !node.activity().stopped()).isPresent();
+      peer.downSinceNanos =
+          isUp
+              ? OptionalLong.empty()
+              : OptionalLong.of(peer.downSinceNanos.orElse(peer.receivedNanos));
+    }
+    listener.accept(trusted);
+  }
+
+  /** Asks nodes and waits for up to 3 s. Returns their trusted statuses. */
+  Map<Endpoint, NodeStatus> fetch(Collection<Endpoint> nodes) {
+    List<CompletableFuture<Void>> asked;
+    synchronized (this) {
+      asked =
+          nodes.stream()
+              .distinct()
+              .filter(node -> !node.equals(self))
+              .map(node -> send(node, peer(node)))
+              .toList();
+    }
+    asked.forEach(CompletableFuture::join);
+    Map<Endpoint, NodeStatus> answers = trusted();
+    answers.keySet().retainAll(nodes);
+    return answers;
+  }
+
+  /** The statuses of all nodes that responded to their last request, from any cluster. */
+  Map<Endpoint, NodeStatus> all() {
+    return select(any -> true);
+  }
+
+  /** The statuses that {@link DiskIdentity#trusts} accepts, in a map that the caller may change. */
+  Map<Endpoint, NodeStatus> trusted() {
+    return select(this::isTrusted);
+  }
+
+  /** The trusted statuses that have arrived since a time of {@link System#nanoTime}. */
+  Map<Endpoint, NodeStatus> receivedSince(long nanos) {
+    return select(peer -> peer.receivedNanos - nanos >= 0 && isTrusted(peer));
+  }
+
+  private boolean isTrusted(Peer peer) {
+    return identity.current().trusts(peer.status.orElseThrow());
+  }
+
+  private synchronized Map<Endpoint, NodeStatus> select(Predicate<Peer> test) {
+    Map<Endpoint, NodeStatus> selected = new HashMap<>();
+    peers.forEach(
+        (node, peer) ->
+            peer.status
+                .filter(any -> test.test(peer))
+                .ifPresent(status -> selected.put(node, status)));
+    return selected;
+  }
+
+  /** For how long each node that is down has not responded or replicated. */
+  synchronized Map<Endpoint, Duration> silences() {
+    Map<Endpoint, Duration> all = new HashMap<>();
+    peers.forEach(
+        (node, peer) ->
+            peer.downSinceNanos.ifPresent(
+                since -> all.put(node, Duration.ofNanos(peer.receivedNanos - since))));
+    return all;
+  }
+}

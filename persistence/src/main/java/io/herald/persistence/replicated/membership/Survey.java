@@ -1,0 +1,246 @@
+package io.herald.persistence.replicated.membership;
+
+import io.herald.cluster.membership.ClusterLayout;
+import io.herald.cluster.membership.ClusterLayout.ReplicaState;
+import io.herald.config.Endpoint;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * The state of the groups, according to a map and the statuses of the nodes that respond.
+ * Immutable.
+ */
+public final class Survey {
+  private final ClusterMap map;
+  private final Map<Endpoint, NodeStatus> statuses;
+  private final Map<UUID, List<GroupStatus>> parts;
+
+  /** Takes only statuses that {@link DiskIdentity#trusts} accepts. Other nodes count as silent. */
+  public Survey(ClusterMap map, Map<Endpoint, NodeStatus> statuses) {
+    this.map = map;
+    this.statuses = statuses;
+    this.parts =
+        statuses.values().stream()
+            .flatMap(status -> status.parts().stream())
+            .collect(Collectors.groupingBy(GroupStatus::id));
+  }
+
+  public ClusterMap map() {
+    return map;
+  }
+
+  Map<Endpoint, NodeStatus> statuses() {
+    return statuses;
+  }
+
+  IntStream groups() {
+    return IntStream.range(0, map.groups().size());
+  }
+
+  /** The running replicas of a group. */
+  public List<GroupStatus> parts(int group) {
+    return parts.getOrDefault(map.group(group).id(), List.of());
+  }
+
+  public Optional<GroupStatus> leader(int group) {
+    return Admission.leader(parts(group));
+  }
+
+  private Optional<GroupStatus> newest(int group) {
+    return leader(group)
+        .or(
+            () ->
+                parts(group).stream()
+                    .filter(part -> !part.members().isEmpty())
+                    .max(Comparator.comparingLong(GroupStatus::since)));
+  }
+
+  /** A group's latest known members. If none of its replicas is running, this is an estimate. */
+  public List<RaftMember> members(int group) {
+    return newest(group).map(GroupStatus::members).orElseGet(() -> expectedMembers(group));
+  }
+
+  private List<RaftMember> expectedMembers(int group) {
+    List<RaftMember> founders = map.group(group).founders();
+    List<RaftMember> assigned =
+        map.assignment().of(group).stream()
+            .flatMap(node -> map.node(node).stream())
+            .map(Assignment.Node::member)
+            .toList();
+    boolean isStarting =
+        statuses.values().stream()
+            .anyMatch(
+                node ->
+                    node.recovering().contains(group)
+                        || claim(node, group).filter(Claim::founds).isPresent());
+    return isStarting || assigned.isEmpty() ? founders : assigned;
+  }
+
+  /** The addresses of {@link #members}. */
+  public List<Endpoint> nodes(int group) {
+    return addresses(members(group).stream());
+  }
+
+  private static List<Endpoint> addresses(Stream<RaftMember> members) {
+    return members.map(RaftMember::node).distinct().sorted(Placement.BY_NAME).toList();
+  }
+
+  /** The nodes that have a replica of a group, should have one, or had one at their last report. */
+  public Set<Endpoint> involved(int group) {
+    Set<Endpoint> all = new HashSet<>(nodes(group));
+    all.addAll(map.assignment().of(group));
+    parts(group).forEach(part -> all.add(part.self().node()));
+    return all;
+  }
+
+  long bytes(int group) {
+    return parts(group).stream().mapToLong(part -> part.content().bytes()).max().orElse(0);
+  }
+
+  /** Whether a node responds and replicates. */
+  boolean isUp(Endpoint node) {
+    return statuses.containsKey(node) && !statuses.get(node).activity().stopped();
+  }
+
+  Optional<Claim> claim(NodeStatus node, int group) {
+    return Optional.ofNullable(node.claims().get(group))
+        .filter(claim -> claim.id().equals(map.group(group).id()));
+  }
+
+  /** Whether a member can vote, or can once it has performed a split or a recovery. */
+  private boolean canVote(RaftMember member, int group) {
+    NodeStatus node = statuses.get(member.node());
+    if (!isUp(member.node()) || !node.self().equals(member) || node.quarantined().contains(group)) {
+      return false;
+    }
+    return claim(node, group).isPresent()
+        || node.recovering().contains(group)
+        || Claim.covering(node.claims(), map.keys(), group)
+            .filter(parent -> canVote(member, parent) && hasQuorum(parent))
+            .isPresent();
+  }
+
+  /** Whether a group can elect a leader. A change of members needs the old and the new majority. */
+  public boolean hasQuorum(int group) {
+    return hasMajority(group, newest(group).map(GroupStatus::joining).orElse(List.of()))
+        && hasMajority(group, newest(group).map(GroupStatus::leaving).orElse(List.of()));
+  }
+
+  private boolean hasMajority(int group, List<RaftMember> except) {
+    List<RaftMember> voters =
+        members(group).stream().filter(each -> !except.contains(each)).toList();
+    return 2 * voters.stream().filter(voter -> canVote(voter, group)).count() > voters.size();
+  }
+
+  /** Why a group cannot serve requests and what helps; empty if it only needs an election. */
+  public Optional<String> problem(int group) {
+    List<RaftMember> members = members(group);
+    if (hasQuorum(group)) {
+      return members.size() > 1
+          ? Optional.empty()
+          : Optional.of(
+              "Raft group %d has only one replica, on %s, and is unavailable until it has a second%s"
+                  .formatted(
+                      group,
+                      members.get(0).node(),
+                      statuses.size() > 1
+                          ? ""
+                          : ". Start another node with an empty data directory"));
+    }
+    List<Endpoint> surviving = addresses(members.stream().filter(each -> canVote(each, group)));
+    List<Endpoint> missing = addresses(members.stream().filter(each -> !canVote(each, group)));
+    return Optional.of(
+        "Raft group %d has no quorum: a majority of its replicas is unavailable (on %s), and %s. %s"
+            .formatted(
+                group,
+                Admission.names(missing, " and "),
+                surviving.isEmpty()
+                    ? "none is online"
+                    : "it survives on " + Admission.names(surviving, " and "),
+                advice(missing)));
+  }
+
+  private String advice(List<Endpoint> missing) {
+    List<Endpoint> down = missing.stream().filter(node -> !isUp(node)).toList();
+    String lost =
+        Stream.concat(down.stream(), map.nodes().stream().map(Assignment.Node::address))
+            .filter(node -> !isUp(node))
+            .map(Endpoint::toString)
+            .distinct()
+            .sorted()
+            .collect(Collectors.joining(","));
+    String command = "herald cluster recover" + (lost.isEmpty() ? "" : " --lost=" + lost);
+    return down.isEmpty()
+        ? "Their disks are new or damaged. If the old disks are lost, run " + command
+        : "Restart or reconnect %s. If the data there is lost permanently, run %s"
+            .formatted(Admission.names(down, " or "), command);
+  }
+
+  /** A group's replicas, for the operator. */
+  public ClusterLayout.Group layout(
+      int group, Optional<Endpoint> leader, Optional<String> problem) {
+    List<ClusterLayout.Replica> replicas =
+        Stream.concat(
+                nodes(group).stream(),
+                map.assignment().of(group).stream().filter(node -> map.node(node).isPresent()))
+            .distinct()
+            .map(node -> replica(group, node))
+            .toList();
+    return new ClusterLayout.Group(
+        group,
+        map.keys().hasMessages(group),
+        leader.map(Endpoint::toString),
+        replicas,
+        bytes(group),
+        problem);
+  }
+
+  private ClusterLayout.Replica replica(int group, Endpoint node) {
+    Optional<GroupStatus> part =
+        parts(group).stream().filter(each -> each.self().node().equals(node)).findFirst();
+    int all = GroupStatus.Content.ALL_COPIED;
+    int copied = part.map(own -> own.content().copiedPercent()).orElse(all);
+    if (!part.map(own -> members(group).contains(own.self())).orElse(nodes(group).contains(node))) {
+      boolean hasData =
+          part.filter(own -> copied < all || own.content().lastIndex() >= 0).isPresent();
+      return new ClusterLayout.Replica(
+          node.toString(),
+          ReplicaState.ADDING,
+          part.isPresent(),
+          hasData ? Math.min(copied, all - 1) : 0);
+    }
+    List<Endpoint> assigned = map.assignment().of(group);
+    boolean stays = assigned.isEmpty() || assigned.contains(node);
+    return new ClusterLayout.Replica(
+        node.toString(),
+        stays ? ReplicaState.MEMBER : ReplicaState.REMOVING,
+        part.isPresent(),
+        copied);
+  }
+
+  /** A registered node, for the operator. */
+  public ClusterLayout.Node layout(Assignment.Node node, Duration silence) {
+    Optional<DiskStatus> disk = disk(node.address());
+    return new ClusterLayout.Node(
+        node.address().toString(),
+        node.zone(),
+        node.state(),
+        statuses.containsKey(node.address()),
+        silence.toSeconds(),
+        disk.map(DiskStatus::freeBytes).orElse(0L),
+        disk.map(DiskStatus::totalBytes).orElse(0L));
+  }
+
+  Optional<DiskStatus> disk(Endpoint node) {
+    return Optional.ofNullable(statuses.get(node)).flatMap(NodeStatus::disk);
+  }
+}

@@ -1,0 +1,84 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.persistence.replicated.membership.ClusterMap;
+import io.herald.persistence.replicated.membership.DiskIdentity;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.UnaryOperator;
+
+/** The current {@link DiskIdentity} of a running node, and its file. Thread-safe. */
+public final class StoredIdentity {
+  private final Path directory;
+  private final Runnable onChange;
+  private final AtomicReference<DiskIdentity> current;
+  private DiskIdentity written; // guarded by this
+  private volatile Digest digest = new Digest(Optional.empty(), "");
+
+  private record Digest(Optional<ClusterMap> map, String text) {}
+
+  /**
+   * Starts from an identity that is in the file already.
+   *
+   * @param onChange runs on the caller's thread before a change returns; must not block
+   */
+  public StoredIdentity(Path directory, DiskIdentity written, Runnable onChange) {
+    this.directory = directory;
+    this.written = written;
+    this.current = new AtomicReference<>(written);
+    this.onChange = onChange;
+  }
+
+  /** Does not block. */
+  public DiskIdentity current() {
+    return current.get();
+  }
+
+  /** This node must know its cluster. */
+  public ClusterMap map() {
+    return current().map().orElseThrow();
+  }
+
+  /** The {@link ClusterMap#digest}; empty without a cluster. */
+  public String digest() {
+    Optional<ClusterMap> map = current().map();
+    Digest last = digest;
+    if (!last.map().equals(map)) {
+      last = new Digest(map, map.map(ClusterMap::digest).orElse(""));
+      digest = last;
+    }
+    return last.text();
+  }
+
+  /** Merges a map in memory until the next {@link #flush}, so that routing survives a bad disk. */
+  public void learn(ClusterMap other) {
+    current.updateAndGet(own -> own.learning(other));
+    onChange.run();
+  }
+
+  /** Makes a change durable before it takes effect. The function may be applied repeatedly. */
+  public void update(UnaryOperator<DiskIdentity> change) throws IOException {
+    synchronized (this) {
+      DiskIdentity before;
+      do {
+        before = current();
+        write(change.apply(before));
+      } while (!current.compareAndSet(before, written));
+    }
+    onChange.run();
+  }
+
+  /** Makes everything that has been learned durable. */
+  public synchronized void flush() throws IOException {
+    write(current());
+  }
+
+  private void write(DiskIdentity next) throws IOException {
+    if (!next.equals(written)) {
+      written = null; // unknown after a failure
+      next.write(directory);
+    }
+    written = next;
+  }
+}
