@@ -136,7 +136,8 @@ record GroupMembership(
   /** A new node need not wait for replicas that are merely moving to it. */
   StartupProgress.Group progress(LocalReplica group) {
     boolean isKnown =
-        !identity.current().claims().isEmpty() || identity.map().hasRegistered(self());
+        identity.map().hasRegistered(self())
+            || (!identity.map().nodes().isEmpty() && !identity.current().claims().isEmpty());
     boolean isNeedless = group.isCompleteElsewhere() || (group.isElsewhere() && hasSpareNodes());
     return new StartupProgress.Group(
         isKnown && group.hasPlace(), group.isMember() || isNeedless, canWait(group));

@@ -728,11 +728,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         : Optional.empty();
   }
 
-  /** All replica nodes, reachable or not. */
-  public List<Endpoint> nodes() {
-    return started.isDone() ? members.nodes() : List.of();
-  }
-
   /**
    * When the data that bootstrapped this cluster was restored, in epoch milliseconds; 0 if it was
    * not restored.
@@ -744,20 +739,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   @Override
   public Optional<String> clusterId() {
     return identity.current().cluster().map(Cluster::id);
-  }
-
-  /**
-   * Advice for the operator if this node could not rejoin with a new disk, because no seed is a
-   * member.
-   */
-  public Optional<String> staleSeeds() {
-    List<Endpoint> others = nodes().stream().filter(node -> !node.equals(settings.self())).toList();
-    return others.isEmpty() || settings.members().stream().anyMatch(others::contains)
-        ? Optional.empty()
-        : Optional.of(
-            "no other member of the cluster is a seed: list "
-                + Admission.names(others, " or ")
-                + " in --cluster-seed");
   }
 
   /**
@@ -778,7 +759,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
     if (groups.stream().noneMatch(this::isAvailable)) {
       Map<Endpoint, Duration> silences = statuses.silences();
-      List<Endpoint> silent = nodes().stream().filter(silences::containsKey).toList();
+      List<Endpoint> silent = members.nodes().stream().filter(silences::containsKey).toList();
       return Optional.of(
           "this node has no Raft leader: a majority of the replica nodes must be"
               + " running with their data and be reachable"

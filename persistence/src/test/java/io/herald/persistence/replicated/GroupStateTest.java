@@ -4,12 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.Assignment;
+import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.raft.GroupState;
 import io.herald.persistence.replicated.raft.Proposal;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
@@ -27,17 +30,19 @@ class GroupStateTest {
   private static final byte LEASE = -1;
   private static final long TERM = 3;
 
+  private final List<ClusterMap> maps = new ArrayList<>();
   private GroupState state = new GroupState();
 
   @Test
   void aProposalIsAppliedOnlyInItsTerm() throws IOException {
     assertThat(applies(TERM - 1, ByteBuffer.wrap(bytes(WRITE, SEGMENT)))).isFalse();
     assertThat(applies(TERM, ByteBuffer.wrap(bytes(WRITE, SEGMENT)))).isTrue();
-    assertThat(applies(TERM, GroupState.marker(NODE, true))).isTrue();
-    assertThat(applies(TERM - 1, GroupState.marker(NODE, false))).isFalse();
-    assertThat(state.leaving()).containsExactly(NODE);
-    assertThat(applies(TERM, GroupState.marker(NODE, false))).isTrue();
-    assertThat(state.leaving()).isEmpty();
+    var map =
+        new ClusterMap(
+            4, List.of(), List.of(), new Assignment(1, List.of(), List.of(List.of(NODE)), 4));
+    assertThat(applies(TERM - 1, GroupState.mapChange(map))).isFalse();
+    assertThat(applies(TERM, GroupState.mapChange(map))).isTrue();
+    assertThat(maps).containsExactly(map);
   }
 
   @Test
@@ -54,23 +59,20 @@ class GroupStateTest {
   }
 
   @Test
-  void aLegacyTableKeepsItsMarkersAndUntilTheFirstNewEntryItsWriters() throws IOException {
+  void aLegacyTableKeepsItsWritersUntilTheFirstNewEntry() throws IOException {
     String node = NODE.toString();
     Object[] sessions = {1, "session", 17L};
     Object[] owners = {2, KEY, 10L, "session", node, 0L, "leaving"};
     Object[] writers = {Integer.MIN_VALUE + 1, KEY, 10L, 1L, 5L};
     state = GroupState.of(bytes(sessions, owners, writers));
-    assertThat(state.leaving()).containsExactly(NODE);
     assertThat(appliesLegacy(2, 6, WRITE, SEGMENT)).isFalse();
     assertThat(appliesLegacy(1, 6, WRITE, SEGMENT)).isTrue();
 
     assertThat(appliesLegacy(1, 7, LEASE, "FORGET", node, 0L, "leaving")).isTrue();
     assertThat(appliesLegacy(1, 8, LEASE, "CHANGE", KEY, (byte) 0, 11L, "session")).isTrue();
-    assertThat(state.leaving()).isEmpty();
     assertThat(appliesLegacy(1, 9, LEASE, "CHANGE", node, (byte) 0, 0L, "leaving")).isTrue();
-    assertThat(state.leaving()).containsExactly(NODE);
 
-    assertThat(applies(TERM, GroupState.marker(NODE, false))).isTrue();
+    assertThat(applies(TERM, ByteBuffer.wrap(bytes(WRITE, SEGMENT)))).isTrue();
     assertThat(state.toBytes()).isEqualTo(new GroupState().toBytes());
   }
 
@@ -81,7 +83,11 @@ class GroupStateTest {
 
   private boolean applies(ByteBuffer entry) throws IOException {
     List<CompletableFuture<?>> results =
-        state.apply(TERM, entry, change -> CompletableFuture.completedFuture(Done.getInstance()));
+        state.apply(
+            TERM,
+            entry,
+            change -> CompletableFuture.completedFuture(Done.getInstance()),
+            maps::add);
     state = GroupState.of(state.toBytes());
     return !results.get(0).isCompletedExceptionally();
   }

@@ -59,6 +59,24 @@ final class Machine implements AutoCloseable, Leadership.Listener {
     this(directory, self, members, changeBytesMax, LOG_BYTES);
   }
 
+  Machine(
+      Path directory,
+      Endpoint self,
+      List<Endpoint> members,
+      int changeBytesMax,
+      Duration replaceAfter)
+      throws IOException {
+    this(
+        directory,
+        self,
+        members,
+        changeBytesMax,
+        LOG_BYTES,
+        Duration.ofSeconds(3),
+        replaceAfter,
+        disk -> {});
+  }
+
   Machine(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax, long logBytes)
       throws IOException {
     this(directory, self, members, changeBytesMax, logBytes, Duration.ofSeconds(3));
@@ -72,7 +90,15 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       long logBytes,
       Duration failureAfter)
       throws IOException {
-    this(directory, self, members, changeBytesMax, logBytes, failureAfter, disk -> {});
+    this(
+        directory,
+        self,
+        members,
+        changeBytesMax,
+        logBytes,
+        failureAfter,
+        Duration.ZERO,
+        disk -> {});
   }
 
   /** A machine whose store stalls while the condition holds, until {@link FaultyStorage#resume}. */
@@ -90,6 +116,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         changeBytesMax,
         LOG_BYTES,
         Duration.ofSeconds(3),
+        Duration.ZERO,
         disk -> disk.stallWhile(condition));
   }
 
@@ -100,6 +127,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       int changeBytesMax,
       long logBytes,
       Duration failureAfter,
+      Duration replaceAfter,
       Consumer<FaultyStorage> beforeStart)
       throws IOException {
     this(
@@ -113,13 +141,18 @@ final class Machine implements AutoCloseable, Leadership.Listener {
                 members,
                 directory.resolve("raft"),
                 failureAfter,
-                Duration.ZERO,
+                replaceAfter,
                 changeBytesMax,
                 logBytes,
                 Optional.empty())));
     EmbeddedStore opened = store();
     beforeStart.accept(disk);
-    replicas.start(opened);
+    try {
+      replicas.start(opened);
+    } catch (IllegalStateException rejected) {
+      close();
+      throw rejected;
+    }
     replicas.leadership().listen(this);
   }
 

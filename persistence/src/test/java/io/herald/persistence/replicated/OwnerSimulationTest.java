@@ -239,7 +239,8 @@ class OwnerSimulationTest {
         return List.of();
       }
       long term = world.omitted == Rule.EPOCH_CHECK ? entry.proposal().term() : entry.term();
-      return state.apply(term, entry.proposal().getContent().asReadOnlyByteBuffer(), this::store);
+      return state.apply(
+          term, entry.proposal().getContent().asReadOnlyByteBuffer(), this::store, map -> {});
     }
 
     private CompletableFuture<?> store(ByteBuffer change) {
@@ -279,7 +280,7 @@ class OwnerSimulationTest {
       this.proposer = new Lane(world);
       this.applier = new Lane(world);
       this.replica = new Replica(world);
-      this.rules = new LeaderRules(0, queue, thread);
+      this.rules = new LeaderRules(0, queue, () -> 0, thread);
     }
 
     void refresh() {

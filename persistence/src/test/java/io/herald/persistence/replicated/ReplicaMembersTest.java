@@ -12,7 +12,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -76,74 +75,28 @@ class ReplicaMembersTest extends ThreeMachines {
     store(1, "one");
     stop(2);
     Endpoint gone = members.get(2);
-    assertThat(
-            machines[1]
-                .replicas()
-                .removeMember(gone)
-                .toCompletableFuture()
-                .get(LIMIT_SECONDS, TimeUnit.SECONDS))
-        .isTrue();
+    assertThat(machines[1].replicas().remove(gone))
+        .failsWithin(LIMIT)
+        .withThrowableThat()
+        .withMessageContaining("there would be 2");
     List<Endpoint> before = List.copyOf(members);
     Path old = Files.move(directory.resolve("node2"), directory.resolve("old"));
     members.set(2, new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));
     start(2);
     awaitAll();
+    remove(1, gone);
     awaitEvents(machines[2], "one");
-    try (Machine late = new Machine(old, gone, before, changeBytesMax)) {
-      assertThatThrownBy(
-              () ->
-                  late.replicas()
-                      .whenComplete()
-                      .toCompletableFuture()
-                      .get(LIMIT_SECONDS, TimeUnit.SECONDS))
-          .hasMessageContaining("(" + gone + ") has been removed");
-    }
+    Await.until(
+        "it has left", LIMIT, machines[0].replicas()::layout, all -> all.nodes().size() == 3);
+
+    assertThatThrownBy(() -> new Machine(old, gone, before, changeBytesMax).close())
+        .hasMessageContaining("(" + gone + ") has been removed");
 
     stop(0); // the new machine counts now, although the others do not have its address
     store(2, "two");
     start(0);
     awaitAll();
     awaitEvents(machines[0], "one", "two");
-  }
-
-  @Test
-  void aFourthMachineTakesItsShareAndAnyOneCanLeave() throws Exception {
-    String[] ids = {ID, "segment|orders|1|1|1", "segment|orders|1|2|1"}; // one in each group
-    for (String id : ids) {
-      store(id, 1, "one");
-    }
-    lead(1);
-    members.add(new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));
-    machines = Arrays.copyOf(machines, 4);
-    List<Endpoint> seeds = List.of(members.get(0), members.get(3)); // excludes the leader
-    machines[3] = new Machine(directory.resolve("node3"), members.get(3), seeds, changeBytesMax);
-    machines[3].replicas().whenComplete().toCompletableFuture().get(60, TimeUnit.SECONDS);
-    Await.until("two copies have moved", LIMIT, this::copies, all -> all == 4 + 2 * 3);
-    for (Machine machine : machines) {
-      assertThat(machine.replicas().allIds(machine.store().ids())).containsExactlyInAnyOrder(ids);
-    }
-
-    Endpoint leaving = members.get(1);
-    Await.until(
-        "a machine has no copies that others need",
-        LIMIT,
-        () -> machines[0].replicas().remove(leaving).toCompletableFuture().join(),
-        copies -> copies == 0);
-    assertThat(machines[2].replicas().remove(members.get(0)))
-        .failsWithin(LIMIT)
-        .withThrowableThat()
-        .withMessageContaining("there would be 2");
-    stop(1);
-    Await.until(
-        "it has left",
-        LIMIT,
-        () -> machines[0].replicas().staleSeeds().orElseThrow(),
-        warning -> !warning.contains(leaving.toString()));
-    stop(0); // two of three remain
-    for (String id : ids) {
-      storeOn(3, id, 2, "two");
-      assertThat(machines[3].read(id)).containsExactly("one", "two");
-    }
   }
 
   @Test
@@ -200,7 +153,7 @@ class ReplicaMembersTest extends ThreeMachines {
 
     delete("node2");
     copy("half", "node2");
-    Path identity = directory.resolve("node2/raft/identity.json"); // it is a different disk
+    Path identity = directory.resolve("node2/raft/membership.json"); // it is a different disk
     Files.writeString(identity, Files.readString(identity).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);
     start(2);
@@ -283,7 +236,7 @@ class ReplicaMembersTest extends ThreeMachines {
   }
 
   private String identity(int machine) throws IOException {
-    return Files.readString(directory.resolve("node" + machine + "/raft/identity.json"));
+    return Files.readString(directory.resolve("node" + machine + "/raft/membership.json"));
   }
 
   /** Ratis would keep the partial files left by a full disk and fail repeatedly. */
@@ -395,13 +348,13 @@ class ReplicaMembersTest extends ThreeMachines {
     for (int i = 0; i < machines.length; i++) {
       stop(i);
     }
-    Path identity = directory.resolve("node1/raft/identity.json"); // it is no longer a member
+    Path identity = directory.resolve("node1/raft/membership.json"); // it is no longer a member
     Files.writeString(identity, identity(1).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);
     machines[1].store().lacks(ID, 2);
     machines[1].replicas().checkDisks();
-    assertThat(machines[1].replicas().remove(members.get(0))).failsWithin(LIMIT);
-    assertThat(machines[1].replicas().removeMember(members.get(0)))
+
+    assertThat(machines[1].replicas().remove(members.get(0)))
         .failsWithin(LIMIT)
         .withThrowableThat()
         .withMessageContaining("this node is starting");

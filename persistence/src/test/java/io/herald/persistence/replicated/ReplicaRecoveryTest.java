@@ -3,12 +3,10 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.cluster.leadership.TopicOrPartition;
-import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
-import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.raft.AppliedState;
 import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
@@ -121,11 +119,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
   void aQuarantinedReplicaIsDetachedOnlyIfTheOperatorAcceptsDamage() throws Exception {
     storeOn(0, ID, 1, "one");
     stopAll();
-    Files.write(
-        groups(0)
-            .get(Placement.groupOf(TopicOrPartition.of(ID).shardHash(), 3))
-            .resolve("sm/applied"),
-        new byte[100]);
+    Files.write(groups(0).get(new KeySpace(4, 4).groupOf(ID)).resolve("sm/applied"), new byte[100]);
     start(0);
     stop(0);
     Path data = directory.resolve("node0");
@@ -165,7 +159,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
   @Test
   void damageInDifferentGroupsOfTwoMachinesStopsNoGroup() throws Exception {
-    for (int group = 0; group < 3; group++) {
+    for (int group = 1; group <= 3; group++) {
       store(idIn(group), 1, "one");
       for (int machine = 0; machine < 3; machine++) {
         awaitCount(machine, idIn(group), 1);
@@ -173,12 +167,12 @@ class ReplicaRecoveryTest extends ThreeMachines {
     }
     stopAll();
     for (int machine = 0; machine < 2; machine++) {
-      Files.write(groups(machine).get(machine).resolve("sm/applied"), new byte[100]);
+      Files.write(groups(machine).get(1 + machine).resolve("sm/applied"), new byte[100]);
     }
     startAll();
 
     stop(2);
-    for (int group = 0; group < 3; group++) {
+    for (int group = 1; group <= 3; group++) {
       storeOn(0, idIn(group), 2, "two");
       assertThat(machines[0].read(idIn(group))).containsExactly("one", "two");
     }
@@ -208,10 +202,10 @@ class ReplicaRecoveryTest extends ThreeMachines {
       stop(disks.indexOf(first.get()));
     }
     int deposed = disks.indexOf(first.get());
-    IntStream.range(0, 3).forEach(group -> store(idIn(group), 1, "one"));
+    IntStream.rangeClosed(1, 3).forEach(group -> store(idIn(group), 1, "one"));
 
     start(deposed);
-    IntStream.range(0, 3).forEach(group -> awaitCount(deposed, idIn(group), 1));
+    IntStream.rangeClosed(1, 3).forEach(group -> awaitCount(deposed, idIn(group), 1));
   }
 
   @Test
@@ -231,17 +225,20 @@ class ReplicaRecoveryTest extends ThreeMachines {
 
     start(0);
     start(1);
-    IntStream.range(0, 3).forEach(group -> store(idIn(group) + "0", 1, "two"));
+    IntStream.rangeClosed(1, 3).forEach(group -> store(idIn(group) + "0", 1, "two"));
     awaitEvents(machines[1], "one");
   }
 
   @Test
   void aMemberVotesForANodeThatJoinedWhileItWasOffline() throws Exception {
-    String id = idIn(0); // all nodes are members of this group
+    String id = idIn(1);
     store(id, 1, "one");
     stop(2);
     addMachine();
     assertThat(machines[3].replicas().whenComplete()).succeedsWithin(LIMIT);
+    // The group keeps four members while one of those that should stay is offline.
+    assertThat(machines[3].replicas().remove(members.get(1))).succeedsWithin(LIMIT);
+    lead(3, id);
     lead(0, id);
     store(id, 2, "two");
     var isLonger = new AtomicBoolean();
@@ -263,67 +260,5 @@ class ReplicaRecoveryTest extends ThreeMachines {
     start(2);
     storeOn(2, id + "0", 1, "last");
     assertThat(machines[2].read(id)).startsWith("one", "two");
-  }
-
-  /** Three groups on five nodes: a group without a leader affects only its own topics. */
-  @Test
-  void aRemovalIsNotCompleteWhileAGroupHasNoLeader() throws Exception {
-    for (int group = 0; group < 3; group++) {
-      store(idIn(group), 1, "one");
-    }
-    addMachine();
-    addMachine();
-    Await.until(
-        "both have a replica of a further group",
-        UNTIL_FIT,
-        () -> List.of(copies(), machines[3].store().ids().size(), machines[4].store().ids().size()),
-        counts -> counts.equals(List.of(5 + 2 * 3, 2, 2)));
-    List<Integer> holders = IntStream.range(0, 5).filter(i -> has(i, idIn(1))).boxed().toList();
-    int asked = IntStream.range(0, 5).filter(i -> !holders.contains(i)).findFirst().orElseThrow();
-    int leaving = holders.stream().filter(i -> !has(i, idIn(2))).findFirst().orElseThrow();
-    for (int holder : holders.stream().filter(i -> i != leaving).toList()) {
-      stop(holder);
-    }
-    Replicas replicas = machines[asked].replicas();
-    Await.until(
-        () -> "the group has no leader", LIMIT, () -> replicas.leadership().leader(1).isEmpty());
-    Await.until(
-        "the node is healthy", LIMIT, replicas::unavailableReason, trouble -> trouble.isEmpty());
-    store(idIn(0), 2, "two");
-
-    assertThat(replicas.remove(members.get(leaving))).succeedsWithin(LIMIT).isNotEqualTo(0);
-  }
-
-  @Test
-  void removedNodesCanBeShutDownTogetherWithoutLosingTheQuorum() throws Exception {
-    addMachine();
-    addMachine();
-    addMachine();
-    awaitAll();
-    for (int leaving = 4; leaving < 6; leaving++) {
-      Endpoint node = members.get(leaving);
-      Await.until(
-          "no group needs " + node,
-          UNTIL_FIT,
-          () ->
-              machines[0]
-                  .replicas()
-                  .remove(node)
-                  .toCompletableFuture()
-                  .exceptionally(notYet -> -1)
-                  .join(),
-          groups -> groups == 0);
-    }
-    assertThat(machines[0].replicas().remove(members.get(3)))
-        .failsWithin(LIMIT)
-        .withThrowableThat()
-        .withMessageContaining("only 3 of 6 would be left");
-    stop(4);
-    stop(5);
-    Await.until("four are left", LIMIT, machines[0].replicas()::nodes, all -> all.size() == 4);
-  }
-
-  private boolean has(int machine, String id) {
-    return machines[machine].store().highestSequenceNrs().containsKey(id);
   }
 }

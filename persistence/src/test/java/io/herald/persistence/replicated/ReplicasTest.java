@@ -193,7 +193,7 @@ class ReplicasTest extends ThreeMachines {
     assertThat(trouble(full)).get().asString().contains("damaged");
     assertThat(isFit(0, ID)).isFalse();
     // Nothing is damaged in the other groups, but their topics could not store anything either.
-    for (int group = 0; group < machines.length; group++) {
+    for (int group = 1; group <= machines.length; group++) {
       String id = idIn(group);
       Await.until("group " + group + " has left it", () -> home(id) != 0 && !isFit(0, id));
     }

@@ -14,10 +14,10 @@ class StartupProgressTest {
   private final StartupProgress startup = new StartupProgress(Duration.ofNanos(1));
 
   @Test
-  void aLeaderlessGroupDelaysAdmissionForALimitedTimeAfterTheFirstGroupHasALeader() {
+  void aLeaderlessGroupDelaysAdmissionForALimitedTimeAfterAnotherHasALeader() {
     Group leaderless = new Group(false, false, true);
     assertThat(startup.onGroups(List.of(), 0)).isFalse();
-    assertThat(startup.onGroups(List.of(leaderless, JOINED), 100)).isFalse();
+    assertThat(startup.onGroups(List.of(leaderless, leaderless), 100)).isFalse();
     assertThat(startup.onGroups(List.of(JOINED, leaderless), 100 + LATE - 1)).isFalse();
     assertThat(startup.onGroups(List.of(JOINED, new Group(false, false, false)), 100 + LATE))
         .isFalse();

@@ -2,12 +2,11 @@ package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.DiskIdentity;
-import io.herald.persistence.replicated.membership.Placement;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.raft.AppliedState;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
@@ -51,6 +50,7 @@ abstract class ThreeMachines {
   final List<Endpoint> members = new ArrayList<>();
   Machine[] machines = new Machine[3];
   int changeBytesMax = 1 << 20;
+  Duration replaceAfter = Duration.ZERO;
 
   @BeforeEach
   void startAll() throws Exception {
@@ -71,7 +71,8 @@ abstract class ThreeMachines {
 
   void start(int i) throws IOException {
     machines[i] =
-        new Machine(directory.resolve("node" + i), members.get(i), members, changeBytesMax);
+        new Machine(
+            directory.resolve("node" + i), members.get(i), members, changeBytesMax, replaceAfter);
   }
 
   /**
@@ -200,7 +201,7 @@ abstract class ThreeMachines {
   /** The directories of all Raft groups on a machine, in group order. */
   List<Path> groups(int machine) throws IOException {
     Path raft = directory.resolve("node" + machine).resolve("raft");
-    return DiskIdentity.read(raft).cluster().map(all -> all.directories(raft)).orElse(List.of());
+    return DiskIdentity.read(raft).directories(raft);
   }
 
   /** A machine's Raft member ID. */
@@ -215,16 +216,28 @@ abstract class ThreeMachines {
     start(members.size() - 1);
   }
 
-  /** A persistence ID in a Raft group. */
+  /** A persistence ID in one of the Raft groups 1 to 6. It stays there until there are more. */
   String idIn(int group) {
     return IntStream.range(0, 10)
         .mapToObj("segment|orders|1|%d|1"::formatted)
-        .filter(
-            id ->
-                Placement.groupOf(TopicOrPartition.of(id).shardHash(), Placement.REPLICATION_FACTOR)
-                    == group)
+        .filter(id -> new KeySpace(4, 7).groupOf(id) == group)
         .findFirst()
         .orElseThrow();
+  }
+
+  /** Asks a machine to remove a node until no group needs that node. */
+  void remove(int asked, Endpoint node) {
+    Await.until(
+        "no group needs " + node,
+        UNTIL_FIT,
+        () ->
+            machines[asked]
+                .replicas()
+                .remove(node)
+                .toCompletableFuture()
+                .handle((left, failure) -> failure == null ? "" + left : failure.toString())
+                .join(),
+        "0"::equals);
   }
 
   /** Runs one machine standalone and checks that it has all expected events. */
@@ -292,14 +305,5 @@ abstract class ThreeMachines {
   /** The machine that leads the group of a persistence ID; only three of five have a replica. */
   int home(String id) {
     return Await.until("a machine leads", LIMIT, () -> owner(id), home -> home >= 0);
-  }
-
-  /** The total number of replicas with data on all machines, given one persistence ID per group. */
-  int copies() throws IOException {
-    int all = 0;
-    for (Machine machine : machines) {
-      all += machine.store().ids().size();
-    }
-    return all;
   }
 }

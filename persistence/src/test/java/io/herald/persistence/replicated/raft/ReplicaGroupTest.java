@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
@@ -30,7 +31,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("fast")
 class ReplicaGroupTest {
   private final ReplicaGroup group =
-      new ReplicaGroup(0, UUID.randomUUID(), 1000, Duration.ofSeconds(1), () -> {});
+      new ReplicaGroup(
+          new ClusterMap.Group(0, UUID.randomUUID(), 0, List.of(), 0),
+          null,
+          1000,
+          Duration.ofSeconds(1),
+          () -> {});
 
   /** Ratis would wait for it and reject changes in the meantime. */
   @Test

@@ -75,7 +75,8 @@ class RaftConnectionsTest {
 
     String reason = second + " resolves to 127.0.0.1, but the node at that address is pod-2:4550";
     assertThatThrownBy(() -> call(caller, "x".repeat(3 << 20))).hasMessage(reason);
-    assertThat(new StatusExchange(caller).ask(List.of(second))).isEmpty();
+    assertThat(new StatusExchange(second.withPort(1), caller).pollTransitively(List.of(second)))
+        .isEmpty();
     assertThat(handled).hasValue(0);
     assertThat(caller.misdirected()).hasValue(reason);
 

@@ -41,7 +41,6 @@ import org.apache.ratis.server.impl.MiniRaftCluster;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
-import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
 import org.apache.ratis.util.CodeInjectionForTesting;
 
 /**
@@ -90,7 +89,7 @@ final class SocketCluster extends MiniRaftCluster.RpcBase {
     var node = new Endpoint("localhost", getPort(id, members) - 1);
     var connections = new RaftConnections(node, Optional.empty(), Duration.ofMillis(50));
     opened.add(connections);
-    var transport = new RaftTransport(node, connections, StringValue::getDefaultInstance);
+    var transport = new RaftTransport(node, connections, null);
     var own = new Parameters();
     own.put(Type.class.getName(), new Servers(transport), RpcFactory.class);
     return own;
