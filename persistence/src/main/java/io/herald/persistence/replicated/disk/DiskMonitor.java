@@ -297,8 +297,10 @@ public final class DiskMonitor implements PeerDisks {
         machine.makeDurable();
         machine.purgeLog();
       } catch (IOException | RuntimeException e) {
-        hasFailed |= e instanceof IOException;
-        LOG.warn("Cannot sync the store to disk; retrying: {}", e.toString());
+        if (machines().contains(machine)) { // otherwise its replica has just been deleted
+          hasFailed |= e instanceof IOException;
+          LOG.warn("Cannot sync the store to disk; retrying: {}", e.toString());
+        }
       }
     }
     hasSyncFailed = hasFailed;
