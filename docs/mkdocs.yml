@@ -29,6 +29,7 @@ nav:
       - docs/guide/tools.md
       - docs/guide/configuration.md
       - docs/guide/replication.md
+      - docs/guide/scaling.md
       - docs/guide/clusters.md
       - docs/guide/security.md
       - docs/guide/idempotent-publishing.md

@@ -89,7 +89,16 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot reach {{ $value }} cluster nodes (use herald cluster forget to remove permanently lost nodes)"
+          summary: "{{ $labels.instance }} cannot reach {{ $value }} cluster nodes (use herald cluster remove to remove permanently lost nodes)"
+
+      - alert: HeraldGroupUnavailable
+        # Replicated store only. An ordinary election does not set the metric.
+        expr: max without (instance, pod) (herald_raft_group_unavailable) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Raft group {{ $labels.group }} has no quorum; unavailable topics: {{ or $labels.topics `none known` }}"
+          description: "Surviving replicas: {{ or $labels.survivors `none` }}. Start the other nodes. If they are lost permanently, begin with a dry run: herald cluster recover --lost={{ $labels.silent }}"
 
       - alert: HeraldUnderReplicated
         # Only nodes with --store=replicated have this metric.
@@ -97,7 +106,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "some messages may have only {{ $value }} of 3 replicas"
+          summary: "some messages have only {{ $value }} of 3 replicas in sync"
+          description: "See the repair, or what blocks it, with: herald cluster status"
 
       - alert: HeraldReplicaStalled
         # Replicated store only. Does not fire for a replica that is catching up, however slowly.

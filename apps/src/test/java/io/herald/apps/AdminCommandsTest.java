@@ -650,6 +650,29 @@ class AdminCommandsTest {
   }
 
   @Test
+  void clusterCommandsExplainWhatTheyCannotDo() {
+    Map.of(
+            "forget a",
+            "use herald cluster remove",
+            "replace a b",
+            "then run herald cluster remove",
+            "detach --data-path=d",
+            "use herald cluster recover",
+            "remove typo",
+            "no node has the name or address typo",
+            "recover --lost=a",
+            "only --store=replicated",
+            "recover --data-path=d",
+            "need --standalone")
+        .forEach(
+            (command, explanation) -> {
+              err.reset();
+              assertThat(herald(("cluster " + command).split(" ", -1))).as(command).isPositive();
+              assertThat(err.toString(UTF_8)).contains(explanation);
+            });
+  }
+
+  @Test
   void anUnknownChannelIsNamed() {
     lines("topic", "create", "typo");
     for (String command :

@@ -1,6 +1,7 @@
 package io.herald.console;
 
 import io.herald.http.response.HttpError;
+import io.herald.http.route.AuditLog;
 import io.herald.http.route.QueryParameters;
 import java.time.Duration;
 import java.time.Instant;
@@ -91,7 +92,8 @@ final class AuditTrail {
     private boolean isPreview() {
       try {
         if (what.equals("POST /cluster/recover")) {
-          return !QueryParameters.parse(query).isTrue("execute");
+          return query.length() < AuditLog.TEXT_LENGTH_MAX // otherwise execute may be cut off
+              && !QueryParameters.parse(query).isTrue("execute");
         }
         return what.matches("POST /(channel/(create|seek|setoffset|redrive)|topic/skip-lost)")
             && QueryParameters.parse(query).isTrue("dry_run");

@@ -51,11 +51,16 @@ class AuditTrailTest {
 
   @Test
   void previewsAreLeftOut() {
+    assertThat(told(false, everywhere(0, "/cluster/recover", "lost=a"))).isEmpty();
     assertThat(told(false, everywhere(0, "/channel/redrive", "limit=9&dry_run=true"))).isEmpty();
   }
 
   @Test
   void aChangeCannotPassForAPreview() {
+    assertThat(told(false, everywhere(0, "/cluster/recover", "execute=true"))).hasSize(1);
+    assertThat(told(false, everywhere(0, "/cluster/recover", "lost=" + "a".repeat(195))))
+        .as("execute=true may have been cut off")
+        .hasSize(1);
     assertThat(told(false, everywhere(0, "/channel/delete", "dry_run=true"))).hasSize(1);
     assertThat(told(false, everywhere(0, "/channel/redrive", "x=dry_run=true"))).hasSize(1);
     assertThat(told(false, everywhere(0, "/channel/seek", "dry_run=false&dry_run=true")))

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.microsoft.playwright.Locator;
 import com.microsoft.playwright.Page;
 import com.microsoft.playwright.Page.GetByRoleOptions;
+import com.microsoft.playwright.Route.FulfillOptions;
 import com.microsoft.playwright.options.AriaRole;
 import com.microsoft.playwright.options.ColorScheme;
 import io.herald.http.access.BearerToken;
@@ -16,6 +17,7 @@ import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
+import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,6 +26,7 @@ import java.time.LocalDateTime;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -35,6 +38,20 @@ import org.junit.jupiter.api.io.TempDir;
 @HeraldOnly("has no console")
 class ConsoleTest {
   private static final Duration SOON = Duration.ofSeconds(10);
+
+  private static final String WITHOUT_QUORUM =
+      """
+      {"nodes": [], "problems": [], "alerts": ["Raft group 1 has no quorum."],
+       "members": [{"name": "two", "address": "b:1", "status": "lost", "reachable": false}],
+       "store_nodes": [{"address": "b:1", "state": "active", "responsive": false}],
+       "groups": [{"number": 1, "holds_messages": true, "bytes": 0, "problem": "no quorum",
+         "replicas": [{"address": "b:1", "state": "member", "online": false}]}]}
+      """;
+  private static final String DRY_RUN =
+      """
+      {"answers": {"a:2": {"remaining_nodes": 1, "groups": [{"number": 1, "address": "a:1",
+        "holds_messages": true, "source": "complete", "topics": ["orders"]}]}}}
+      """;
 
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
@@ -115,6 +132,36 @@ class ConsoleTest {
     link(page, "Next").click();
     assertThat(page.getByText("101 to 200 of 54,322 messages")).isVisible();
     BROKER.http().post("/topic/delete?topic=" + topic);
+  }
+
+  /** The cluster is simulated, because real nodes would take a minute to start and fail. */
+  @Test
+  void theNodesPageShowsADryRunBeforeItRecovers() {
+    Page page = open("nodes");
+    assertThat(page.locator("tbody tr")).hasCount(1);
+    assertThat(button(page, "Drain")).isVisible();
+    assertThat(button(page, "Remove")).hasCount(0);
+
+    List<String> queries = new CopyOnWriteArrayList<>();
+    String event = "event: answer\ndata: " + WITHOUT_QUORUM.replace("\n", "") + "\n\n";
+    page.route(
+        "**/view/nodes",
+        route ->
+            route.fulfill(new FulfillOptions().setContentType("text/event-stream").setBody(event)));
+    page.route(
+        url -> url.contains("/do/cluster/recover"),
+        route -> {
+          queries.add(URI.create(route.request().url()).getQuery());
+          route.fulfill(new FulfillOptions().setBody(DRY_RUN));
+        });
+    page.reload();
+    assertThat(page.getByLabel("Raft groups")).containsText("two, offline");
+    button(page, "Recover…").last().click();
+    assertThat(page.getByRole(AriaRole.DIALOG)).containsText("lose their newest messages: orders");
+    assertThat(queries).containsExactly("lost=b:1");
+    page.getByLabel("to confirm").fill("recover");
+    button(page, "Recover").click();
+    page.waitForCondition(() -> queries.contains("lost=b:1&execute=true"));
   }
 
   /** Browsers treat this path segment as the parent directory. */

@@ -42,6 +42,7 @@ class MonitoringTest {
       Set.of(
           "herald_in_sync_replicas",
           "herald_disk_slow",
+          "herald_raft_group_unavailable",
           "herald_raft_elections_total",
           "herald_raft_replica_stalled_seconds",
           "herald_lease_renewal_failures_total",
@@ -103,6 +104,7 @@ class MonitoringTest {
           Set.of(
               "herald_in_sync_replicas",
               "herald_disk_slow",
+              "herald_raft_group_unavailable",
               "herald_raft_elections_total",
               "herald_raft_replica_stalled_seconds",
               "herald_disk_free_bytes",

@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The output of {@code herald cluster status}. Healthy replicas take no rows of their own. */
+/** The output of {@code herald cluster status}. Healthy replicas get no separate rows. */
 record ClusterText(ClusterResponse cluster) {
   private record StoreRow(
       String name,

@@ -9,6 +9,7 @@ import akka.actor.typed.ActorSystem;
 import com.typesafe.config.ConfigFactory;
 import io.herald.cluster.membership.ClusterView.NodeProfile;
 import io.herald.cluster.node.NodeId;
+import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
@@ -18,6 +19,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +31,7 @@ class PeersTest {
   private static final NodeId SELF = new NodeId("akka://herald@127.0.0.1:1", 1);
   private static final NodeId OTHER = new NodeId("akka://herald@127.0.0.1:2", 2);
 
+  private final UnchangingRegistry registry = new UnchangingRegistry();
   private final ActorTestKit kit =
       ActorTestKit.create(ConfigFactory.parseMap(ClusterAgreement.config(Settings.ofFlags())));
 
@@ -36,23 +42,7 @@ class PeersTest {
 
   @Test
   void aBriefLossOfContactDoesNotEndTheWaitForTheRegistry(@TempDir Path directory) {
-    var registry = new UnchangingRegistry();
-    var gossip = new LookupGossip(kit.system().classicSystem(), Duration.ZERO, registry, null);
-    gossip.close();
-    var setup =
-        new Peers.Setup(
-            SELF,
-            Settings.ofFlags("--cluster-seed=127.0.0.1:2", "--data-path=" + directory),
-            registry,
-            gossip,
-            () -> NodeProfile.UNKNOWN,
-            Optional::empty,
-            new CompletableFuture<>(),
-            new CompletableFuture<>(),
-            members -> {},
-            () -> true,
-            new AtomicBoolean(),
-            Set::of);
+    var setup = setup(directory, members -> {}, Set::of);
     var left = kit.<Done>createTestProbe();
     ActorRef<Peers.Command> peers = kit.spawn(Peers.create(setup));
 
@@ -63,6 +53,57 @@ class PeersTest {
 
     assertThat(setup.agreed()).isCompleted();
     assertThat(setup.synced()).isNotDone();
+  }
+
+  @Test
+  void aNodeThatTheStoreHasRemovedLeavesLookupsWhileItRunsAndIsThenForgotten(
+      @TempDir Path directory) throws Exception {
+    Endpoint self = Endpoint.parse("127.0.0.1:1");
+    var registered = new AtomicReference<>(Set.of(self, Endpoint.parse("127.0.0.1:2")));
+    var members = new AtomicReference<List<ClusterView.Member>>(List.of());
+    ActorRef<Peers.Command> peers =
+        kit.spawn(Peers.create(setup(directory, members::set, registered::get)));
+
+    greetUntil(peers, () -> registry.listed.contains(OTHER));
+    registered.set(Set.of(self));
+    greetUntil(peers, () -> !registry.listed.contains(OTHER) && members.get().size() == 1);
+    Await.until("the silent node is forgotten", () -> members.get().isEmpty());
+
+    var left = kit.<Done>createTestProbe();
+    peers.tell(new Peers.Leave(left.ref())); // waits for the last write to the directory
+    left.receiveMessage(Duration.ofMillis(Await.limitMillis()));
+  }
+
+  private void greetUntil(ActorRef<Peers.Command> peers, BooleanSupplier condition)
+      throws Exception {
+    Await.until(
+        "the registry follows the store",
+        () -> {
+          peers.tell(greeting(List.of(SELF.address())));
+          return condition.getAsBoolean();
+        });
+  }
+
+  private Peers.Setup setup(
+      Path directory,
+      Consumer<List<ClusterView.Member>> members,
+      Supplier<Set<Endpoint>> registered) {
+    var gossip = new LookupGossip(kit.system().classicSystem(), Duration.ZERO, registry, null);
+    gossip.close();
+    return new Peers.Setup(
+        SELF,
+        Settings.ofFlags(
+            "--cluster-seed=127.0.0.1:2", "--cluster-failure-after=1s", "--data-path=" + directory),
+        registry,
+        gossip,
+        () -> NodeProfile.UNKNOWN,
+        Optional::empty,
+        new CompletableFuture<>(),
+        new CompletableFuture<>(),
+        members,
+        () -> true,
+        new AtomicBoolean(),
+        registered);
   }
 
   private Peers.Greeting greeting(List<String> hears) {
@@ -81,6 +122,8 @@ class PeersTest {
   }
 
   private static final class UnchangingRegistry implements ReplicatedRegistry {
+    volatile Set<NodeId> listed = Set.of();
+
     @Override
     public void attach(ActorSystem<?> gossip) {}
 
@@ -93,6 +136,8 @@ class PeersTest {
     }
 
     @Override
-    public void members(Set<NodeId> present, Set<NodeId> serving) {}
+    public void members(Set<NodeId> present, Set<NodeId> serving) {
+      listed = present;
+    }
   }
 }

@@ -54,7 +54,7 @@ const tombstone = (page, topic, node) => page.run(() => change('topic/tombstone'
 const level = (page, word) =>
   page.run(() => call(`do/config/log_level?${query({node: page.names[0]})}`, {method: 'PUT', body: word}), {done: `The log level is now ${word}.`});
 
-async function drain(page, name) {
+export async function drain(page, name) {
   const given = await ask({
     title: `Stop node ${nodeName(name)}`,
     text: 'The node stops accepting messages and shuts down. Its clients move to other nodes.',

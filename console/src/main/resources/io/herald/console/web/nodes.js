@@ -1,67 +1,152 @@
-// All nodes of the cluster, and nsqds that have registered.
+// All nodes of the cluster, nsqds that have registered, and the Raft groups of a replicated store.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
-import {count} from './format.js';
-import {ask, change, path} from './parts.js';
-import {nodeTable} from './overview.js';
+import {bytes, count, duration, plural, rate} from './format.js';
+import {ask, change, nodeLink} from './parts.js';
+import {drain} from './node.js';
+
+const REPLICATION_FACTOR = 3;
+
+/** What a recovery costs, by the quality of a group's best surviving replica. */
+const LOSSES = {
+  complete: 'These topics may lose their newest messages',
+  incomplete: 'That replica is damaged or incomplete, so these topics may lose messages of any age',
+  none: 'No replica has survived, so these topics lose all their messages in this group'
+};
 
 export const title = () => 'Nodes';
 export const view = () => 'nodes';
 
 export function draw(page, data) {
   if (!data) return nothing;
-  const shown = new Set(data.nodes.map(node => node.node));
-  const missing = data.members.filter(member => !shown.has(member.http_address));
-  const replicated = data.members.some(member => member.replicas.length);
-  return html`<h1>Nodes</h1>
-    <div class="scroll">${nodeTable(data.nodes)}</div>
-    ${missing.length ? html`<h2>Missing</h2><div class="scroll"><table>
-      <thead><tr><th>Name</th><th>Node</th><th>Status</th><th></th></tr></thead>
-      <tbody>${missing.map(member => html`<tr>
-        <td class="name urgent">${member.name}</td><td>${member.http_address || member.address}</td>
-        <td class="urgent">${statusLabel(member)}</td>
-        <td class="n">${page.me.may_change && !page.me.limited && !member.reachable ? html`<button class="do danger" @click=${() => forget(page, member)}>Forget</button>` : nothing}</td></tr>`)}</tbody></table></div>` : nothing}
-    ${data.members.length > 1 ? html`<h2>Cluster ${data.cluster}</h2><div class="scroll"><table>
-      <thead><tr><th>Name</th><th>Node</th><th>Status</th><th class="n">Partitions</th><th class="n">Load</th>${replicated ? html`<th class="n">In sync</th>` : nothing}<th class="wide">Version</th></tr></thead>
-      <tbody>${data.members.map(member => html`<tr>
-        <td>${member.name}</td>
-        <td class="name">${shown.has(member.http_address) ? html`<a href=${`nodes/${path(member.http_address)}`}>${member.http_address}</a>` : member.http_address || member.address}</td>
-        <td class=${member.reachable ? '' : 'urgent'}>${statusLabel(member)}</td>
-        <td class="n">${member.partitions < 0 ? '–' : count(member.partitions)}</td>
-        <td class="n">${member.load < 0 ? '–' : count(member.load)}</td>
-        ${replicated ? syncCell(member.reachable && member.replicas.length > 0 && member.replicas.every(replica => replica.in_sync)) : nothing}
-        <td class="wide">${member.version}</td></tr>`)}</tbody></table></div>` : nothing}
-    ${replicated ? replicaTable(data.members) : nothing}`;
+  const mayChange = page.me.may_change && !page.me.limited;
+  const isReplicated = data.groups.length > 0;
+  return html`<div class="title"><h1>Nodes</h1>
+      ${data.members.length > 1 && data.cluster ? html`<span class="soft">Cluster ${data.cluster}</span>` : nothing}
+      ${mayChange && data.groups.some(group => group.problem) ? html`<div class="actions">${recoverButton(page, data)}</div>` : nothing}</div>
+    ${data.alerts.map(alert => html`<p class="failure alert">${alert}</p>`)}
+    <div class="scroll"><table aria-label="Nodes">
+      <thead><tr><th>Node</th><th>Status</th>${isReplicated ? html`<th>Raft groups</th>` : nothing}
+        <th class="n">Published</th><th class="n wide">Waiting</th><th class="n wide">Partitions</th><th class="n wide">Load</th>
+        <th class="n wide">Connections</th><th class="n">Disk free</th><th class="n wide">Uptime</th><th class="n wide">Version</th><th></th></tr></thead>
+      <tbody>${rows(data).map(row => html`<tr>
+        <td class="name">${row.node ? nodeLink(row.node.node) : nameOf(data, row.member.address)}
+          <div class="soft">${[row.member?.address, row.stored?.zone].filter(Boolean).join(', ')}</div></td>
+        <td class=${row.node && row.member?.reachable !== false ? '' : 'urgent'}>${status(row)}</td>
+        ${isReplicated ? html`<td>${row.groups.map(group => badge(group, row.member.address, group.number))}</td>` : nothing}
+        ${counters(row)}
+        <td class="n">${mayChange ? actions(page, data, row) : nothing}</td></tr>`)}</tbody></table></div>
+    ${isReplicated ? groupTable(data) : nothing}`;
 }
 
-const statusLabel = member => member.reachable ? member.status
-  : member.status === 'lost' ? 'crashed or cut off' : 'unreachable';
+/** Joins each member with its statistics (node) and its state in the replicated store. An nsqd has only statistics. */
+const rows = data => [
+  ...data.members.map(member => ({
+    member,
+    node: data.nodes.find(node => node.node === member.http_address),
+    stored: data.store_nodes.find(node => node.address === member.address),
+    groups: data.groups.filter(group => group.replicas.some(replica => replica.address === member.address))
+  })),
+  ...data.nodes.filter(node => !data.members.some(member => member.http_address === node.node)).map(node => ({node, groups: []}))
+];
 
-const syncCell = inSync => html`<td class=${inSync ? 'n' : 'n urgent'}>${inSync ? 'yes' : 'no'}</td>`;
+const memberAt = (data, address) => data.members.find(member => member.address === address);
 
-/** The replicas of reachable nodes, by Raft group. Reports from unreachable nodes are stale. */
-function replicaTable(members) {
-  const name = address => members.find(member => member.address === address)?.name || address;
-  const replicas = members.filter(member => member.reachable)
-    .flatMap(member => member.replicas.map(replica => ({...replica, node: name(member.address)})))
-    .sort((one, other) => one.group - other.group);
-  return html`<h2>Raft groups</h2><div class="scroll"><table>
-    <thead><tr><th class="n">Group</th><th>Node</th><th>Role</th><th>Leader</th><th class="n">Term</th><th class="n">Commit index</th><th class="n">Lag (entries)</th><th class="n">Elections</th><th class="n">In sync</th></tr></thead>
-    <tbody>${replicas.map(replica => html`<tr>
-      <td class="n">${replica.group}</td><td>${replica.node}</td><td>${replica.role}</td>
-      <td class=${replica.leader ? '' : 'urgent'}>${replica.leader ? name(replica.leader) : 'none'}</td>
-      <td class="n">${replica.term}</td><td class="n">${replica.commit_index < 0 ? '–' : replica.commit_index}</td>
-      <td class="n">${count(replica.lag)}</td><td class="n">${count(replica.elections)}</td>
-      ${syncCell(replica.in_sync)}</tr>`)}</tbody></table></div>`;
+const nameOf = (data, address) => memberAt(data, address)?.name || address;
+
+function status({member, node, stored, groups}) {
+  const isUp = !member || member.reachable;
+  const contact = isUp ? (node ? 'up' : 'up, no statistics') : {lost: 'crashed or cut off', away: 'stopped'}[member.status] ?? 'unreachable';
+  const silence = !isUp && stored?.silent_seconds ? ` for ${duration(stored.silent_seconds * 1000)}` : '';
+  const plan = {leaving: 'removed', replaced: 'replaced'}[stored?.state];
+  return `${contact}${silence}${plan ? `, ${groups.length ? 'being ' : ''}${plan}` : ''}`;
 }
 
-async function forget(page, member) {
+const known = value => value >= 0 ? count(value) : '–';
+
+const counters = ({member, node}) => html`
+  <td class="n">${node ? rate(node.published_per_second) : '–'}</td>
+  <td class="n wide">${known(node?.waiting)}</td>
+  <td class="n wide">${known(member?.partitions)}</td>
+  <td class="n wide">${known(member?.load)}</td>
+  <td class="n wide">${node?.herald ? count(node.connections) : '–'}</td>
+  <td class="n ${node?.disk.free_bytes < 2 * node?.disk.min_free_bytes ? 'urgent' : ''}">${node?.disk.free_bytes ? bytes(node.disk.free_bytes) : '–'}</td>
+  <td class="n wide">${node ? duration(Date.now() - node.start_time * 1000) : '–'}</td>
+  <td class="n wide">${member ? member.version || '–' : node.herald ? '–' : `nsqd ${node.version}`}</td>`;
+
+/** Offers only what can succeed: a removal needs a quorum, and enough other nodes. */
+function actions(page, data, {member, node, stored, groups}) {
+  if (!member) return nothing;
+  const isBlocked = data.groups.some(group => group.problem && (!group.holds_messages || groups.includes(group)));
+  if (isBlocked && stored && !stored.responsive) return recoverButton(page, data);
+  const isSpare = data.store_nodes.filter(other => other !== stored && other.state !== 'leaving').length >= REPLICATION_FACTOR;
+  if (stored && !isSpare && !member.reachable) return html`<span class="soft">Restart it, or add a node</span>`;
+  const mayRemove = stored ? isSpare && !isBlocked && stored.state !== 'leaving' : !member.reachable;
+  return html`${node ? html`<button class="do" @click=${() => drain(page, node.node)}>Drain</button>` : nothing}
+    ${mayRemove ? html`<button class="do danger" @click=${() => remove(page, member, stored)}>Remove</button>` : nothing}`;
+}
+
+const recoverButton = (page, data) => html`<button class="do danger" @click=${() => recover(page, data)}>Recover…</button>`;
+
+function badge(group, address, label) {
+  const replica = group.replicas.find(each => each.address === address);
+  const color = replica.state === 'adding' ? '' : !replica.online ? 'urgent' : replica.state === 'member' ? 'soft' : '';
+  return html`<span class="mark replica ${color} ${group.leader === address ? 'leader' : ''}">${label}</span>`;
+}
+
+/** What a node reports about its replica. Reports from unreachable nodes are stale. */
+function report(data, group, address) {
+  const member = memberAt(data, address);
+  return member?.reachable ? member.replicas.find(replica => replica.group === group.number) : undefined;
+}
+
+function activity(data, group, replica) {
+  if (replica.state === 'adding') return [`adding, ${replica.copied_percent}% copied`];
+  const own = report(data, group, replica.address);
+  const lag = replica.copied_percent < 100 ? `${replica.copied_percent}% copied` : group.leader && own && !own.in_sync && `lag ${count(own.lag)}`;
+  return [replica.online ? lag : 'offline', replica.state === 'removing' && 'removing'].filter(Boolean);
+}
+
+const groupTable = data => html`<h2>Raft groups</h2><div class="scroll"><table aria-label="Raft groups">
+  <thead><tr><th>Group</th><th>Leader</th><th>Replicas</th><th class="n">Size</th><th class="n wide">Term</th></tr></thead>
+  <tbody>${data.groups.map(group => html`<tr>
+    <td>${group.number}${group.holds_messages ? nothing : html` <span class="soft">metadata</span>`}</td>
+    <td class=${group.leader ? '' : 'urgent'}>${group.problem ? 'no quorum' : group.leader ? nameOf(data, group.leader) : 'electing'}</td>
+    <td>${group.replicas.map(replica => badge(group, replica.address, [nameOf(data, replica.address), ...activity(data, group, replica)].join(', ')))}</td>
+    <td class="n">${group.holds_messages ? bytes(group.bytes) : '–'}</td>
+    <td class="n wide">${report(data, group, group.leader)?.term ?? '–'}</td></tr>`)}</tbody></table></div>`;
+
+async function remove(page, member, stored) {
   const name = member.name || member.address;
   const sure = await ask({
-    title: `Forget node ${name}`,
-    text: 'The node is removed from all lists, and reappears if it ever comes back. The messages on its disk are not deleted.',
-    action: 'Forget',
+    title: `Remove node ${name}`,
+    text: !stored ? 'The node is removed from all lists, and reappears if it ever comes back. The messages on its disk are not deleted.'
+      : `${member.reachable ? 'Its replicas move to other nodes. Stop it once it is shown as removed.' : 'Its replicas are rebuilt on other nodes.'
+      } It can only rejoin with an empty data directory.`,
+    action: 'Remove',
     dangerous: name
   });
-  if (sure) page.run(() => change('cluster/forget', {node: member.address || name}));
+  if (sure) page.run(() => change('cluster/remove', {node: member.address || name}));
+}
+
+/** Shows the result of a dry run, and recovers only if the user confirms it. */
+async function recover(page, data) {
+  const silent = data.store_nodes.filter(node => !node.responsive).map(node => node.address);
+  const lost = silent.join(',');
+  const dryRun = await page.run(() => change('cluster/recover', {lost}));
+  if (!dryRun) return;
+  const [plan] = Object.values(dryRun.answers);
+  const missing = REPLICATION_FACTOR - plan.remaining_nodes;
+  const sure = await ask({
+    title: `Recover ${plural(plan.groups.length, 'Raft group')}`,
+    text: `Nothing has changed yet. ${lost && `If you can start ${silent.map(address => nameOf(data, address)).join(' or ')
+    } with its data, do that instead. After the recovery, a lost node can only rejoin with an empty data directory.`}`,
+    fields: html`<div class="plan">${plan.groups.map(group => html`<p><b>Group ${group.number}</b> restarts on ${nameOf(data, group.address)}. ${
+      group.holds_messages ? `${LOSSES[group.source]}: ${group.topics.join(', ') || 'none are known'}.` : 'It holds no messages.'}</p>`)}</div>
+      <p>Topics that were created just before the failure may be lost without being listed.
+        ${missing > 0 ? `You also need to start ${plural(missing, 'new node')}. A recovered group serves requests once it has two replicas.` : nothing}</p>`,
+    action: 'Recover',
+    dangerous: 'recover'
+  });
+  if (sure) page.run(() => change('cluster/recover', {lost, execute: true}), {done: 'The recovery has started.'});
 }

@@ -47,7 +47,7 @@ export function draw(page, data) {
 }
 
 /** The nodes, with their load statistics. */
-export const nodeTable = nodes => html`<table>
+const nodeTable = nodes => html`<table>
   <thead><tr><th>Node</th><th class="n">Published</th><th class="n">Waiting</th><th class="n wide">Connections</th><th class="n">Disk free</th><th class="n wide">Uptime</th></tr></thead>
   <tbody>${nodes.map(node => html`<tr>
     <td class="name">${nodeLink(node.node)}${node.herald ? nothing : html`<span class="soft"> nsqd ${node.version}</span>`}</td>

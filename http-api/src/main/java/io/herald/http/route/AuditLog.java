@@ -27,7 +27,7 @@ public final class AuditLog {
   public static final String NAME = "audit";
 
   private static final Logger LOG = LoggerFactory.getLogger(NAME);
-  private static final int TEXT_LENGTH_MAX = 200;
+  public static final int TEXT_LENGTH_MAX = 200;
   private static final String NONE = "-";
 
   /**

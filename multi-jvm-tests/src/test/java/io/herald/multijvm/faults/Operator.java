@@ -135,7 +135,7 @@ final class Operator implements AutoCloseable {
 
   /** The second case is a node whose removal had finished before the command was repeated. */
   private static boolean isRemoved(HttpProbe.Response answer) {
-    return answer.text().contains("\"remaining_replicas\":0") || answer.status() == 409;
+    return answer.text().contains("\"remaining_replicas\":0") || answer.status() == 404;
   }
 
   private void replace() throws Exception {
@@ -146,14 +146,26 @@ final class Operator implements AutoCloseable {
     if (random.nextBoolean()) {
       say("%s is replaced at the same address", lost);
       cluster.wipe(lost);
-    } else {
-      say("%s is replaced at another address", lost);
-      cluster.discard(lost);
-      String command = "/cluster/replace?node=" + lost.clusterAddress();
-      repeat(asked, command, answer -> answer.status() == 200 || answer.status() == 404);
-      cluster.create(1);
+      underLoad(() -> interruptTransfer(bytes, cluster::startStopped));
+      return;
     }
-    underLoad(() -> interruptTransfer(bytes, cluster::startStopped));
+    say("%s is replaced at another address", lost);
+    cluster.discard(lost);
+    cluster.create(1);
+    String command = "/cluster/remove?node=" + lost.clusterAddress();
+    underLoad(
+        () -> {
+          interruptTransfer(
+              bytes,
+              () -> {
+                cluster.startStopped();
+                repeat(
+                    asked,
+                    command,
+                    answer -> answer.status() == 200); // once the new node has joined
+              });
+          repeat(asked, command, Operator::isRemoved);
+        });
   }
 
   private void add() throws Exception {

@@ -1,0 +1,120 @@
+package io.herald.apps.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.cluster.membership.ClusterLayout;
+import io.herald.cluster.membership.ClusterLayout.Group;
+import io.herald.cluster.membership.ClusterLayout.Node;
+import io.herald.cluster.membership.ClusterLayout.NodeState;
+import io.herald.cluster.membership.ClusterLayout.Replica;
+import io.herald.cluster.membership.ClusterLayout.ReplicaState;
+import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.MemberResponse;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** What an operator is told about a replicated cluster. Nodes have one-letter names. */
+class ClusterTextTest {
+  @Test
+  void deadNodesWithoutReplicasDoNotCountAsUnderReplication() {
+    ClusterResponse cluster = cluster("abcdEFG", List.of(), group(1, "abc"));
+
+    assertThat(cluster.inSyncReplicas()).hasValue(3);
+    assertThat(cluster.replicationAlerts()).isEmpty();
+    assertThat(text(cluster)).contains("d d:1 up yes 0 0 yes", "E:1 away");
+  }
+
+  @Test
+  void onlyRegisteredNodesAreListed() {
+    assertThat(cluster("abC", List.of(), group(1, "abC")).members())
+        .extracting(MemberResponse::address)
+        .containsExactlyInAnyOrder("a:1", "b:1", "C:1");
+  }
+
+  @Test
+  void aGroupWithoutAQuorumIsNamedWithSomeOfItsTopics() {
+    ClusterResponse cluster =
+        cluster("abcDE", List.of(), group(0, "abcDE"), group(1, "abc"), group(2, "aDE"));
+
+    assertThat(cluster.inSyncReplicas()).hasValue(1);
+    assertThat(cluster.groups().get(2).topics()).hasSize(1000);
+    assertThat(text(cluster))
+        .contains(
+            "2 NO QUORUM 9 B - a, D:1 (offline), E:1 (offline)",
+            "No quorum. Unavailable topics: t0, t1,",
+            "t9 and 1990 more.",
+            "Raft group 0 is under-replicated");
+    assertThat(cluster.removalObstacles("D:1")).hasSize(1);
+    assertThat(cluster.removalObstacles("b:1")).isEmpty();
+    assertThat(HeraldJson.text(cluster.withoutTopics())).doesNotContain("t0");
+  }
+
+  @Test
+  void aRepairShowsItsProgressOrWhatBlocksIt() {
+    List<String> full = List.of("no space");
+    var adding = new Replica("d:1", ReplicaState.ADDING, true, 40);
+    ClusterResponse moving = cluster("abCd", full, group(1, "abC", adding));
+    ClusterResponse blocked = cluster("abCd", full, group(1, "abC"));
+
+    assertThat(text(moving)).contains("1 d adding, 40% copied", "group 1 is under-replicated");
+    assertThat(moving.inSyncReplicas()).hasValue(2);
+    assertThat(moving.removalObstacles("C:1")).isEmpty();
+    assertThat(text(blocked)).contains("No space.");
+    assertThat(blocked.removalObstacles("C:1")).containsExactly("No space.");
+  }
+
+  private static String text(ClusterResponse cluster) {
+    return String.join(" ", new ClusterText(cluster).lines()).replaceAll(" +", " ");
+  }
+
+  /** An uppercase letter is a dead node. */
+  private static Group group(int number, String voters, Replica... added) {
+    List<Replica> replicas = new ArrayList<>();
+    for (char name : voters.toCharArray()) {
+      replicas.add(new Replica(name + ":1", ReplicaState.MEMBER, Character.isLowerCase(name), 100));
+    }
+    boolean hasQuorum = replicas.stream().filter(Replica::online).count() > voters.length() / 2;
+    replicas.addAll(List.of(added));
+    return new Group(
+        number,
+        number > 0,
+        hasQuorum ? Optional.of("a:1") : Optional.empty(),
+        replicas,
+        9,
+        hasQuorum ? Optional.empty() : Optional.of("no quorum"));
+  }
+
+  /** Nodes a to d are running, whether or not they are registered. */
+  private static ClusterResponse cluster(
+      String registered, List<String> warnings, Group... groups) {
+    List<Node> nodes = new ArrayList<>();
+    for (char name : registered.toCharArray()) {
+      nodes.add(new Node(name + ":1", "", NodeState.ACTIVE, Character.isLowerCase(name), 0, 1, 2));
+    }
+    List<MemberResponse> running =
+        Stream.of("a", "b", "c", "d").map(name -> member(name, groups)).toList();
+    return new ClusterResponse("herald", "a:1", "a:1", running)
+        .with(
+            new ClusterLayout(nodes, List.of(groups), warnings),
+            group -> IntStream.range(0, 2000).mapToObj(n -> "t" + n).toList());
+  }
+
+  private static MemberResponse member(String name, Group... groups) {
+    List<ReplicaSummary> replicas =
+        Stream.of(groups)
+            .filter(
+                group -> group.replicas().stream().anyMatch(it -> it.address().startsWith(name)))
+            .map(
+                it ->
+                    new ReplicaSummary(it.number(), "", 1, "", 0, 0, 0, it.leader().isPresent(), 0))
+            .toList();
+    return new MemberResponse(
+        name, name + ":1", "up", List.of(), true, "", "", "", "", "", 0, 0, replicas);
+  }
+}
