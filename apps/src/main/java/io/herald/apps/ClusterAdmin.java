@@ -16,7 +16,6 @@ import io.herald.http.response.ResponseBodies.RemovalProgress;
 import io.herald.persistence.replicated.Replicas;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -124,7 +123,7 @@ final class ClusterAdmin {
     if (replicas.isEmpty()) {
       return forget(node);
     }
-    Endpoint address = find(node).orElseThrow(() -> notFound(node));
+    Endpoint address = addressOf(node);
     return replicas.get().remove(address).thenApply(left -> progress(address.toString(), left));
   }
 
@@ -159,14 +158,7 @@ final class ClusterAdmin {
       return CompletableFuture.failedFuture(
           new IllegalStateException("only --store=replicated has Raft groups to recover"));
     }
-    Set<Endpoint> addresses = new HashSet<>();
-    for (String node : lost) {
-      // After an interrupted recovery, a lost node may no longer be listed.
-      addresses.add(
-          find(node)
-              .or(() -> parse(node).filter(any -> node.contains(":")))
-              .orElseThrow(() -> notFound(node)));
-    }
+    Set<Endpoint> addresses = lost.stream().map(this::addressOf).collect(Collectors.toSet());
     // The recovery removes lost topics from the registry.
     Map<Integer, List<String>> known = new HashMap<>();
     describe().unavailableGroups().forEach(group -> known.put(group, topicsInShard.apply(group)));
@@ -178,15 +170,19 @@ final class ClusterAdmin {
                 report.withTopics(group -> known.computeIfAbsent(group, topicsInShard::apply)));
   }
 
-  /** The cluster address of a member; fails with 400 if several have this name. */
-  private Optional<Endpoint> find(String node) {
+  /** Leaves an unlisted {@code host:port} to the store, which remembers removed nodes. */
+  private Endpoint addressOf(String node) {
     List<String> addresses = matching(node).stream().map(MemberResponse::address).toList();
     if (addresses.size() > 1) {
       throw HttpError.invalid(
           "%s: several nodes have this name; use %s"
               .formatted(node, String.join(" or ", addresses)));
     }
-    return addresses.stream().findFirst().map(Endpoint::parse);
+    return addresses.stream()
+        .findFirst()
+        .map(Endpoint::parse)
+        .or(() -> parse(node).filter(any -> node.contains(":")))
+        .orElseThrow(() -> notFound(node));
   }
 
   private List<MemberResponse> matching(String node) {

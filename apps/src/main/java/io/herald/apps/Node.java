@@ -468,7 +468,7 @@ final class Node {
             "store", broker::writeFailureReason,
             "replication", () -> isReady ? store.laggingBecause() : Optional.empty(),
             "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
-    var admin = new ClusterAdmin(cluster, store.replication(), lookup::topicsIn);
+    var admin = new ClusterAdmin(cluster, store.replication(), lookup::topicsOf);
     admin.start(system);
     return new LocalNodeStatus(
         NodeActors.of(system), readiness, admin, shutdown::request, backlog::await, store::backup);

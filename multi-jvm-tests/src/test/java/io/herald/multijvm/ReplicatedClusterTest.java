@@ -207,15 +207,10 @@ class ReplicatedClusterTest {
     assertSoundCopy(0);
   }
 
-  /** A dead node is no longer listed once its replicas are rebuilt. */
   private void remove(String node) throws Exception {
     HttpProbe lookup = new HttpProbe(nodes[2].lookupHttp());
-    await(
-        nodes[2],
-        () -> {
-          HttpProbe.Response answer = lookup.post("/cluster/remove?node=" + node);
-          return answer.status() == 404 || answer.text().contains("\"remaining_replicas\":0");
-        });
+    String target = "/cluster/remove?node=" + node;
+    await(nodes[2], () -> lookup.post(target).text().contains("\"remaining_replicas\":0"));
   }
 
   private void assertAllArrive(int through) throws Exception {

@@ -32,6 +32,7 @@ class ClusterTextTest {
 
   @Test
   void onlyRegisteredNodesAreListed() {
+    assertThat(cluster("", List.of(), group(1, "abc")).members()).hasSize(4);
     assertThat(cluster("abC", List.of(), group(1, "abC")).members())
         .extracting(MemberResponse::address)
         .containsExactlyInAnyOrder("a:1", "b:1", "C:1");

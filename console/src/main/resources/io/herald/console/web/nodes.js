@@ -23,7 +23,7 @@ export function draw(page, data) {
   const isReplicated = data.groups.length > 0;
   return html`<div class="title"><h1>Nodes</h1>
       ${data.members.length > 1 && data.cluster ? html`<span class="soft">Cluster ${data.cluster}</span>` : nothing}
-      ${mayChange && data.groups.some(group => group.problem) ? html`<div class="actions">${recoverButton(page, data)}</div>` : nothing}</div>
+      ${mayChange && data.groups.some(needsRecovery) ? html`<div class="actions">${recoverButton(page, data)}</div>` : nothing}</div>
     ${data.alerts.map(alert => html`<p class="failure alert">${alert}</p>`)}
     <div class="scroll"><table aria-label="Nodes">
       <thead><tr><th>Node</th><th>Status</th>${isReplicated ? html`<th>Raft groups</th>` : nothing}
@@ -85,6 +85,9 @@ function actions(page, data, {member, node, stored, groups}) {
   return html`${node ? html`<button class="do" @click=${() => drain(page, node.node)}>Drain</button>` : nothing}
     ${mayRemove ? html`<button class="do danger" @click=${() => remove(page, member, stored)}>Remove</button>` : nothing}`;
 }
+
+/** A group that has just been recovered is also unavailable, but only waits for its second replica. */
+const needsRecovery = group => group.problem && !group.leader && (group.replicas.length > 1 || !group.replicas[0]?.online);
 
 const recoverButton = (page, data) => html`<button class="do danger" @click=${() => recover(page, data)}>Recover…</button>`;
 

@@ -54,8 +54,13 @@ public record ClusterResponse(
     if (layout.groups().isEmpty()) {
       return this;
     }
+    // A new or upgraded cluster has groups before it has registered its nodes.
+    Stream<String> addresses =
+        layout.nodes().isEmpty()
+            ? members.stream().map(MemberResponse::address)
+            : layout.nodes().stream().map(ClusterLayout.Node::address);
     List<MemberResponse> registered =
-        Stream.concat(Stream.of(self), layout.nodes().stream().map(ClusterLayout.Node::address))
+        Stream.concat(Stream.of(self), addresses)
             .distinct()
             .sorted()
             .map(address -> member(address).orElseGet(() -> MemberResponse.away(address)))

@@ -802,7 +802,7 @@ lookup:
     role: admin
     relayed: true
     summary: Remove a node from the cluster
-    description: With the replicated store, the node may be running or dead, and its replicas move to other nodes first. Repeat the request to see how many remain. With the other stores, the node must have stopped. Once it is no longer listed, the response is 404.
+    description: With the replicated store, the node may be running or dead, and its replicas move to other nodes first. Repeat the request to see how many remain. With the other stores, the node must have stopped. Once it is no longer listed, its name gets 404.
     query: {node: string The node's name or cluster address.}
     returns: RemovalProgress
     errors: {404: NODE_NOT_FOUND, 409: NODE_IS_REACHABLE CANNOT_LEAVE}

@@ -441,11 +441,6 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
     return view().topics();
   }
 
-  /** The known topics of a shared store that have a partition in a shard, sorted. */
-  public List<String> topicsIn(int shard) {
-    return view().topicsWith(key -> shared.leaders().shardOf(key) == shard);
-  }
-
   @Override
   public List<String> channels(String topic) {
     return view().channels(topic);

@@ -236,14 +236,6 @@ public final class RegistryView {
     return index().topics();
   }
 
-  /** The stored topics with a partition that satisfies the predicate, sorted. */
-  List<String> topicsWith(Predicate<TopicOrPartition> partition) {
-    return topics().stream()
-        .filter(topic -> parts.topic(topic).isStored())
-        .filter(topic -> parts.topic(topic).layout().keys(topic).anyMatch(partition))
-        .toList();
-  }
-
   /** {@code GET /channels}, sorted; empty for an unknown topic. */
   public List<String> channels(String topic) {
     TopicRows rows = parts.topic(topic);

@@ -133,9 +133,8 @@ final class Operator implements AutoCloseable {
         });
   }
 
-  /** The second case is a node whose removal had finished before the command was repeated. */
   private static boolean isRemoved(HttpProbe.Response answer) {
-    return answer.text().contains("\"remaining_replicas\":0") || answer.status() == 404;
+    return answer.text().contains("\"remaining_replicas\":0");
   }
 
   private void replace() throws Exception {
