@@ -21,6 +21,7 @@ import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.statsd.StatsdPush;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.youzan.YouzanCommands;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
@@ -264,12 +265,14 @@ final class Node {
 
   /** Starts to lead shards and serve topics. */
   private void runTopics() throws Exception {
-    store.observe(cluster::reachable, cluster.dampTransfers(broker::isLoading));
+    TransferDamper damper = cluster.dampTransfers(broker::isLoading);
+    store.observe(cluster::reachable, damper);
     await("finding the stored topics", shutdown.unlessEnded(broker.findStoredTopics()));
     awaitOthers(
         "joining the cluster",
         store.join(system, broker),
         START_DEADLINE.plus(settings.cluster().clusterJoinTimeout()));
+    broker.startBalancing(damper);
   }
 
   /** Announces this node to consumers and other nodes once it can serve. */

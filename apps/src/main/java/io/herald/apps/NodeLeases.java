@@ -14,7 +14,6 @@ import io.herald.cluster.lease.LeaseThread;
 import io.herald.cluster.lease.SessionFile;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.node.NodeActors;
-import io.herald.cluster.placement.LoadBalancer;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.protocol.text.GoDuration;
@@ -85,13 +84,6 @@ final class NodeLeases implements AutoCloseable {
   /** See {@link NodeStore#join}. */
   CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
     broker.stats().leases(() -> Optional.of(leadership.metrics()));
-    Duration round = settings.cluster().rebalanceInterval();
-    LoadBalancer.start(
-        system,
-        leadership,
-        broker::shardLoads,
-        () -> leadership.acceptsShards() && damper.mayBalance(),
-        round);
     CompletionStage<?> unused =
         formerEnded
             .exceptionally(failure -> false) // the old lease expires instead

@@ -58,8 +58,10 @@ import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.broker.topic.Topics;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.placement.LoadBalancer;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
@@ -82,7 +84,6 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -491,9 +492,16 @@ public final class LocalBroker implements Broker {
     return meter.load();
   }
 
-  /** The loads of this node's shards that have partitions, in messages per second. */
-  public Map<Integer, Double> shardLoads() {
-    return meter.shardLoads();
+  /** Starts to balance the leaders of a shared store by their load. */
+  public void startBalancing(TransferDamper damper) {
+    if (shards.isShared()) {
+      LoadBalancer.start(
+          system,
+          store.leadership(),
+          meter::shardLoads,
+          damper,
+          settings.cluster().rebalanceInterval());
+    }
   }
 
   /**

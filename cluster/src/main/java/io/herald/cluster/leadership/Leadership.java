@@ -2,6 +2,7 @@ package io.herald.cluster.leadership;
 
 import akka.Done;
 import io.herald.config.Endpoint;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -44,6 +45,27 @@ public interface Leadership {
 
   /** Sets the only listener, and reports the shards that this node leads from now on. */
   void listen(Listener listener);
+
+  /** Whether shards may be moved to this node to balance the load. */
+  default boolean acceptsShards() {
+    return false;
+  }
+
+  /**
+   * The cluster addresses of the nodes that may lead a shard, including this node, which leads it
+   * now. Empty for a shard that can hold no topics.
+   */
+  default List<Endpoint> candidates(int shard) {
+    return List.of();
+  }
+
+  /**
+   * Whether the store itself gives a joining node its share of the shards, so that the balancer can
+   * ignore those without partitions.
+   */
+  default boolean spreadsEmptyShards() {
+    return false;
+  }
 
   /**
    * Moves a shard that this node leads to another node. The listener is told to resign first.

@@ -144,7 +144,17 @@ public final class LeaseLeadership implements Leadership {
     return map.nodes().keySet().stream().map(Sessions::node).distinct().toList();
   }
 
-  /** Whether this node can take more shards. */
+  @Override
+  public List<Endpoint> candidates(int shard) {
+    return nodes();
+  }
+
+  @Override
+  public boolean spreadsEmptyShards() {
+    return true;
+  }
+
+  @Override
   public boolean acceptsShards() {
     return joined.isDone() && status == Status.ACTIVE && sessions.isValid();
   }

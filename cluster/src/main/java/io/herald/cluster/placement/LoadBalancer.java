@@ -11,6 +11,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.Config;
 import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.placement.PlacementRule.Limits;
@@ -21,20 +22,18 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletionException;
-import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves shards to less loaded nodes, for a store that does not balance its own leaders. Every node
- * runs one and reports its shards' loads to the leader of shard 0. That node applies the {@link
- * PlacementRule} once per round, and asks the shards' leaders to transfer them.
+ * Moves shards to less loaded nodes, with any shared store. Every node runs one and reports its
+ * shards to the coordinator, which is the leader of the first shard that has one. That node applies
+ * the {@link PlacementRule} once per round, and asks the shards' leaders to transfer them.
  *
  * <p>It has no durable state, and a lost message only postpones a move.
  */
@@ -46,11 +45,26 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
    * Sent twice per round by each node that accepts shards.
    *
    * @param loads by shard, in messages per second
+   * @param candidates the {@link Leadership#candidates} of each shard that it leads; empty from an
+   *     older node
    */
-  record NodeLoad(String node, Map<Integer, Double> loads) implements Command, NodeMessage {}
+  record NodeLoad(
+      String node, Map<Integer, Double> loads, Optional<Map<Integer, List<String>>> candidates)
+      implements Command, NodeMessage {}
 
-  /** Asks the leader of a shard to transfer it, if it is still in this epoch. */
-  record TransferShard(int shard, long epoch, String to) implements Command, NodeMessage {}
+  /**
+   * Asks the leader of a shard to transfer it, if it is still in this epoch.
+   *
+   * @param next the rest of the chain, which continues if the transfer succeeds
+   */
+  record TransferShard(int shard, long epoch, String to, Optional<List<Transfer>> next)
+      implements Command, NodeMessage {}
+
+  /** One move of a chain. */
+  record Transfer(int shard, long epoch, String from, String to) {}
+
+  /** The failure is null if the shard has moved. */
+  private record TransferEnded(List<Transfer> next, Throwable failure) implements Command {}
 
   private enum Tick implements Command {
     REPORT,
@@ -59,38 +73,36 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
 
   private static final Logger LOG = LoggerFactory.getLogger(LoadBalancer.class);
   private static final String NAME = "herald-load-balancer";
-  private static final int BALANCING_SHARD = 0;
+
   private static final double PERCENT = 100;
 
   private final Leadership leadership;
   private final Supplier<Map<Integer, Double>> ownLoads;
-  private final BooleanSupplier acceptsShards;
+  private final TransferDamper damper;
   private final String self;
-  private final PlacementRule rule;
-  private final ShardLoads loads;
-  private final Map<String, Map<Integer, Double>> reports = new HashMap<>(); // of this round
-  private Set<String> nodesBefore = Set.of();
+  private final BalancingRounds rounds;
+  private int runningTransfers;
 
   /**
    * Starts the balancer of a node.
    *
    * @param ownLoads supplies the loads of this node's shards, in messages per second
-   * @param acceptsShards whether shards may be moved to this node
    * @param round the time between two decisions
    */
   public static void start(
       ActorSystem<?> system,
       Leadership leadership,
       Supplier<Map<Integer, Double>> ownLoads,
-      BooleanSupplier acceptsShards,
+      TransferDamper damper,
       Duration round) {
     Behavior<Command> balancer =
         Behaviors.withTimers(
             timers -> {
-              timers.startTimerWithFixedDelay(Tick.REPORT, round.dividedBy(2));
+              timers.startTimerWithFixedDelay(
+                  Tick.REPORT, Tick.REPORT, Duration.ZERO, round.dividedBy(2));
               timers.startTimerWithFixedDelay(Tick.ROUND, round);
               return Behaviors.setup(
-                  context -> new LoadBalancer(context, leadership, ownLoads, acceptsShards));
+                  context -> new LoadBalancer(context, leadership, ownLoads, damper));
             });
     NodeActors.start(system, balancer, NAME, Props.empty());
   }
@@ -99,30 +111,32 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
       ActorContext<Command> context,
       Leadership leadership,
       Supplier<Map<Integer, Double>> ownLoads,
-      BooleanSupplier acceptsShards) {
+      TransferDamper damper) {
     super(context);
     this.leadership = leadership;
     this.ownLoads = ownLoads;
-    this.acceptsShards = acceptsShards;
+    this.damper = damper;
     this.self = NodeActors.endpoint(context.getSystem().address());
     Config placement = context.getSystem().settings().config().getConfig("herald.placement");
-    Limits limits =
-        new Limits(
-            placement.getInt("threshold-percent") / PERCENT,
-            placement.getInt("moves-max"),
-            placement.getInt("idle-load"),
-            placement.getInt("rest-rounds"),
-            leadership.shards());
-    this.rule = new PlacementRule(limits);
-    this.loads = new ShardLoads();
+    IntFunction<Limits> limits =
+        shards ->
+            new Limits(
+                placement.getInt("threshold-percent") / PERCENT,
+                placement.getInt("moves-max"),
+                placement.getInt("idle-load"),
+                placement.getInt("rest-rounds"),
+                shards);
+    this.rounds = new BalancingRounds(limits, !leadership.spreadsEmptyShards());
   }
 
   @Override
   public Behavior<Command> onMessage(Command command) {
     if (command instanceof NodeLoad report) {
-      reports.put(report.node(), report.loads());
+      rounds.report(report.node(), report.loads(), report.candidates().orElse(Map.of()));
     } else if (command instanceof TransferShard transfer) {
       onTransferShard(transfer);
+    } else if (command instanceof TransferEnded ended) {
+      onTransferEnded(ended);
     } else if (command == Tick.REPORT) {
       onReport();
     } else if (command == Tick.ROUND) {
@@ -134,66 +148,82 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
   }
 
   private void onTransferShard(TransferShard transfer) {
-    if (leadership
-        .leader(transfer.shard())
-        .filter(now -> now.epoch() == transfer.epoch())
-        .isEmpty()) {
-      return;
+    if (transfer.shard() < leadership.shards()
+        && leadership
+            .leader(transfer.shard())
+            .filter(now -> now.epoch() == transfer.epoch())
+            .isPresent()) {
+      getContext()
+          .pipeToSelf(
+              leadership.transfer(transfer.shard(), Endpoint.parse(transfer.to())),
+              (done, failure) -> new TransferEnded(transfer.next().orElse(List.of()), failure));
+      runningTransfers++;
     }
-    var unused =
-        leadership
-            .transfer(transfer.shard(), Endpoint.parse(transfer.to()))
-            .exceptionally(
-                failure -> {
-                  Throwable cause =
-                      failure instanceof CompletionException ? failure.getCause() : failure;
-                  LOG.info("Not rebalancing: {}", cause.getMessage());
-                  return null;
-                });
   }
 
+  private void onTransferEnded(TransferEnded ended) {
+    runningTransfers = Math.max(0, runningTransfers - 1); // this actor may have restarted
+    Throwable failure = ended.failure();
+    if (failure != null) {
+      Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+      LOG.info("Not rebalancing: {}", cause.getMessage());
+    } else if (!ended.next().isEmpty()) {
+      request(ended.next());
+    }
+  }
+
+  /** A report during a slow transfer would make the coordinator move a second shard instead. */
   private void onReport() {
-    if (acceptsShards.getAsBoolean()) {
-      NodeLoad report = new NodeLoad(self, ownLoads.get());
-      leaderOf(BALANCING_SHARD).ifPresent(node -> balancerOn(node).tell(report));
-    }
-  }
-
-  /** Moves nothing while a node is joining, leaving or silent, or while a shard has no leader. */
-  private void onRound() {
-    Map<Integer, Double> measured = new HashMap<>();
-    reports.values().forEach(measured::putAll);
-    loads.observe(measured);
-    Map<String, Set<Integer>> nodes = new TreeMap<>();
-    reports.keySet().forEach(node -> nodes.put(node, new TreeSet<>()));
-    reports.clear();
-    boolean isStable = nodes.keySet().equals(nodesBefore);
-    nodesBefore = nodes.keySet();
-    List<Optional<Leadership.Leader>> leaders =
-        IntStream.range(0, leadership.shards()).mapToObj(leadership::leader).toList();
-    if (!isStable
-        || !leaderOf(BALANCING_SHARD).equals(Optional.of(self))
-        || !leaders.stream()
-            .allMatch(each -> each.isPresent() && nodes.containsKey(node(each.get())))) {
+    if (runningTransfers > 0 || !leadership.acceptsShards() || !damper.mayBalance()) {
       return;
     }
-    loads.shards().forEach(shard -> nodes.get(node(leaders.get(shard).orElseThrow())).add(shard));
-    List<Move> moves = rule.round(nodes, loads::of);
-    if (!moves.isEmpty()) {
-      LOG.info("{}", reason(moves, nodes));
+    List<Optional<String>> leaders = nodes(leaders());
+    Map<Integer, List<String>> candidates = new HashMap<>();
+    for (int shard = 0; shard < leaders.size(); shard++) {
+      if (leaders.get(shard).equals(Optional.of(self))) {
+        candidates.put(
+            shard, leadership.candidates(shard).stream().map(Endpoint::toString).toList());
+      }
     }
-    for (Move move : moves) {
-      long epoch = leaders.get(move.shard()).orElseThrow().epoch();
-      balancerOn(move.from()).tell(new TransferShard(move.shard(), epoch, move.to()));
+    var report = new NodeLoad(self, ownLoads.get(), Optional.of(candidates));
+    coordinator(leaders).ifPresent(node -> balancerOn(node).tell(report));
+  }
+
+  private void onRound() {
+    List<Optional<Leadership.Leader>> leaders = leaders();
+    List<Optional<String>> nodes = nodes(leaders);
+    var decision =
+        rounds.end(nodes, coordinator(nodes).equals(Optional.of(self)) && damper.mayBalance());
+    if (!decision.chains().isEmpty()) {
+      LOG.info("{}", reason(decision));
+    }
+    for (List<Move> chain : decision.chains()) {
+      request(chain.stream().map(move -> transfer(move, leaders)).toList());
     }
   }
 
-  private Optional<String> leaderOf(int shard) {
-    return leadership.leader(shard).map(LoadBalancer::node);
+  private static Transfer transfer(Move move, List<Optional<Leadership.Leader>> leaders) {
+    long epoch = leaders.get(move.shard()).orElseThrow().epoch();
+    return new Transfer(move.shard(), epoch, move.from(), move.to());
   }
 
-  private static String node(Leadership.Leader leader) {
-    return leader.node().toString();
+  private void request(List<Transfer> chain) {
+    Transfer first = chain.get(0);
+    List<Transfer> next = List.copyOf(chain.subList(1, chain.size()));
+    balancerOn(first.from())
+        .tell(new TransferShard(first.shard(), first.epoch(), first.to(), Optional.of(next)));
+  }
+
+  private List<Optional<Leadership.Leader>> leaders() {
+    return IntStream.range(0, leadership.shards()).mapToObj(leadership::leader).toList();
+  }
+
+  private static List<Optional<String>> nodes(List<Optional<Leadership.Leader>> leaders) {
+    return leaders.stream().map(each -> each.map(leader -> leader.node().toString())).toList();
+  }
+
+  private static Optional<String> coordinator(List<Optional<String>> leaders) {
+    return leaders.stream().flatMap(Optional::stream).findFirst();
   }
 
   private ActorRef<Command> balancerOn(String node) {
@@ -202,19 +232,18 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
     return NodeActors.on(system, address, NAME);
   }
 
-  private String reason(List<Move> moves, Map<String, Set<Integer>> before) {
+  private static String reason(BalancingRounds.Decision decision) {
+    List<Move> moves = decision.chains().stream().flatMap(List::stream).toList();
     String moving =
         moves.stream()
             .map(move -> move.shard() + " (" + Math.round(move.load()) + "/s) to " + move.to())
             .collect(joining(", "));
     String uneven =
-        before.entrySet().stream()
-            .map(each -> each.getKey() + " has " + load(each.getValue()) + "/s")
+        moves.stream()
+            .flatMap(move -> Stream.of(move.from(), move.to()))
+            .distinct()
+            .map(node -> node + " has " + Math.round(decision.nodeLoads().get(node)) + "/s")
             .collect(joining(", "));
     return "moving shards of partitions: " + moving + ", because " + uneven;
-  }
-
-  private long load(Set<Integer> shards) {
-    return Math.round(shards.stream().mapToDouble(loads::of).sum());
   }
 }

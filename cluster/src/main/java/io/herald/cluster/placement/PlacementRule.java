@@ -2,120 +2,292 @@ package io.herald.cluster.placement;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.IntFunction;
 import java.util.function.IntToDoubleFunction;
+import java.util.function.Predicate;
 
 /**
  * Decides which shards move to balance the load.
  *
- * <p>A move briefly interrupts partitions, so it must be worthwhile. A shard with load w may move
- * from a node with load H to the node with the lowest load, C, if
+ * <p>A shard can move only to its candidates, so relieving a node may take a chain of moves: one of
+ * its shards goes to B, and one of B's goes to C. Most chains have one move. The gain of a chain is
+ * how far all its nodes end up below the former load of the first. A move briefly interrupts
+ * partitions, so it must be worthwhile:
  *
  * <ul>
- *   <li>the difference D = H - C is more than the threshold, and more than one idle partition,
- *   <li>w is at most four fifths of D, so that C remains clearly below H (a shard that is larger
- *       than all others combined stays, and the others move),
- *   <li>the gain, which is the smaller of w and D - w, is significant; or it is at least that of an
- *       idle partition, and the other node has fewer shards, so that a new node gets its share.
+ *   <li>The loads of the first and last node differ by more than the threshold, and by more than
+ *       one idle partition.
+ *   <li>The gain is at least a quarter of each moved shard's load. A shard that is larger than all
+ *       others combined therefore stays, and the others move.
+ *   <li>The gain is significant, or the last node has fewer shards, so that a new node gets its
+ *       share.
+ *   <li>No shard is in its cooldown, which prevents oscillation if a move changes the loads.
  * </ul>
  *
- * <p>The move with the greatest gain comes first. Every move reduces the sum of the squared loads,
- * so the placement converges under constant load. Even if a move changes the loads, shards do not
- * oscillate, because each has a cooldown of several rounds after a move.
+ * <p>Regardless of these conditions, a node without shards gets one if another has several. No
+ * chain leaves a node without shards, and each replaces a load with lower ones, so the placement
+ * converges under constant load.
  */
 public final class PlacementRule {
-  private static final double PART_OF_DIFFERENCE_MAX = 0.8;
+  private static final double GAIN_PER_LOAD_MIN = 0.25;
+
+  /** The longest pause before a move that keeps failing is tried again. */
+  private static final int RETRY_ROUNDS_MAX = 64;
+
+  private record Destination(int shard, String node) {}
+
+  private record Cooldown(String node, long lastRound) {}
+
+  private record Failure(String from, int pauseRounds, long retryRound) {}
 
   private final Limits limits;
-  private final Map<Integer, Integer> restingRounds = new HashMap<>(); // by shard
+  private final Map<Integer, Cooldown> cooldowns = new HashMap<>(); // by shard
+  private final Map<Destination, Failure> failures = new HashMap<>();
+  private List<List<Move>> planned = List.of(); // in the last round
+  private long round;
 
   public PlacementRule(Limits limits) {
     this.limits = limits;
   }
 
   /**
-   * Calculates the moves for one round.
+   * Calculates the moves for one round. A move of the previous round that has not happened counts
+   * as failed, and others are tried before it is repeated.
    *
    * @param nodes the available nodes with their shards
+   * @param loads by shard, in messages per second; above 0
+   * @param candidates by shard, the nodes that may lead it
+   * @return chains, in which each move should start only once the one before it has succeeded
    */
-  public List<Move> round(
-      Map<String, ? extends Collection<Integer>> nodes, IntToDoubleFunction loads) {
-    restingRounds.values().removeIf(rounds -> rounds <= 1);
-    restingRounds.replaceAll((shard, rounds) -> rounds - 1);
-    List<NodeShare> shares = shares(nodes, loads);
-    List<Move> moves = new ArrayList<>();
-    while (moves.size() < limits.movesMax()) {
-      Move move = bestMove(shares, loads);
-      if (move == null) {
+  public List<List<Move>> round(
+      Map<String, ? extends Collection<Integer>> nodes,
+      IntToDoubleFunction loads,
+      IntFunction<? extends Collection<String>> candidates) {
+    round++;
+    Map<Integer, String> leaders = new HashMap<>();
+    nodes.forEach((node, shards) -> shards.forEach(shard -> leaders.put(shard, node)));
+    updateFailures(leaders, candidates);
+    Plan plan = new Plan(nodes, loads, candidates);
+    List<List<Move>> chains = new ArrayList<>();
+    while (plan.moved.size() < limits.movesMax()) {
+      Optional<Chain> next = plan.relieve().or(plan::fill);
+      if (next.isEmpty()) {
         break;
       }
-      share(shares, move.from()).moveShard(move.shard(), move.load(), share(shares, move.to()));
-      restingRounds.put(move.shard(), limits.restRounds() + 1);
-      moves.add(move);
+      chains.add(plan.apply(next.get()));
     }
-    return moves;
+    planned = List.copyOf(chains);
+    return planned;
   }
 
-  /** The best move from the most loaded node that has a suitable shard; null if there is none. */
-  private Move bestMove(List<NodeShare> shares, IntToDoubleFunction loads) {
-    shares.sort(
-        Comparator.comparing((NodeShare share) -> share.load).thenComparing(share -> share.node));
-    for (int from = shares.size() - 1; from > 0; from--) {
-      double difference = shares.get(from).load - shares.get(0).load;
-      if (difference <= differenceMin(shares)) {
-        return null;
-      }
-      Move move = bestMove(shares.get(from), shares.get(0), gainMin(shares, from), loads);
-      if (move != null) {
-        return move;
-      }
+  private void updateFailures(
+      Map<Integer, String> leaders, IntFunction<? extends Collection<String>> candidates) {
+    for (List<Move> chain : planned) {
+      chain.stream()
+          .filter(move -> !move.to().equals(leaders.get(move.shard())))
+          .findFirst()
+          .ifPresent(this::onFailed);
     }
-    return null;
+    failures
+        .entrySet()
+        .removeIf(
+            each -> {
+              int shard = each.getKey().shard();
+              return leaders.containsKey(shard)
+                  && !(leaders.get(shard).equals(each.getValue().from())
+                      && candidates.apply(shard).contains(each.getKey().node()));
+            });
   }
 
-  private Move bestMove(NodeShare from, NodeShare to, double gainMin, IntToDoubleFunction loads) {
-    double difference = from.load - to.load;
-    return from.shards.stream()
-        .filter(shard -> !restingRounds.containsKey(shard))
-        .filter(shard -> loads.applyAsDouble(shard) <= difference * PART_OF_DIFFERENCE_MAX)
-        .filter(shard -> gain(loads.applyAsDouble(shard), difference) >= gainMin)
-        .max(
-            Comparator.comparingDouble(
-                    (Integer shard) -> gain(loads.applyAsDouble(shard), difference))
-                .thenComparing(shard -> distance(to, shard) - distance(from, shard)))
-        .map(shard -> new Move(shard, loads.applyAsDouble(shard), from.node, to.node))
-        .orElse(null);
+  private void onFailed(Move move) {
+    var destination = new Destination(move.shard(), move.to());
+    Failure before = failures.get(destination);
+    int pause = before == null ? 1 : Math.min(RETRY_ROUNDS_MAX, 2 * before.pauseRounds());
+    failures.put(destination, new Failure(move.from(), pause, round + pause));
   }
 
-  /** How much the move lowers the higher of the two nodes' loads. */
-  private static double gain(double load, double difference) {
-    return Math.min(load, difference - load);
-  }
+  /** The placement while a round is being calculated. */
+  private final class Plan {
+    private final Map<String, NodeShare> shares = new TreeMap<>();
+    private final IntToDoubleFunction loads;
+    private final IntFunction<? extends Collection<String>> candidates;
+    private final Set<Integer> moved = new HashSet<>();
+    private final double differenceMin;
+    private final double significantGain; // half the threshold of an average shard
 
-  private double differenceMin(List<NodeShare> shares) {
-    return Math.max(limits.idleLoad(), limits.threshold() * total(shares) / shares.size());
+    Plan(
+        Map<String, ? extends Collection<Integer>> nodes,
+        IntToDoubleFunction loads,
+        IntFunction<? extends Collection<String>> candidates) {
+      this.loads = loads;
+      this.candidates = candidates;
+      nodes.forEach((node, shards) -> shares.put(node, new NodeShare(node, shards, loads)));
+      double tolerated =
+          limits.threshold() * shares.values().stream().mapToDouble(share -> share.load).sum();
+      int shards = nodes.values().stream().mapToInt(Collection::size).sum();
+      differenceMin = Math.max(limits.idleLoad(), tolerated / Math.max(1, nodes.size()));
+      significantGain = Math.max(limits.idleLoad(), tolerated / Math.max(1, shards)) / 2;
+    }
+
+    /** The worthwhile chain with the greatest gain, from the most loaded node that has one. */
+    Optional<Chain> relieve() {
+      double least = shares.values().stream().mapToDouble(share -> share.load).min().orElse(0);
+      return search(
+          first -> first.load - least > differenceMin,
+          step -> !isResting(step) && step.gainMax() >= GAIN_PER_LOAD_MIN * step.heaviest(),
+          this::isWorthwhile,
+          Comparator.comparingDouble(Chain::gain).thenComparingInt(this::separation));
+    }
+
+    /** The chain that gives a shard to a node without any, and interrupts the least load. */
+    Optional<Chain> fill() {
+      boolean isAnyEmpty = shares.values().stream().anyMatch(share -> share.shards.isEmpty());
+      return search(
+          first -> isAnyEmpty,
+          step -> step.before() == null || step.from().shards.size() == 1,
+          chain -> chain.to().shards.isEmpty(),
+          Comparator.comparingDouble(chain -> -chain.last().heaviest()));
+    }
+
+    private Optional<Chain> search(
+        Predicate<NodeShare> mayStart,
+        Predicate<Step> mayTake,
+        Predicate<Chain> mayEnd,
+        Comparator<Chain> quality) {
+      return shares.values().stream()
+          .filter(share -> share.shards.size() > 1 && mayStart.test(share))
+          .sorted(NodeShare.BY_LOAD.reversed())
+          .flatMap(first -> shortestChains(first, mayTake, mayEnd).stream().max(quality).stream())
+          .findFirst();
+    }
+
+    /**
+     * A breadth-first search, which continues from each node once, with the lightest shard that
+     * reaches it.
+     */
+    private List<Chain> shortestChains(
+        NodeShare first, Predicate<Step> mayTake, Predicate<Chain> mayEnd) {
+      Set<NodeShare> visited = new HashSet<>(Set.of(first));
+      List<Chain> found = new ArrayList<>();
+      List<Step> steps = steps(null, first);
+      while (!steps.isEmpty()) {
+        Map<NodeShare, Step> reached = new LinkedHashMap<>();
+        for (Step step : steps) {
+          List<NodeShare> targets = mayTake.test(step) ? targets(step.shard(), visited) : List.of();
+          if (!targets.isEmpty()) {
+            found.add(new Chain(first, step, Collections.min(targets, NodeShare.BY_LOAD)));
+          }
+          targets.forEach(
+              to ->
+                  reached.merge(to, step, (one, other) -> other.load() < one.load() ? other : one));
+        }
+        found.removeIf(mayEnd.negate());
+        visited.addAll(reached.keySet());
+        if (!found.isEmpty() || visited.size() == shares.size()) {
+          break;
+        }
+        steps =
+            reached.keySet().stream()
+                .flatMap(to -> steps(new Chain(first, reached.get(to), to), to).stream())
+                .toList();
+      }
+      return found;
+    }
+
+    private List<Step> steps(Chain before, NodeShare from) {
+      return from.shards.stream()
+          .filter(shard -> !moved.contains(shard))
+          .map(shard -> new Step(before, from, shard, loads.applyAsDouble(shard)))
+          .toList();
+    }
+
+    private List<NodeShare> targets(int shard, Set<NodeShare> visited) {
+      List<NodeShare> targets = new ArrayList<>();
+      for (String node : candidates.apply(shard)) {
+        NodeShare share = shares.get(node);
+        if (share != null && !visited.contains(share) && !hasJustFailed(shard, node)) {
+          targets.add(share);
+        }
+      }
+      return targets;
+    }
+
+    private boolean hasJustFailed(int shard, String to) {
+      Failure failure = failures.get(new Destination(shard, to));
+      return failure != null && round < failure.retryRound();
+    }
+
+    /** A cooldown does not apply to a shard that has failed over since its move. */
+    private boolean isResting(Step step) {
+      Cooldown cooldown = cooldowns.get(step.shard());
+      return cooldown != null
+          && round <= cooldown.lastRound()
+          && cooldown.node().equals(step.from().node);
+    }
+
+    private boolean isWorthwhile(Chain chain) {
+      boolean hasFewer = chain.first().shards.size() - chain.to().shards.size() > 1;
+      return chain.first().load - chain.to().load > differenceMin
+          && chain.gain() >= GAIN_PER_LOAD_MIN * chain.last().heaviest()
+          && chain.gain() >= (hasFewer ? limits.idleLoad() / 2 : significantGain);
+    }
+
+    private int separation(Chain chain) {
+      Step last = chain.last();
+      return distance(chain.to(), last.shard()) - distance(last.from(), last.shard());
+    }
+
+    /** Returns the last move first, so that no node is overloaded if the chain is interrupted. */
+    List<Move> apply(Chain chain) {
+      List<Move> moves = new ArrayList<>();
+      for (Chain rest = chain; rest != null; rest = rest.last().before()) {
+        Step step = rest.last();
+        step.from().moveShard(step.shard(), step.load(), rest.to());
+        moved.add(step.shard());
+        cooldowns.put(step.shard(), new Cooldown(rest.to().node, round + limits.restRounds()));
+        moves.add(new Move(step.shard(), step.load(), step.from().node, rest.to().node));
+      }
+      return List.copyOf(moves);
+    }
   }
 
   /**
-   * The smallest gain that justifies a move: half an idle partition, or half the threshold of an
-   * average shard.
+   * A shard that leaves its node.
+   *
+   * @param before the chain that brings another shard to that node; null on the first node
    */
-  private double gainMin(List<NodeShare> shares, int from) {
-    int fewer = shares.get(from).shards.size() - shares.get(0).shards.size();
-    if (fewer > 1) {
-      return limits.idleLoad() / 2;
+  private record Step(Chain before, NodeShare from, int shard, double load) {
+    double heaviest() {
+      return before == null ? load : Math.max(load, before.last().heaviest());
     }
-    int shards = shares.stream().mapToInt(share -> share.shards.size()).sum();
-    return Math.max(limits.idleLoad(), limits.threshold() * total(shares) / shards) / 2;
+
+    /** The gain without the node that receives this shard. */
+    double gainMax() {
+      return before == null ? load : Math.min(before.last().gainMax(), before.headroom() + load);
+    }
   }
 
-  private static double total(List<NodeShare> shares) {
-    return shares.stream().mapToDouble(share -> share.load).sum();
+  private record Chain(NodeShare first, Step last, NodeShare to) {
+    /** How far the last node ends up below the former load of the first. */
+    double headroom() {
+      return first.load - to.load - last.load();
+    }
+
+    double gain() {
+      return Math.min(last.gainMax(), headroom());
+    }
   }
 
   /**
@@ -134,23 +306,12 @@ public final class PlacementRule {
     return nearest;
   }
 
-  private static NodeShare share(List<NodeShare> shares, String node) {
-    return shares.stream().filter(share -> share.node.equals(node)).findFirst().orElseThrow();
-  }
-
-  private static List<NodeShare> shares(
-      Map<String, ? extends Collection<Integer>> nodes, IntToDoubleFunction loads) {
-    List<NodeShare> shares = new ArrayList<>();
-    nodes.forEach((node, shards) -> shares.add(new NodeShare(node, shards, loads)));
-    return shares;
-  }
-
   /**
    * When a move is worthwhile, and how many are allowed.
    *
    * @param threshold tolerated load difference between two nodes, as a fraction of the mean load;
    *     above 0
-   * @param movesMax maximum number of moves per round, at least 1
+   * @param movesMax the number of moves after which a round begins no further chain, at least 1
    * @param idleLoad load of an idle partition in messages per second; smaller differences between
    *     nodes are ignored; above 0
    * @param restRounds a shard's cooldown after a move, in rounds, at least 0
@@ -163,6 +324,10 @@ public final class PlacementRule {
 
   /** A node's shards while a round is being calculated. */
   private static final class NodeShare {
+    static final Comparator<NodeShare> BY_LOAD =
+        Comparator.comparingDouble((NodeShare share) -> share.load)
+            .thenComparing(share -> share.node);
+
     private final String node;
     private final SortedSet<Integer> shards;
     private double load;

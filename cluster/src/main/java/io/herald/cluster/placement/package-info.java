@@ -9,7 +9,7 @@
  * evenly.
  *
  * <pre>
- * counters ─► LoadMeter (each node) ─► ShardLoads (on one node) ─► PlacementRule ─► Move
+ * counters ─► LoadMeter (each node) ─► BalancingRounds (on one node) ─► PlacementRule ─► Move
  * </pre>
  */
 package io.herald.cluster.placement;

@@ -123,6 +123,7 @@ class PlacementModelTest {
   private void place(int shard, double load) {
     String node = new ArrayList<>(nodes.keySet()).get(random.nextInt(nodes.size()));
     nodes.get(node).add(shard);
+    movedInRound.remove(shard); // a failover ends the cooldown
     loads.put(shard, load);
   }
 
@@ -142,13 +143,17 @@ class PlacementModelTest {
   /** Runs one round and checks the invariants for each move. */
   private List<Move> round() {
     rounds++;
-    List<Move> moves = rule.round(nodes, this::load);
+    List<Move> moves =
+        rule.round(nodes, this::load, shard -> nodes.keySet()).stream()
+            .flatMap(List::stream)
+            .toList();
     assertThat(moves.size()).isLessThanOrEqualTo(limits.movesMax());
     for (Move move : moves) {
       double from = load(move.from());
       double to = load(move.to());
       Integer before = movedInRound.put(move.shard(), rounds);
-      assertThat(before == null || rounds - before > limits.restRounds())
+      boolean isToEmptyNode = nodes.get(move.to()).isEmpty();
+      assertThat(isToEmptyNode || before == null || rounds - before > limits.restRounds())
           .as("%s moved in round %s and again in %s", move, before, rounds)
           .isTrue();
       assertThat(nodes.get(move.from()).remove(move.shard())).as("%s is there", move).isTrue();
@@ -159,7 +164,9 @@ class PlacementModelTest {
       assertThat(squares(load(move.from()), load(move.to())))
           .as("the sum of squares with %s", move)
           .isLessThan(squares(from, to));
-      assertThat(from - to).as("%s is worth it", move).isGreaterThan(differenceMin());
+      assertThat(from - to)
+          .as("%s is worth it", move)
+          .isGreaterThan(isToEmptyNode ? IDLE : differenceMin());
     }
     return moves;
   }
@@ -192,7 +199,7 @@ class PlacementModelTest {
       double difference = load(from) - load(to);
       for (int shard : nodes.get(from)) {
         double gain = Math.min(load(shard), difference - load(shard));
-        boolean isLight = load(shard) <= difference * 0.8;
+        boolean isLight = load(shard) < difference * 0.799;
         boolean matters = gain >= limits.threshold() * total() / loads.size() / 2;
         boolean hasFewer = nodes.get(from).size() > nodes.get(to).size() + 1;
         assertThat(

@@ -121,7 +121,7 @@ class PlacementRuleTest {
     has("a", 1, 1000);
     assertThat(round()).isEmpty();
     nodes.clear();
-    assertThat(rule.round(nodes, this::load)).isEmpty();
+    assertThat(round()).isEmpty();
   }
 
   private void nodes(String... names) {
@@ -141,7 +141,10 @@ class PlacementRuleTest {
   }
 
   private List<Move> round() {
-    List<Move> moves = rule.round(nodes, this::load);
+    List<Move> moves =
+        rule.round(nodes, this::load, shard -> nodes.keySet()).stream()
+            .flatMap(List::stream)
+            .toList();
     for (Move move : moves) {
       nodes.get(move.from()).remove(move.shard());
       nodes.get(move.to()).add(move.shard());
