@@ -70,6 +70,8 @@
     <tests.left.out>long</tests.left.out>
     <!-- Reports totals for each module instead of each test class. -->
     <tests.brief>true</tests.brief>
+    <!-- The number of cores that tests and their processes see; -1 = those of the machine. -->
+    <herald.cores>-1</herald.cores>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
@@ -627,7 +629,7 @@
             <!-- Most test code runs too briefly to benefit from C2, which took half the CPU time.
                  Without C2, Java reserves only 48 MB for compiled code, which is too little here. -->
             <!-- Akka's test kits would wait 3 s for a reply, which a busy machine can exceed. -->
-            <argLine>-Xmx2g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -Dakka.test.single-expect-default=60s -Dakka.actor.testkit.typed.single-expect-default=60s -Dakka.actor.testkit.typed.default-timeout=60s -Dakka.actor.testkit.typed.filter-leeway=60s --add-opens java.base/java.nio=ALL-UNNAMED</argLine>
+            <argLine>-XX:ActiveProcessorCount=${herald.cores} -Xmx2g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -Dakka.test.single-expect-default=60s -Dakka.actor.testkit.typed.single-expect-default=60s -Dakka.actor.testkit.typed.default-timeout=60s -Dakka.actor.testkit.typed.filter-leeway=60s --add-opens java.base/java.nio=ALL-UNNAMED</argLine>
             <!-- Test classes run in parallel, because most of them wait for something; the tests within
                  a class run sequentially. Each additional JVM would need half a minute of CPU time to
                  warm up. Slow classes start first (@Order), and those that need the whole JVM run alone

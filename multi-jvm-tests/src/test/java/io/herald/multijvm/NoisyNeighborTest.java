@@ -51,6 +51,7 @@ class NoisyNeighborTest {
         BrokerProcess.start(
             LaunchOptions.defaults()
                 .withDataPath(data)
+                .withHerald("--loops", "1") // so that the tenants share it
                 .withMaxHeapMebibytes(192)
                 .with("--msg-timeout", "10m")
                 .withHerald("--http-max-connections", "100")

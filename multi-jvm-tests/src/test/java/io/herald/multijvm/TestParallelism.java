@@ -1,6 +1,7 @@
 package io.herald.multijvm;
 
 import com.sun.management.OperatingSystemMXBean;
+import io.herald.testkit.Cores;
 import java.lang.management.ManagementFactory;
 import org.junit.platform.engine.ConfigurationParameters;
 import org.junit.platform.engine.support.hierarchical.ParallelExecutionConfiguration;
@@ -25,7 +26,7 @@ public final class TestParallelism implements ParallelExecutionConfigurationStra
   public ParallelExecutionConfiguration createConfiguration(ConfigurationParameters parameters) {
     OperatingSystemMXBean system =
         (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
-    int served = (int) (CLASSES_PER_CORE * Runtime.getRuntime().availableProcessors());
+    int served = (int) (CLASSES_PER_CORE * Cores.ACTUAL);
     long held = system.getTotalMemorySize() / BYTES_PER_CLASS;
     int count = (int) Math.max(1, Math.min(served, held));
     return new Configuration(Integer.getInteger("herald.tests.beside", count));

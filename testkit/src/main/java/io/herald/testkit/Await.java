@@ -43,7 +43,7 @@ public final class Await {
    */
   public static Duration scaled(Duration limit) {
     var system = ManagementFactory.getOperatingSystemMXBean();
-    double load = system.getSystemLoadAverage() / system.getAvailableProcessors(); // < 0: unknown
+    double load = system.getSystemLoadAverage() / Cores.ACTUAL; // < 0: unknown
     return Duration.ofMillis((long) (limit.toMillis() * Math.min(BUSIEST, Math.max(1, load))));
   }
 

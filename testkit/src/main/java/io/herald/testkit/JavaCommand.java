@@ -76,6 +76,7 @@ public final class JavaCommand {
     List<String> command = new ArrayList<>();
     command.add(home.resolve("bin/java").toString());
     command.addAll(SHORT_LIVED);
+    command.addAll(Cores.javaOptions());
     if (featureVersion(home) >= 24) {
       // These versions print warnings about libraries, which would break tests that check the
       // output.

@@ -2,6 +2,7 @@ package io.herald.multijvm.faults.harness;
 
 import io.herald.multijvm.ChildProcess;
 import io.herald.multijvm.WorkDirectory;
+import io.herald.testkit.Cores;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -9,7 +10,7 @@ import java.util.List;
 
 /** Sixteen busy processes per core: {@code stress-ng} if it is installed, otherwise shell loops. */
 public final class CpuHogs implements AutoCloseable {
-  private static final int COUNT = 16 * Runtime.getRuntime().availableProcessors();
+  private static final int COUNT = 16 * Cores.ACTUAL;
 
   private final List<ChildProcess> processes = new ArrayList<>();
 
