@@ -125,9 +125,7 @@ public record ClusterSettings(
   static final Setting<Duration> REBALANCE_INTERVAL =
       Setting.of("rebalance-interval", DURATION, Duration.ofSeconds(10))
           .within(Duration.ofSeconds(1), Duration.ofHours(1))
-          .describedAs(
-              "How often partitions can be rebalanced to less loaded nodes (Cassandra"
-                  + " store only).");
+          .describedAs("How often leadership can move to less loaded nodes, with a shared store.");
 
   public ClusterSettings {
     clusterSeed = List.copyOf(clusterSeed);

@@ -175,7 +175,9 @@ final class MemoryBroker implements Broker {
       return onTopic(topic, found -> found.channel(create.channel()));
     } else if (change instanceof DeleteChannel delete) {
       return onChannel(
-          topic, delete.channel(), found -> stats.topic(topic).close(delete.channel(), 0));
+          topic,
+          delete.channel(),
+          found -> stats.topic(topic).close(delete.channel(), 0, last -> {}));
     } else if (change instanceof PauseChannel pause) {
       return onChannel(topic, pause.channel(), found -> found.paused(pause.paused()));
     } else if (change instanceof EmptyChannel empty) {

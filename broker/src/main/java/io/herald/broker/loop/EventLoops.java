@@ -104,12 +104,14 @@ public final class EventLoops {
    * loops.
    */
   public CompletionStage<Void> caughtUp() {
-    CompletableFuture<?>[] turns =
-        loops.stream()
-            .map(loop -> caughtUp(loop).thenCompose(ran -> caughtUp(loop)))
-            .toArray(CompletableFuture[]::new);
-    return CompletableFuture.allOf(turns)
+    return runQueued()
+        .thenCompose(ran -> runQueued()) // a follow-up task may be on another loop
         .completeOnTimeout(null, CATCH_UP_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  private CompletableFuture<Void> runQueued() {
+    return CompletableFuture.allOf(
+        loops.stream().map(loop -> caughtUp(loop)).toArray(CompletableFuture<?>[]::new));
   }
 
   private static CompletableFuture<Void> caughtUp(EventLoop loop) {

@@ -371,10 +371,13 @@ final class PartitionChannels {
   private void purged(ChannelName name) {
     channels.remove(name);
     reportPauses();
-    if (stats.close(name, id.index())) {
-      shared.heap().release(id.topic(), name);
-      shared.listener().channelDeleted(id.topic(), name);
-    }
+    stats.close(
+        name,
+        id.index(),
+        last -> {
+          shared.heap().release(id.topic(), last);
+          shared.listener().channelDeleted(id.topic(), last);
+        });
     proceed();
     if (channels.isEmpty() && id.topic().isEphemeral()) {
       awaitsDeletion = true;

@@ -53,10 +53,23 @@ public record TopicContext(
     int loops,
     LongSupplier restoredMillis)
     implements ChannelServices {
+  /** The multiplier of Fibonacci hashing. */
+  private static final int GOLDEN_RATIO = 0x9E3779B9;
 
-  /** Selects the event loop on which a topic's actors run. */
+  /** Selects the event loop of a topic or its gateway. */
   public Props propsOf(TopicName topic) {
-    int loop = Math.floorMod(topic.hashCode(), Math.max(1, loops));
-    return DispatcherSelector.fromConfig(EventLoops.dispatcher(loop));
+    return propsOf(topic, 0);
+  }
+
+  /**
+   * Selects the event loop of a partition and its channels.
+   *
+   * @param position zero-based, among the topic's partitions that run on the same node
+   */
+  public Props propsOf(TopicName topic, int position) {
+    // The topics of a shard have hashes with equal remainders, so those must not select the loop.
+    long scrambled = Integer.toUnsignedLong(topic.hashCode() * GOLDEN_RATIO);
+    int first = (int) ((scrambled * loops) >>> Integer.SIZE);
+    return DispatcherSelector.fromConfig(EventLoops.dispatcher((first + position) % loops));
   }
 }

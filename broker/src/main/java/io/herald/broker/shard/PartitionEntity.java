@@ -215,7 +215,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return Behaviors.stopped();
     } else if (command == IsDeleted.INSTANCE) {
       passivate();
-      shared.stats().removePartition(topic, index);
+      shared.stats().removePartition(topic, index, channel -> {});
       shared.heap().release(topic);
       shared.listener().topicDeleted(topic);
       deleters.forEach(deleter -> deleter.tell(Done.getInstance()));

@@ -29,7 +29,6 @@ import io.herald.cluster.routing.ShardHost;
 import io.herald.config.Endpoint;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
-import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.Map;
@@ -42,6 +41,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /**
  * This node's access to topics and partitions on any node. It connects the store's {@link
@@ -195,6 +195,11 @@ public final class Shards implements Topics.Router {
     running.decrementAndGet();
   }
 
+  /** Selects the event loop of the proxy for a partition on another node. */
+  Props proxyProps(TopicName topic, int partition) {
+    return shared.propsOf(topic, partition);
+  }
+
   TopicListener listener() {
     return shared.listener();
   }
@@ -239,11 +244,16 @@ public final class Shards implements Topics.Router {
   void forget(TopicOrPartition partition) {
     var topic = new TopicName(partition.topic());
     shared.activity().forget(partition);
-    for (ChannelName channel : shared.stats().removePartition(topic, partition.partition())) {
-      if (channel.isEphemeral()) { // it does not move with the partition
-        shared.listener().channelDeleted(topic, channel);
-      }
-    }
+    shared
+        .stats()
+        .removePartition(
+            topic,
+            partition.partition(),
+            channel -> {
+              if (channel.isEphemeral()) { // it does not move with the partition
+                shared.listener().channelDeleted(topic, channel);
+              }
+            });
   }
 
   /** See {@link ShardHost.Hold}. */
@@ -382,7 +392,17 @@ public final class Shards implements Topics.Router {
 
     @Override
     public Props props(TopicOrPartition key) {
-      return shared.propsOf(new TopicName(key.topic()));
+      var topic = new TopicName(key.topic());
+      long position =
+          IntStream.range(0, key.partition())
+              .mapToObj(index -> TopicOrPartition.of(topic, index))
+              .filter(other -> nodeOf(other).equals(nodeOf(key)))
+              .count();
+      return shared.propsOf(topic, (int) position);
+    }
+
+    private Optional<Endpoint> nodeOf(TopicOrPartition key) {
+      return leadership.leader(leadership.shardOf(key)).map(Leadership.Leader::node);
     }
 
     @Override

@@ -3,7 +3,6 @@ package io.herald.broker.shard;
 import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
-import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.Signal;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
@@ -320,7 +319,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
         getContext()
             .spawnAnonymous(
                 RemotePartition.create(index, actor, isDeleted::get),
-                DispatcherSelector.sameAsParent());
+                shards.proxyProps(name, index));
     getContext().watchWith(proxy, ProxyEnded.INSTANCE);
     proxies++;
     return new PartitionRef(index, proxy, false);

@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -138,19 +139,17 @@ public final class BrokerStats {
   /**
    * Removes a partition that has left the node, and its topic if it was the last one.
    *
-   * @return the channels that no other partition of this node has
+   * @param ifLast see {@link TopicStats#close}
    */
-  public synchronized List<ChannelName> removePartition(TopicName topic, int index) {
+  public synchronized void removePartition(
+      TopicName topic, int index, Consumer<ChannelName> ifLast) {
     TopicStats known = topics.get(topic);
-    if (known == null) {
-      return List.of();
+    if (known != null) {
+      known.removePartition(index, ifLast);
+      if (known.hasNoPartition()) {
+        topics.remove(topic);
+      }
     }
-    List<ChannelName> before = List.copyOf(known.channels().keySet());
-    known.removePartition(index);
-    if (known.hasNoPartition()) {
-      topics.remove(topic);
-    }
-    return before.stream().filter(channel -> !known.channels().containsKey(channel)).toList();
   }
 
   public void remove(TopicName topic) {

@@ -8,6 +8,7 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Consumer;
 
 /** One topic's entry in /stats. */
 public final class TopicStats extends PartitionedCounts {
@@ -63,11 +64,10 @@ public final class TopicStats extends PartitionedCounts {
             .sum());
   }
 
-  @Override
-  synchronized void removePartition(int index) {
-    super.removePartition(index);
+  synchronized void removePartition(int index, Consumer<ChannelName> ifLast) {
+    removePartition(index);
     partitionLoaded(index);
-    List.copyOf(channels.keySet()).forEach(channel -> close(channel, index));
+    List.copyOf(channels.keySet()).forEach(channel -> close(channel, index, ifLast));
   }
 
   /**
@@ -150,12 +150,15 @@ public final class TopicStats extends PartitionedCounts {
   /**
    * Removes a channel that was deleted in this partition.
    *
-   * @return whether no other partition of this node has it
+   * @param ifLast called if no other partition of this node has the channel, before one on another
+   *     event loop can {@link #open} it again; must not block
    */
-  public synchronized boolean close(ChannelName channel, int partition) {
+  public synchronized void close(ChannelName channel, int partition, Consumer<ChannelName> ifLast) {
     ChannelStats known = channel(channel);
     known.removePartition(partition);
     channelLoaded(channel, partition);
-    return known.hasNoPartition() && channels.remove(channel, known);
+    if (known.hasNoPartition() && channels.remove(channel, known)) {
+      ifLast.accept(channel);
+    }
   }
 }

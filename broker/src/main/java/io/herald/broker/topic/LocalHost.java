@@ -1,7 +1,6 @@
 package io.herald.broker.topic;
 
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicDirectory;
@@ -19,6 +18,7 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 
 /** Runs all partitions of a topic on this node, as children of the topic. */
 public final class LocalHost implements Host {
@@ -61,10 +61,14 @@ public final class LocalHost implements Host {
   /** Starts the partitions. If one fails, the topic fails as well and is restarted. */
   @Override
   public void startPartitions(TopicState state) {
-    for (int index : state.spec().indexes()) {
-      if (partitions.containsKey(index)) {
-        continue;
-      }
+    int[] missing =
+        IntStream.of(state.spec().indexes())
+            .filter(index -> !partitions.containsKey(index))
+            .toArray();
+    for (int index : missing) { // or the first could load, and be reported as the whole topic
+      var unused = shared.stats().startingPartition(name, index);
+    }
+    for (int index : missing) {
       ActorRef<PartitionProtocol.Command> partition =
           context.spawnAnonymous(
               TopicPartition.create(
@@ -73,7 +77,7 @@ public final class LocalHost implements Host {
                   state,
                   SoleLeader.INSTANCE,
                   context.getSelf()),
-              DispatcherSelector.sameAsParent());
+              shared.propsOf(name, index));
       if (state.isLive()) {
         context.watch(partition);
       }

@@ -20,6 +20,7 @@ import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.inspect.DescribePartition;
+import io.herald.broker.loop.EventLoops;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
@@ -69,6 +70,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
 
 /** One partition and its channels on a real store; closing it simulates a clean node shutdown. */
 public final class PartitionWorld implements AutoCloseable {
@@ -190,11 +192,17 @@ public final class PartitionWorld implements AutoCloseable {
             NodeArchive.none(new ArchiveStats()),
             new TopicListener() {},
             anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
-            1,
+            loops(kit.system().settings().config()),
             () -> 0);
     this.publisher = kit.createTestProbe();
     this.admin = kit.createTestProbe();
     this.topic = kit.createTestProbe();
+  }
+
+  private static int loops(Config config) {
+    return (int)
+        IntStream.iterate(0, loop -> config.hasPath(EventLoops.dispatcher(loop)), loop -> loop + 1)
+            .count();
   }
 
   /** The topic's partitions deliver one message at a time, in order. */

@@ -64,7 +64,7 @@ class LoadMeterTest {
     stats.partition(ORDERS, 0).add(MESSAGES, 1000);
     after(5);
     meter.shardLoads();
-    stats.removePartition(ORDERS, 0);
+    stats.removePartition(ORDERS, 0, last -> {});
     after(5);
     assertThat(meter.shardLoads()).isEmpty();
     stats.partition(ORDERS, 0).add(MESSAGES, 500);

@@ -124,6 +124,11 @@ final class RandomMessages {
     return constructor.newInstance(values);
   }
 
+  private Object value(Type type) throws ReflectiveOperationException {
+    return value(
+        (Class<?>) (type instanceof ParameterizedType generic ? generic.getRawType() : type), type);
+  }
+
   private Object value(Class<?> type, Type generic) throws ReflectiveOperationException {
     if (type == long.class || type == Long.class) {
       return random.nextLong() >>> (1 + random.nextInt(63));
@@ -159,8 +164,8 @@ final class RandomMessages {
     } else if (type == Map.class || type == SortedMap.class) {
       return map((ParameterizedType) generic);
     } else if (type == Optional.class) {
-      Class<?> element = (Class<?>) ((ParameterizedType) generic).getActualTypeArguments()[0];
-      return random.nextBoolean() ? Optional.of(value(element, element)) : Optional.empty();
+      Type element = ((ParameterizedType) generic).getActualTypeArguments()[0];
+      return random.nextBoolean() ? Optional.of(value(element)) : Optional.empty();
     } else if (type == BrokerException.class) {
       return message(type);
     } else if (type == NodeMessage.class) { // the command in an envelope
@@ -185,10 +190,10 @@ final class RandomMessages {
   private SortedMap<Object, Object> map(ParameterizedType generic)
       throws ReflectiveOperationException {
     Class<?> key = (Class<?>) generic.getActualTypeArguments()[0];
-    Class<?> held = (Class<?>) generic.getActualTypeArguments()[1];
+    Type held = generic.getActualTypeArguments()[1];
     SortedMap<Object, Object> all = new TreeMap<>();
     for (int left = random.nextInt(4); left > 0; left--) {
-      all.put(value(key, key), value(held, held));
+      all.put(value(key, key), value(held));
     }
     return all;
   }

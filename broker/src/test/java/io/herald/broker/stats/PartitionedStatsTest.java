@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -39,10 +41,10 @@ class PartitionedStatsTest {
     ChannelStats channel = stats.topic(ORDERS).channel(BILLING);
     channel.partition(0).set(DEPTH, 7);
     channel.partition(1).set(DEPTH, 8);
-    stats.removePartition(ORDERS, 0);
+    stats.removePartition(ORDERS, 0, last -> {});
     assertThat(stats.topics().get(ORDERS).value(MESSAGES)).isEqualTo(4);
     assertThat(channel.value(DEPTH)).isEqualTo(8);
-    stats.removePartition(ORDERS, 1);
+    stats.removePartition(ORDERS, 1, last -> {});
     assertThat(stats.topics()).isEmpty();
   }
 
@@ -53,12 +55,15 @@ class PartitionedStatsTest {
     topic.open(BILLING, 1);
     topic.channel(BILLING).partition(0).set(DEPTH, 25);
     topic.channel(BILLING).partition(1).set(DEPTH, 25);
-    assertThat(topic.close(BILLING, 1)).isFalse();
+    List<ChannelName> gone = new ArrayList<>();
+    topic.close(BILLING, 1, gone::add);
     topic.open(BILLING, 1);
     topic.channel(BILLING).partition(1).set(DEPTH, 20);
     assertThat(topic.channel(BILLING).value(DEPTH)).isEqualTo(45);
-    topic.close(BILLING, 0);
-    assertThat(topic.close(BILLING, 1)).isTrue();
+    topic.close(BILLING, 0, gone::add);
+    assertThat(gone).isEmpty();
+    topic.close(BILLING, 1, gone::add);
+    assertThat(gone).containsExactly(BILLING);
     assertThat(topic.channels()).isEmpty();
   }
 
@@ -66,7 +71,7 @@ class PartitionedStatsTest {
   void aReturningPartitionStartsFromZero() {
     stats.partition(ORDERS, 0).set(DEPTH, 3);
     stats.partition(ORDERS, 1).set(DEPTH, 4);
-    stats.removePartition(ORDERS, 0);
+    stats.removePartition(ORDERS, 0, last -> {});
     stats.partition(ORDERS, 0).set(DEPTH, 1);
     assertThat(stats.topic(ORDERS).value(DEPTH)).isEqualTo(5);
   }
@@ -98,7 +103,7 @@ class PartitionedStatsTest {
     channel.add(7, 0, client("a:1"));
     channel.add(8, 0, client("b:1"));
     channel.add(8, 1, client("b:1"));
-    stats.removePartition(ORDERS, 0);
+    stats.removePartition(ORDERS, 0, last -> {});
     assertThat(channel.clients()).extracting(ClientStats::remoteAddress).containsExactly("b:1");
   }
 }

@@ -144,7 +144,7 @@ class StatsdLinesTest {
   void aRecreatedChannelCountsFromZero() {
     fill(stats);
     lines.next(stats);
-    stats.topic(ORDERS).close(BILLING, 0);
+    stats.topic(ORDERS).close(BILLING, 0, last -> {});
     stats.topic(ORDERS).channel(BILLING).partition(0).set(MESSAGES, 100);
 
     assertThat(lines.next(stats))
@@ -158,7 +158,7 @@ class StatsdLinesTest {
     stats.partition(ORDERS, 0).set(MESSAGES, 100);
     stats.partition(ORDERS, 1).set(MESSAGES, 50);
     lines.next(stats);
-    stats.removePartition(ORDERS, 1);
+    stats.removePartition(ORDERS, 1, last -> {});
     stats.partition(ORDERS, 0).set(MESSAGES, 103);
 
     assertThat(lines.next(stats)).contains("nsq.host_4151.topic.orders.message_count:3|c");

@@ -10,6 +10,7 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.shard.Shards;
+import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
@@ -22,11 +23,16 @@ public final class TopicFixtures {
 
   /** Runs real topics, as a node with an empty embedded store does. */
   static ActorRef<TopicsProtocol.Command> embedded(PartitionWorld world) {
+    return ledBy(SoleLeader.INSTANCE, world);
+  }
+
+  /** Runs real topics on an empty store. */
+  static ActorRef<TopicsProtocol.Command> ledBy(Leadership leadership, PartitionWorld world) {
     world.kit.spawn(UndeliveredResponder.create());
-    var shards = new Shards(world.kit.system(), world.shared, SoleLeader.INSTANCE, Optional::empty);
+    var shards = new Shards(world.kit.system(), world.shared, leadership, Optional::empty);
     shards.start(Source::empty, Source::empty).toCompletableFuture().join();
     ActorRef<TopicsProtocol.Command> topics =
-        world.kit.spawn(Topics.create(world.shared, shards, false, 1, message -> {}));
+        world.kit.spawn(Topics.create(world.shared, shards, shards.isShared(), 1, message -> {}));
     world.shared.directory().openedBy(topics);
     return topics;
   }
