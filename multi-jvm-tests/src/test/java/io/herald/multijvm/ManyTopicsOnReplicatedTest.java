@@ -26,8 +26,8 @@ class ManyTopicsOnReplicatedTest extends ManyTopicsFailoverScenario {
   }
 
   /**
-   * The stopping node does not log its transfer. Its group returns, and the other two may still
-   * have to reach their preferred nodes.
+   * The stopping node does not log its transfer. It gets a group back, and the other two may still
+   * be moving.
    */
   @Override
   void expectOnlyPlannedTransfers(String log) {

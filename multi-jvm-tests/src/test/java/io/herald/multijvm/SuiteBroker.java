@@ -109,7 +109,7 @@ final class SuiteBroker
 
   /**
    * Waits until neighboring placements have different owners. Before that, a new cluster still
-   * moves partitions to their preferred nodes, and in-flight messages would be redelivered.
+   * spreads its leaders, and in-flight messages would be redelivered.
    */
   private void findOwner() throws Exception {
     List<String> probes = new ArrayList<>();

@@ -319,13 +319,42 @@ final class RaftLeadership implements Leadership {
   }
 
   @Override
+  public boolean acceptsShards() {
+    return !isLeaving
+        && shards.stream()
+            .filter(shard -> shard.local.isPresent())
+            .allMatch(shard -> shard.replica.group().fitness() == Fitness.FIT);
+  }
+
+  /** Only a group's members report its leader. Asking Raft for the members could block. */
+  @Override
+  public List<Endpoint> candidates(int shard) {
+    ReplicaGroup group = shards.get(shard).replica.group();
+    if (!group.keys().hasMessages()) {
+      return List.of();
+    }
+    ClusterMap map = group.keys().identity().map();
+    Stream<Endpoint> others =
+        statuses.trusted().values().stream()
+            .filter(status -> status.activity().leaders().containsKey(shard))
+            .map(NodeStatus::self)
+            .filter(member -> map.wants(shard, member))
+            .map(RaftMember::node)
+            .filter(contacts::isAsWellConnected);
+    return Stream.concat(Stream.of(self), others).toList();
+  }
+
+  @Override
   public CompletionStage<Done> transfer(int shard, Endpoint to) {
     Shard moved = shards.get(shard);
     return connections.async(
         () -> {
-          if (!transferNow(moved, List.of(moved.replica.member(to)), false)) {
+          List<RaftMember> target =
+              moved.replica.others().stream().filter(other -> other.node().equals(to)).toList();
+          if (!transferNow(moved, target, false)) {
             throw new IOException("cannot transfer Raft group %d to %s".formatted(shard, to));
           }
+          LOG.info("Transferred leadership of Raft group {} to {} to balance the load", shard, to);
           return Done.getInstance();
         });
   }

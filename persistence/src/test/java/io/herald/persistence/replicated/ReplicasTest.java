@@ -229,6 +229,9 @@ class ReplicasTest extends ThreeMachines {
     lead(0);
     Machine leaving = machines[0];
     int shard = leaving.shardOf(ID);
+    assertThat(leaving.leadership().candidates(0)).as("the metadata group").isEmpty();
+    Await.until(
+        "all are candidates", () -> leaving.leadership().candidates(shard).containsAll(members));
     Ownership ownership = leaving.ownership(ID).orElseThrow();
     leaving.whenResigned(any -> new CompletableFuture<>()); // the deadline ends the flush
     assertThat(leaving.leadership().leave()).succeedsWithin(LIMIT);
@@ -237,6 +240,7 @@ class ReplicasTest extends ThreeMachines {
     Await.until("it can route", () -> leaving.announcedLeader(ID), this::isCurrentLeader);
     Leadership next = machines[home(ID)].leadership();
     assertThat(next.transfer(shard, members.get(0))).failsWithin(LIMIT);
+    assertThat(leaving.leadership().acceptsShards()).isFalse();
     assertThat(ownership.isValid()).isFalse();
   }
 
