@@ -14,7 +14,6 @@ import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.persistence.SealedSegments;
-import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -197,7 +196,7 @@ final class ReplicatedNodeStore implements NodeStore {
   public InputStream backup(Set<String> topics) {
     replicas.requireAdmitted();
     EmbeddedNodeStore.checkExist(topics, store);
-    return new Backup(replicas.parts(topics));
+    return replicas.backup(topics);
   }
 
   @Override

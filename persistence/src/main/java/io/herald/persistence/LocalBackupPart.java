@@ -22,19 +22,27 @@ public final class LocalBackupPart implements Backup.Part {
 
   private final EmbeddedStore store;
   private final Predicate<String> isWanted;
-  private final Runnable catchUp;
+  private final Replica replica;
   private final Checkpoint files;
+
+  /** The part of the store that is backed up. */
+  public interface Replica {
+    /** Blocks until the store contains all previously acknowledged writes. */
+    void catchUp();
+
+    /** Fails if data may have been missing since the part was created. */
+    default void checkIsComplete() throws IOException {}
+  }
 
   /**
    * Creates an empty part.
    *
    * @param isWanted selects the persistence IDs to back up
-   * @param catchUp blocks until the store contains all previously acknowledged writes
    */
-  public LocalBackupPart(EmbeddedStore store, Predicate<String> isWanted, Runnable catchUp) {
+  public LocalBackupPart(EmbeddedStore store, Predicate<String> isWanted, Replica replica) {
     this.store = store;
     this.isWanted = isWanted;
-    this.catchUp = catchUp;
+    this.replica = replica;
     this.files = new Checkpoint(store);
   }
 
@@ -45,11 +53,16 @@ public final class LocalBackupPart implements Backup.Part {
 
   @Override
   public void checkpoint(Backup.Step step) throws IOException {
-    catchUp.run();
+    replica.catchUp();
     if (step == Backup.Step.MESSAGES) {
       addPartitions();
-      return;
+    } else {
+      addOthers(step);
     }
+    replica.checkIsComplete();
+  }
+
+  private void addOthers(Backup.Step step) throws IOException {
     for (String id : ids()) {
       boolean isTopic = id.startsWith(TOPIC);
       boolean isMessages = id.startsWith(SEGMENT) || PartitionId.isManifest(id);

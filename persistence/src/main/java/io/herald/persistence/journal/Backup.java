@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -35,9 +36,10 @@ public final class Backup extends InputStream {
 
   private static final byte[] END = {0, 0};
 
-  private final List<Part> parts;
-  private final Queue<Part> unread;
+  private final Blocking<List<Part>> source;
+  private final Queue<Part> unread = new ArrayDeque<>();
   private final CRC32C checksum = new CRC32C();
+  private List<Part> parts = List.of();
   private ByteBuffer page;
   private boolean hasCheckpoints;
   private boolean isEnding;
@@ -72,8 +74,12 @@ public final class Backup extends InputStream {
 
   /** Creates a lazy backup: the checkpoints are taken on the first read. */
   public Backup(List<Part> parts) {
-    this.parts = List.copyOf(parts);
-    this.unread = new ArrayDeque<>(parts);
+    this(() -> checkpoint(parts));
+  }
+
+  /** Creates a lazy backup of the parts that {@code source} returns from {@link #checkpoint}. */
+  public Backup(Blocking<List<Part>> source) {
+    this.source = source;
     this.page = ByteBuffer.allocate(Long.BYTES + Integer.BYTES);
     page.putLong(MAGIC).putInt(DataDirectory.FORMAT).flip();
     checksum.update(page.duplicate());
@@ -92,7 +98,7 @@ public final class Backup extends InputStream {
         return -1;
       }
       try {
-        page = hasCheckpoints ? next() : checkpoint();
+        page = hasCheckpoints ? next() : begin();
         checksum.update(page.duplicate());
       } catch (IOException | RuntimeException failure) {
         isEnding = true;
@@ -104,12 +110,28 @@ public final class Backup extends InputStream {
     return count;
   }
 
-  private ByteBuffer checkpoint() throws IOException {
-    for (Step step : Step.values()) {
-      for (Part part : parts) {
-        part.checkpoint(step);
+  /** Takes all checkpoints and returns the parts. After a failure, they are closed. */
+  public static List<Part> checkpoint(List<Part> parts) throws IOException {
+    try {
+      for (Step step : Step.values()) {
+        for (Part part : parts) {
+          part.checkpoint(step);
+        }
       }
+      return parts;
+    } catch (IOException | RuntimeException failure) {
+      try {
+        closeAll(parts);
+      } catch (IOException unresponsive) {
+        failure.addSuppressed(unresponsive);
+      }
+      throw failure;
     }
+  }
+
+  private ByteBuffer begin() throws IOException {
+    parts = source.run();
+    unread.addAll(parts);
     hasCheckpoints = true;
     long total = parts.stream().mapToLong(Part::bytes).sum();
     return ByteBuffer.allocate(Long.BYTES).putLong(total).flip();
@@ -141,6 +163,10 @@ public final class Backup extends InputStream {
   /** Closes all parts, even if some are on unresponsive nodes. */
   @Override
   public synchronized void close() throws IOException {
+    closeAll(parts);
+  }
+
+  private static void closeAll(List<Part> parts) throws IOException {
     IOException first = null;
     for (Part part : parts) {
       try {

@@ -43,9 +43,9 @@ public final class Checkpoint implements AutoCloseable {
 
   /**
    * Each checkpoint holds a page in memory. A backup of the replicated store uses one per Raft
-   * group.
+   * group, so this allows four backups of twelve replicas.
    */
-  static final int RUNNING_MAX = 12;
+  static final int RUNNING_MAX = 48;
 
   /** Large enough for a chunk with the longest possible name. */
   private static final int PIECE_BYTES_MIN = 1 << 10;

@@ -195,7 +195,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   public CompletableFuture<List<String>> persistenceIds() {
     return replication.isEmpty()
         ? localIds()
-        : async(() -> replication.get().allIds(ids()), COPYING); // waits for other nodes
+        : async(() -> replication.get().allIds(this::ids), COPYING); // waits for other nodes
   }
 
   CompletableFuture<List<String>> localIds() {

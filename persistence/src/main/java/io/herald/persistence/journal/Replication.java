@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.Done;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -27,7 +28,7 @@ public interface Replication {
   /**
    * All persistence IDs of the store, of which this node may have only some. Waits for other nodes.
    *
-   * @param here the persistence IDs on this node
+   * @param here lists the persistence IDs on this node
    */
-  List<String> allIds(List<String> here) throws IOException;
+  List<String> allIds(Blocking<List<String>> here) throws IOException;
 }

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.Assignment;
@@ -16,16 +17,19 @@ import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.GroupKeys;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.RemoteReplica;
+import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,18 +78,27 @@ record GroupMembership(
   }
 
   /** See {@link io.herald.persistence.journal.Replication#allIds}. */
-  List<String> allIds(List<String> here) throws IOException {
-    List<String> all = new ArrayList<>(here);
-    List<LocalReplica> known = List.copyOf(groups);
-    for (LocalReplica group : known) {
-      if (!group.isMember()
-          && group.group().keys().hasMessages()) { // local data may be incomplete or stale
-        KeySpace keys = identity.map().keys();
-        all.removeIf(left -> keys.groupOf(left) == group.number());
-        all.addAll(idsElsewhere(group));
+  List<String> allIds(Blocking<List<String>> here) throws IOException {
+    if (leadership.shards() == 0) {
+      return here.run();
+    }
+    KeySpace keys = identity.map().keys().at(leadership.shards());
+    List<String> all = new ArrayList<>();
+    Map<Integer, ReplicaStateMachine> local = new HashMap<>();
+    for (int number : IntStream.range(0, keys.groups()).filter(keys::hasMessages).toArray()) {
+      LocalReplica group = groups.get(number);
+      Optional<ReplicaStateMachine> own = group.machine().filter(any -> group.isWhole());
+      if (own.isPresent()) {
+        local.put(number, own.get());
+      } else { // local data may be incomplete or stale
+        idsElsewhere(group).stream().filter(id -> keys.groupOf(id) == number).forEach(all::add);
       }
     }
-    if (!known.isEmpty() && identity.map().groups().size() != known.size()) {
+    here.run().stream().filter(id -> local.containsKey(keys.groupOf(id))).forEach(all::add);
+    for (ReplicaStateMachine machine : local.values()) {
+      machine.checkHasAll(keys.groups());
+    }
+    if (!identity.map().keys().equals(keys)) {
       throw new GroupKeys.SplitException();
     }
     return all;
@@ -94,10 +107,12 @@ record GroupMembership(
   /** Queries the leader, falling back to any other member that responds. */
   private List<String> idsElsewhere(LocalReplica group) throws IOException {
     var silent = new IOException("no replica of one of the Raft groups is responding");
+    List<GroupStatus> known = parts(statuses.trusted(), group);
+    if (known.isEmpty()) { // old statuses must not justify omitting a group
+      known = parts(statuses.fetch(identity.map().assignment().of(group.number())), group);
+    }
     Stream<RaftMember> members =
-        parts(statuses.trusted(), group).stream()
-            .filter(part -> part.hasMember(part.self()))
-            .map(GroupStatus::self);
+        known.stream().filter(part -> part.hasMember(part.self())).map(GroupStatus::self);
     for (RaftMember node : Stream.concat(group.leader().stream(), members).distinct().toList()) {
       try {
         return new RemoteReplica(group.group(), node).ids();
@@ -105,10 +120,25 @@ record GroupMembership(
         silent.addSuppressed(none);
       }
     }
-    if (canWait(group) && leadership.unavailableReason(group.number()).isPresent()) {
+    if (canWait(group)
+        && leadership.unavailableReason(group.number()).isPresent()
+        && !isRestarting(group)) {
       return List.of(); // this group's topics cannot run, but must not block other topics
     }
     throw silent;
+  }
+
+  /** Whether a group was recovered on a responsive node, which is about to report its replica. */
+  private boolean isRestarting(LocalReplica group) {
+    ClusterMap.Group latest = identity.map().group(group.number());
+    RaftMember founder = latest.founders().get(0);
+    return latest.recoveredMillis() > 0
+        && latest.founders().size() == 1
+        && identity.map().wants(group.number(), founder)
+        && (founder.equals(self())
+            || Optional.ofNullable(statuses.trusted().get(founder.node()))
+                .filter(status -> status.self().equals(founder) && !status.activity().stopped())
+                .isPresent());
   }
 
   private static List<GroupStatus> parts(Map<Endpoint, NodeStatus> answers, LocalReplica group) {

@@ -13,6 +13,7 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
@@ -24,6 +25,7 @@ import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.membership.DiskStatus;
 import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.PollSchedule;
@@ -47,6 +49,7 @@ import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -60,6 +63,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -89,6 +93,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
   private static final int BUSY_CHECKS = 5000 / SlowDiskDetector.CHECK_MILLIS;
   private static final long REPAIR_MILLIS = 500;
+  private static final long BACKUP_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long LISTING_RETRY_NANOS = TimeUnit.SECONDS.toNanos(15);
 
   /** The number of times that slow calls are checked per {@code ReplicaSettings.failureAfter}. */
   private static final int TICKS_PER_FAILURE = 12;
@@ -99,6 +105,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final StatusExchange exchange;
   private final List<LocalReplica> groups = new CopyOnWriteArrayList<>();
   private final DiskMonitor disk = new DiskMonitor(groups, this::diskHasFailed);
+  private final RemoteBackupPart.Source backups = new RemoteBackupPart.Source(groups);
   private final ReplicaMonitor monitor;
   private final RaftLeadership leadership;
   private final Contacts contacts;
@@ -229,6 +236,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       statuses.onPoll(poll);
       NodeStatus own = ownStatus(disk.status(space));
       return poll.digest().equals(identity.digest()) ? own.withoutMap() : own;
+    }
+
+    @Override
+    public ByteBuffer backup(ByteBuffer request) {
+      return backups.answer(request);
     }
 
     @Override
@@ -428,6 +440,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   /** Syncs the store, and compares this node's disk and limits with those of the others. */
   private void maintainGroups() {
+    backups.endSilent();
     makeDurable();
     if (!groups.isEmpty()) {
       var unused = compareDisks();
@@ -625,7 +638,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private void stop() {
-    disk.machines().forEach(machine -> machine.backups().endAll());
+    backups.endAll();
     groups.forEach(group -> group.machine(null));
     leadership.onRaftEvent();
     try {
@@ -783,34 +796,66 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return groups.get(leadership.shardOf(TopicOrPartition.of(key)));
   }
 
+  /** Retries while a group splits, moves or elects a leader. */
   @Override
-  public List<String> allIds(List<String> here) throws IOException {
-    return members.allIds(here);
+  public List<String> allIds(Blocking<List<String>> here) throws IOException {
+    return RemoteReplica.withRetries(
+        () -> members.allIds(here),
+        LISTING_RETRY_NANOS,
+        failure -> startup.isAdmitted() && !syncing.isShutdown());
   }
 
   /**
-   * The backup parts for all groups: the local replica where there is one, otherwise the leader's.
+   * A backup of all groups. Its checkpoints are taken again if a split, move or election interrupts
+   * them.
    *
    * @param topics the topics to include; all if empty
+   * @throws IllegalStateException with a message for the operator, if a group is unavailable
    */
-  public List<Backup.Part> parts(Collection<String> topics) {
-    List<Backup.Part> parts = new ArrayList<>();
-    for (LocalReplica group : groups) {
-      if (!group.group().keys().hasMessages()) {
-        continue;
-      }
-      parts.add(
-          group.isMember()
-              ? machine(group).part(topics)
-              : new RemoteBackupPart(
-                  new RemoteReplica(group.group(), group.leader().orElseThrow(Replicas::noLeader)),
-                  topics));
-    }
-    return parts;
+  public Backup backup(Collection<String> topics) {
+    requireQuorums();
+    Blocking<List<Backup.Part>> attempt =
+        () -> {
+          requireQuorums();
+          return Backup.checkpoint(parts(List.copyOf(topics)));
+        };
+    Predicate<Exception> mayPass =
+        failure ->
+            !(failure instanceof FileSystemException
+                || failure instanceof IllegalStateException
+                || syncing.isShutdown());
+    return new Backup(() -> RemoteReplica.withRetries(attempt, BACKUP_RETRY_NANOS, mayPass));
   }
 
-  private static IllegalStateException noLeader() {
-    return new IllegalStateException("a Raft group currently has no leader; try again");
+  private void requireQuorums() {
+    for (LocalReplica group : groups) {
+      Optional<String> problem = leadership.unavailableReason(group.number());
+      if (problem.isPresent() && group.group().keys().hasMessages()) {
+        throw new IllegalStateException(problem.get());
+      }
+    }
+  }
+
+  /** The backup parts: the local replica where there is one, otherwise the leader's. */
+  List<Backup.Part> parts(List<String> topics) throws IOException {
+    KeySpace keys = identity.map().keys().at(leadership.shards());
+    List<Backup.Part> parts = new ArrayList<>();
+    for (int number : IntStream.range(0, keys.groups()).filter(keys::hasMessages).toArray()) {
+      LocalReplica group = groups.get(number);
+      if (group.isWhole()) {
+        parts.add(group.backupPart(topics, keys.groups()));
+      } else {
+        Endpoint leader =
+            group
+                .leader()
+                .orElseThrow(() -> new IOException("Raft group " + number + " has no leader"))
+                .node();
+        parts.add(
+            new RemoteBackupPart(
+                exchange, leader, new RemoteBackupPart.Scope(number, keys.groups(), topics)));
+      }
+    }
+    return parts;
   }
 
   @Override
@@ -826,12 +871,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   @Override
   public int changeBytesMax(String persistenceId) {
     return group(persistenceId).group().queue().changeBytesMax();
-  }
-
-  private static ReplicaStateMachine machine(LocalReplica group) {
-    return group
-        .machine()
-        .orElseThrow(() -> new IllegalStateException("this node has stopped replicating"));
   }
 
   /** Disconnects from the other nodes. The store must still be open. */

@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import akka.Done;
 import io.herald.config.Durability;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -45,8 +46,8 @@ final class RawStore implements AutoCloseable {
           }
 
           @Override
-          public List<String> allIds(List<String> here) {
-            return here;
+          public List<String> allIds(Blocking<List<String>> here) throws IOException {
+            return here.run();
           }
         };
     return new RawStore(settings, storage, Runnable::run, Optional.of(never));

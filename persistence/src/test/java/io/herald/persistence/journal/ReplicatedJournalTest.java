@@ -9,6 +9,8 @@ import akka.actor.ActorRef;
 import akka.persistence.JournalProtocol;
 import akka.testkit.javadsl.TestKit;
 import io.herald.config.Durability;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,8 +30,8 @@ class ReplicatedJournalTest implements Replication {
   }
 
   @Override
-  public List<String> allIds(List<String> here) {
-    return here;
+  public List<String> allIds(Blocking<List<String>> here) throws IOException {
+    return here.run();
   }
 
   @Test

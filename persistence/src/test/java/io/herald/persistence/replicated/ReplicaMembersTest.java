@@ -358,7 +358,7 @@ class ReplicaMembersTest extends ThreeMachines {
         .failsWithin(LIMIT)
         .withThrowableThat()
         .withMessageContaining("this node is starting");
-    assertThatThrownBy(() -> machines[1].replicas().allIds(List.of(ID)))
+    assertThatThrownBy(() -> machines[1].replicas().allIds(() -> List.of(ID)))
         .hasMessageContaining("no replica of one of the Raft groups is responding");
     assertThat(machines[1].store().damaged()).containsKey(ID);
   }

@@ -36,7 +36,7 @@ class ReplicaScalingTest extends ThreeMachines {
     for (Machine machine : machines) {
       Await.until(
           "it lists all logs",
-          () -> machine.replicas().allIds(machine.store().ids()),
+          () -> machine.replicas().allIds(machine.store()::ids),
           all -> all.size() == ids.size() && all.containsAll(ids));
     }
 

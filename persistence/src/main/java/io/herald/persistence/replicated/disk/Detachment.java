@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.disk;
 
 import akka.Done;
 import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.replicated.membership.DiskIdentity;
@@ -47,8 +48,8 @@ public final class Detachment {
         }
 
         @Override
-        public List<String> allIds(List<String> here) {
-          return here;
+        public List<String> allIds(Blocking<List<String>> here) throws IOException {
+          return here.run();
         }
       };
 

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.DiskIdentity;
@@ -120,6 +121,13 @@ public final class LocalReplica {
     return machine;
   }
 
+  /** See {@link ReplicaStateMachine#part}. */
+  public LocalBackupPart backupPart(Collection<String> topics, int groups) throws IOException {
+    return machine
+        .orElseThrow(() -> new IOException("this node has no replica of Raft group " + number))
+        .part(topics, groups);
+  }
+
   /** Sets the state machine; null if the group no longer runs on this node. */
   public synchronized void machine(ReplicaStateMachine created) {
     formerBytes = appliedBytes();
@@ -228,6 +236,11 @@ public final class LocalReplica {
   /** Whether this replica is a voting member. */
   public boolean isMember() {
     return asMember().isPresent();
+  }
+
+  /** Whether this replica is a member that is not catching up from a snapshot. */
+  public boolean isWhole() {
+    return isMember() && machine.filter(own -> !own.isCopying()).isPresent();
   }
 
   /** Omits the progress of the members, which is too costly for the periodic checks. */
@@ -444,7 +457,6 @@ public final class LocalReplica {
   /** Stops the group but retains its files. */
   private void stopGroup() throws IOException {
     Optional<ReplicaStateMachine> running = machine;
-    running.ifPresent(own -> own.backups().endAll());
     machine(null);
     check(
         server.groupManagement(

@@ -1,40 +1,64 @@
 package io.herald.persistence.replicated.raft;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.herald.config.Endpoint;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.Backup;
+import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.nio.ByteBuffer;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.Predicate;
-import org.apache.ratis.protocol.exceptions.StateMachineException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Backs up a group that has no replica on this node. A remote member takes one checkpoint for each
  * {@link Backup.Step} and then sends the pages. A request is retried if its response is lost, so
- * requests are numbered, starting at 1.
+ * requests are numbered, starting at 1. They address the node, so the pages outlast a split or move
+ * of its replica.
  */
 public final class RemoteBackupPart implements Backup.Part {
   private static final Logger LOG = LoggerFactory.getLogger(RemoteBackupPart.class);
   private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(3);
 
-  private final RemoteReplica member;
-  private final String topics;
+  /** The request number that deletes the checkpoints. */
+  private static final long END = 0;
+
+  // The first byte of a response, which is followed by the result or the reason.
+  private static final byte SUCCEEDED = 0;
+  private static final byte FAILED = 1;
+
+  /**
+   * What a part contains.
+   *
+   * @param groups the number of groups that the backup consists of
+   * @param topics empty for all
+   */
+  public record Scope(int group, int groups, List<String> topics) {}
+
+  private record Request(long backup, long number, Scope scope) {}
+
+  private final StatusExchange exchange;
+  private final Endpoint node;
+  private final Scope scope;
   private final long backup = ThreadLocalRandom.current().nextLong();
   private long requests;
   private long bytes;
 
-  public RemoteBackupPart(RemoteReplica member, Collection<String> topics) {
-    this.member = member;
-    this.topics = String.join("\n", topics);
+  public RemoteBackupPart(StatusExchange exchange, Endpoint node, Scope scope) {
+    this.exchange = exchange;
+    this.node = node;
+    this.scope = scope;
   }
 
   @Override
@@ -50,16 +74,23 @@ public final class RemoteBackupPart implements Backup.Part {
   /** A busy node may take longer than the timeout of a single request. */
   @Override
   public ByteBuffer page() throws IOException {
-    requests++;
-    return RemoteReplica.withRetries(
-        () -> member.backup(backup, requests, topics),
-        TIMEOUT_NANOS,
-        failure -> !(failure instanceof StateMachineException));
+    var request = new Request(backup, ++requests, scope);
+    ByteBuffer response =
+        RemoteReplica.withRetries(
+            () -> exchange.backup(node, request),
+            TIMEOUT_NANOS,
+            failure -> !(failure instanceof ConnectException));
+    if (response.get() == FAILED) {
+      throw new IOException(node + ": " + UTF_8.decode(response));
+    }
+    return response.slice();
   }
 
   @Override
   public void close() throws IOException {
-    member.endBackup(backup);
+    if (requests > 0) {
+      var unused = exchange.backup(node, new Request(backup, END, scope));
+    }
   }
 
   /** The checkpoints that this node has taken for other nodes, by backup ID. */
@@ -67,11 +98,12 @@ public final class RemoteBackupPart implements Backup.Part {
     /** After this idle time, the node running the backup is assumed to have failed. */
     private static final long SILENCE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
-    private final Function<Collection<String>, LocalBackupPart> group; // selected topics, or all
+    private final List<LocalReplica> groups;
     private final Map<Long, Served> served = new HashMap<>();
 
-    Source(Function<Collection<String>, LocalBackupPart> group) {
-      this.group = group;
+    /** Creates a source; {@code groups} is a live view, by number. */
+    public Source(List<LocalReplica> groups) {
+      this.groups = groups;
     }
 
     private static final class Served {
@@ -110,25 +142,44 @@ public final class RemoteBackupPart implements Backup.Part {
       }
     }
 
-    /** Serves {@link RemoteBackupPart#page} for another node. */
-    ByteBuffer answer(long backup, long request, String topics) throws IOException {
+    /** Serves a {@link RemoteBackupPart} on another node. */
+    public ByteBuffer answer(ByteBuffer json) {
+      try {
+        Request request = Json.read(json, Request.class);
+        if (request.number() != END) {
+          return response(SUCCEEDED, next(request));
+        }
+        end(request.backup());
+        return response(SUCCEEDED, ByteBuffer.allocate(0));
+      } catch (IOException | RuntimeException failure) {
+        return response(
+            FAILED, UTF_8.encode(Objects.toString(failure.getMessage(), failure.toString())));
+      }
+    }
+
+    private static ByteBuffer response(byte outcome, ByteBuffer content) {
+      return ByteBuffer.allocate(1 + content.remaining()).put(outcome).put(content).flip();
+    }
+
+    private ByteBuffer next(Request request) throws IOException {
       Served found;
       synchronized (this) {
-        if (request == 1) {
-          List<String> wanted = topics.isEmpty() ? List.of() : List.of(topics.split("\n"));
-          served.computeIfAbsent(backup, isNew -> new Served(group.apply(wanted)));
+        if (request.number() == 1 && !served.containsKey(request.backup())) {
+          Scope scope = request.scope();
+          served.put(
+              request.backup(),
+              new Served(groups.get(scope.group()).backupPart(scope.topics(), scope.groups())));
         }
-        found = served.get(backup);
+        found = served.get(request.backup());
       }
       if (found == null) {
         throw new IOException("a node that was serving part of the backup has restarted");
       }
       found.askedNanos = System.nanoTime();
-      return found.answer(request);
+      return found.answer(request.number());
     }
 
-    /** Returns whether there was such a backup. */
-    boolean end(long backup) throws IOException {
+    private void end(long backup) throws IOException {
       Served ended;
       synchronized (this) {
         ended = served.remove(backup);
@@ -136,16 +187,15 @@ public final class RemoteBackupPart implements Backup.Part {
       if (ended != null) {
         ended.close();
       }
-      return ended != null;
     }
 
     /** Aborts backups whose pages are no longer being requested. */
-    void endSilent() {
+    public void endSilent() {
       long now = System.nanoTime();
       endAll(backup -> now - backup.askedNanos > SILENCE_NANOS);
     }
 
-    /** Aborts all backups because this node no longer holds a replica of the group. */
+    /** Aborts all backups because this node has stopped replicating. */
     public void endAll() {
       endAll(any -> true);
     }

@@ -59,9 +59,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     PIECE,
     LENGTHS,
     LACKS,
-    IDS,
-    BACKUP,
-    END_BACKUP
+    IDS
   }
 
   /**
@@ -73,7 +71,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
       Kind kind, String id, List<Long> numbers, List<Position> positions, int groups) {
     /** Any other response would pass off the keys that a split has moved as missing. */
     void check(GroupKeys keys) throws IOException {
-      if (kind != Kind.FITNESS && kind != Kind.SNAPSHOT && kind != Kind.END_BACKUP) {
+      if (kind != Kind.FITNESS && kind != Kind.SNAPSHOT) {
         keys.checkHasKeysOf(groups);
       }
     }
@@ -95,9 +93,11 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
             case PIECE -> machine.piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
             case LENGTHS -> machine.lengths();
             case LACKS -> machine.lacks(id, numbers.get(0));
-            case IDS -> machine.ids();
-            case BACKUP -> machine.backups().answer(numbers.get(0), numbers.get(1), id);
-            case END_BACKUP -> machine.backups().end(numbers.get(0));
+            case IDS -> {
+              List<String> ids = machine.ids();
+              machine.checkHasAll(asked.groups());
+              yield ids;
+            }
           };
       asked.check(machine.keys());
       return answer instanceof ByteBuffer page ? page : ByteBuffer.wrap(Json.write(answer));
@@ -214,15 +214,5 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   /** Notifies the node that it is missing the end of a log. */
   void lacks(String id, long highest) throws IOException {
     var unused = ask(Boolean.class, Kind.LACKS, id, highest);
-  }
-
-  /** See {@link RemoteBackupPart}. */
-  ByteBuffer backup(long backup, long request, String topics) throws IOException {
-    return ask(Kind.BACKUP, topics, backup, request);
-  }
-
-  /** Asks the node to delete the checkpoints of a backup. */
-  void endBackup(long backup) throws IOException {
-    var unused = ask(Boolean.class, Kind.END_BACKUP, "", backup);
   }
 }

@@ -4,19 +4,25 @@ import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaReport.Difference;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.LogChecksum;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.RaftMember;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.net.ConnectException;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Queue;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.protocol.exceptions.StateMachineException;
 import org.slf4j.Logger;
@@ -27,6 +33,9 @@ import org.slf4j.LoggerFactory;
  * time, and retains the latest result. Writes continue during the comparison, so the second node
  * responds only after it has applied at least as much as the first, and must then have every event
  * that the first has. Missing events may have been deleted in between, so they are compared again.
+ *
+ * <p>A split or move makes replicas differ legitimately. A group that splits is therefore compared
+ * again, followed by its child, and a replica that has been removed is skipped.
  */
 public final class ReplicaComparison {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaComparison.class);
@@ -103,30 +112,79 @@ public final class ReplicaComparison {
   public synchronized ReplicaReport run(boolean isNew) {
     if (isNew && last.isComplete()) {
       last = new ReplicaReport(false, List.of(), List.of());
-      thread.execute(this::compareAll);
+      // Chosen now, because leaders move. No node may lead a group that has just split off.
+      Queue<LocalReplica> chosen =
+          groups.stream()
+              .filter(group -> group.leads() || isLeaderless(group))
+              .collect(Collectors.toCollection(ArrayDeque::new));
+      int known = groups.size();
+      thread.execute(() -> compareAll(chosen, known));
     }
     return last;
   }
 
-  private void compareAll() {
+  private static boolean isLeaderless(LocalReplica group) {
+    return group.isMember()
+        ? !group.hasLeader()
+        : group.group().keys().identity().current().founds(group.number());
+  }
+
+  private void compareAll(Queue<LocalReplica> chosen, int knownGroups) {
     try {
-      for (LocalReplica group : groups) {
-        for (RaftMember other : group.leads() ? group.others() : List.<RaftMember>of()) {
-          var remote = new RemoteReplica(group.group(), other);
-          try {
-            compare(group.machine().orElseThrow(), remote);
-          } catch (IOException | RuntimeException e) {
-            LOG.warn(
-                "Cannot compare this node's replicas with those on {}: {}",
-                name(remote),
-                e.toString());
-            addResult(false, Optional.of(name(remote)), Optional.empty());
-          }
-        }
+      while (!chosen.isEmpty()) {
+        LocalReplica group = chosen.remove();
+        compareGroup(group);
+        KeySpace keys = group.group().keys().identity().map().keys();
+        groups.stream()
+            .skip(knownGroups)
+            .filter(child -> keys.parent(child.number()).equals(OptionalInt.of(group.number())))
+            .forEach(chosen::add);
       }
     } finally { // otherwise no further comparison could start
       addResult(true, Optional.empty(), Optional.empty());
     }
+  }
+
+  private void compareGroup(LocalReplica group) {
+    ReplicaStateMachine local;
+    try {
+      local =
+          RemoteReplica.withRetries(
+              () ->
+                  group
+                      .machine()
+                      .filter(any -> group.isWhole())
+                      .orElseThrow(() -> new IOException("this node has no complete replica")),
+              TIMEOUT_NANOS,
+              any -> true);
+    } catch (IOException moved) {
+      failed(group, self(), moved);
+      return;
+    }
+    Queue<RaftMember> others = new ArrayDeque<>(group.others());
+    while (!others.isEmpty()) {
+      var pair = new Pair(group, local, new RemoteReplica(group.group(), others.remove()));
+      try {
+        pair.compare();
+      } catch (IOException | RuntimeException e) {
+        if (pair.hasSplit()) {
+          others.add(pair.remote.member());
+        } else if (!group.isWhole()) {
+          failed(group, self(), e);
+        } else if (!pair.isRemoved()) {
+          failed(group, name(pair.remote), e);
+        }
+      }
+    }
+  }
+
+  private void failed(LocalReplica group, String node, Exception cause) {
+    LOG.warn(
+        "Cannot compare the replica of Raft group {} on {}: {}",
+        group.number(),
+        node,
+        cause.toString());
+    addResult(false, Optional.of(node), Optional.empty());
   }
 
   private static String name(RemoteReplica remote) {
@@ -137,87 +195,125 @@ public final class ReplicaComparison {
     return self.toString();
   }
 
-  /** Compares all logs, throttled to a 50% duty cycle. */
-  private void compare(ReplicaStateMachine local, RemoteReplica remote) throws IOException {
-    Map<String, Long> missing = missing(local, remote);
-    if (!missing.isEmpty()) { // unless they were deleted in the meantime
-      missing.keySet().retainAll(missing(local, remote).keySet());
+  /** The comparison of two replicas of a group. */
+  private final class Pair {
+    private final LocalReplica group;
+    private final ReplicaStateMachine local;
+    private final RemoteReplica remote;
+    private final int groupCount;
+
+    Pair(LocalReplica group, ReplicaStateMachine local, RemoteReplica remote) {
+      this.group = group;
+      this.local = local;
+      this.remote = remote;
+      this.groupCount = local.keys().groups();
     }
-    for (Map.Entry<String, Long> log : missing.entrySet()) {
-      long from = local.highest(log.getKey()) + 1;
-      LogChecksum theirs = remote.piece(log.getKey(), from, Long.MAX_VALUE, 0).sum();
-      report(difference(self(), log.getKey(), from, theirs, "missing"));
-      local.lacks(log.getKey(), log.getValue());
+
+    boolean hasSplit() {
+      return local.keys().groups() != groupCount;
     }
-    for (String id : local.lengths().byId().keySet()) {
-      for (long from = 1; from > 0; ) {
-        long begun = System.nanoTime();
-        from = compare(local, remote, id, from);
-        LockSupport.parkNanos(System.nanoTime() - begun);
+
+    boolean isRemoved() {
+      return !group.others().contains(remote.member());
+    }
+
+    /** Reports a difference, or fails if a split or move explains it. */
+    private void confirm(Difference difference) throws IOException {
+      // The other node may have applied such a change first.
+      var unused = group.group().catchUp().handle((done, noLeader) -> done).join();
+      local.checkHasAll(groupCount);
+      if (isRemoved()) {
+        throw new IOException("the replica has been removed");
       }
+      report(difference);
     }
-  }
 
-  /** The logs that are longer on the other node, with their highest sequence numbers. */
-  private static Map<String, Long> missing(ReplicaStateMachine local, RemoteReplica remote)
-      throws IOException {
-    Lengths theirs = remote.lengths();
-    awaitApplied(local, theirs.index());
-    Map<String, Long> missing = new TreeMap<>(theirs.byId());
-    missing
-        .entrySet()
-        .removeIf(
-            log -> {
-              long own = local.highest(log.getKey());
-              return own < 0 || own >= log.getValue(); // damaged logs are already being repaired
-            });
-    return missing;
-  }
+    /** Compares all logs, throttled to a 50% duty cycle. */
+    void compare() throws IOException {
+      Map<String, Long> missing = missing();
+      if (!missing.isEmpty()) { // unless they were deleted in the meantime
+        missing.keySet().retainAll(missing().keySet());
+      }
+      for (Map.Entry<String, Long> log : missing.entrySet()) {
+        long from = local.highest(log.getKey()) + 1;
+        LogChecksum theirs = remote.piece(log.getKey(), from, Long.MAX_VALUE, 0).sum();
+        confirm(difference(self(), log.getKey(), from, theirs, "missing"));
+        local.lacks(log.getKey(), log.getValue());
+      }
+      for (String id : local.lengths().byId().keySet()) {
+        for (long from = 1; from > 0; ) {
+          long begun = System.nanoTime();
+          from = compare(id, from);
+          LockSupport.parkNanos(System.nanoTime() - begun);
+        }
+      }
+      local.checkHasAll(groupCount);
+    }
 
-  private static void awaitApplied(ReplicaStateMachine local, long index) throws IOException {
-    var unused =
-        RemoteReplica.withRetries(
-            () -> local.appliedTo(index), TIMEOUT_NANOS, BehindException.class::isInstance);
-  }
+    /** The logs that are longer on the other node, with their highest sequence numbers. */
+    private Map<String, Long> missing() throws IOException {
+      // The replica of a new group may not have started yet.
+      Lengths theirs =
+          RemoteReplica.withRetries(
+              remote::lengths,
+              TIMEOUT_NANOS,
+              failure -> !(failure.getCause() instanceof ConnectException) && !hasSplit());
+      awaitApplied(theirs.index());
+      Map<String, Long> missing = new TreeMap<>(theirs.byId());
+      missing
+          .entrySet()
+          .removeIf(
+              log -> {
+                long own = local.highest(log.getKey());
+                return own < 0 || own >= log.getValue(); // damaged logs are already being repaired
+              });
+      return missing;
+    }
 
-  /** Compares one chunk and returns the start of the next, or 0 at the end. */
-  private long compare(ReplicaStateMachine local, RemoteReplica remote, String id, long from)
-      throws IOException {
-    Piece mine = null;
-    Piece theirs = null;
-    for (int attempt = 0;
-        attempt < ATTEMPTS_MAX && (attempt == 0 || !theirs.hasAllOf(mine, from));
-        attempt++) {
-      long index = attempt == 0 ? 0 : theirs.index();
-      awaitApplied(local, index);
-      Piece first;
-      try {
-        first = local.piece(id, from, Long.MAX_VALUE, index);
-      } catch (IOException damaged) {
-        report(Difference.of(self(), id, from, 0, -1, -1, damaged.getMessage()));
+    private void awaitApplied(long index) throws IOException {
+      var unused =
+          RemoteReplica.withRetries(
+              () -> local.appliedTo(index), TIMEOUT_NANOS, BehindException.class::isInstance);
+    }
+
+    /** Compares one chunk and returns the start of the next, or 0 at the end. */
+    private long compare(String id, long from) throws IOException {
+      Piece mine = null;
+      Piece theirs = null;
+      for (int attempt = 0;
+          attempt < ATTEMPTS_MAX && (attempt == 0 || !theirs.hasAllOf(mine, from));
+          attempt++) {
+        long index = attempt == 0 ? 0 : theirs.index();
+        awaitApplied(index);
+        Piece first;
+        try {
+          first = local.piece(id, from, Long.MAX_VALUE, index);
+        } catch (IOException damaged) {
+          confirm(Difference.of(self(), id, from, 0, -1, -1, damaged.getMessage()));
+          return 0;
+        }
+        mine = first;
+        try {
+          theirs =
+              RemoteReplica.withRetries(
+                  () -> remote.piece(id, from, first.sum().to(), first.index()),
+                  TIMEOUT_NANOS,
+                  BehindException.class::isInstance);
+        } catch (StateMachineException damaged) {
+          confirm(Difference.of(name(remote), id, from, 0, -1, -1, damaged.getMessage()));
+          return 0;
+        }
+      }
+      LogChecksum sum = mine.sum();
+      if (theirs.sum().highest() < sum.to()) {
+        confirm(difference(name(remote), id, theirs.sum().highest() + 1, sum, "missing"));
+        remote.lacks(id, sum.highest());
         return 0;
+      } else if (!theirs.hasAllOf(mine, from)) {
+        confirm(difference(name(remote), id, from, sum, "differs from the replica on " + self()));
       }
-      mine = first;
-      try {
-        theirs =
-            RemoteReplica.withRetries(
-                () -> remote.piece(id, from, first.sum().to(), first.index()),
-                TIMEOUT_NANOS,
-                BehindException.class::isInstance);
-      } catch (StateMachineException damaged) {
-        report(Difference.of(name(remote), id, from, 0, -1, -1, damaged.getMessage()));
-        return 0;
-      }
+      return sum.to() < sum.highest() ? sum.to() + 1 : 0;
     }
-    LogChecksum sum = mine.sum();
-    if (theirs.sum().highest() < sum.to()) {
-      report(difference(name(remote), id, theirs.sum().highest() + 1, sum, "missing"));
-      remote.lacks(id, sum.highest());
-      return 0;
-    } else if (!theirs.hasAllOf(mine, from)) {
-      report(difference(name(remote), id, from, sum, "differs from the replica on " + self()));
-    }
-    return sum.to() < sum.highest() ? sum.to() + 1 : 0;
   }
 
   /**

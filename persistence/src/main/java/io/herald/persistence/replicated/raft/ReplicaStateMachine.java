@@ -99,7 +99,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private final long keptLogBytes;
   private final List<RaftMember> founders;
   private volatile GroupState state = new GroupState();
-  private final RemoteBackupPart.Source backups = new RemoteBackupPart.Source(this::part);
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final Object marking = new Object();
   private volatile RaftServer.Division started; // null until Raft has started it
@@ -364,7 +363,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    * on a snapshot, but only if something was stored since the previous one.
    */
   public void purgeLog() throws IOException {
-    backups.endSilent();
     long end;
     boolean isMeasuring = trims++ % TRIMS_PER_MEASUREMENT == 0;
     if (isMeasuring) {
@@ -471,18 +469,40 @@ public final class ReplicaStateMachine extends BaseStateMachine {
 
   /**
    * Creates a backup part for the given topics, or all topics, that includes every committed entry.
+   *
+   * @param groups the number of groups that the backup consists of
    */
-  public LocalBackupPart part(Collection<String> topics) {
-    Predicate<String> isWanted = LocalBackupPart.ofTopics(topics);
+  LocalBackupPart part(Collection<String> topics, int groups) {
+    long lastCatchUp = catchUpIndex;
     return new LocalBackupPart(
         store,
-        id -> isMine.test(id) && isWanted.test(id),
-        () -> group.catchUp().thenCompose(done -> applied()).join());
+        isMine.and(LocalBackupPart.ofTopics(topics)),
+        new LocalBackupPart.Replica() {
+          @Override
+          public void catchUp() {
+            group.catchUp().thenCompose(done -> applied()).join();
+          }
+
+          @Override
+          public void checkIsComplete() throws IOException {
+            checkHasAll(groups);
+            if (catchUpIndex != lastCatchUp) {
+              throw new IOException("Raft group " + group.number() + " had to catch up");
+            }
+          }
+        });
   }
 
-  /** The checkpoints for backups run by other nodes. */
-  public RemoteBackupPart.Source backups() {
-    return backups;
+  /**
+   * Call this after a read. Fails unless the replica still has all data that the group had when
+   * there were this many groups.
+   */
+  public void checkHasAll(int groups) throws IOException {
+    checkIsOpen(); // a node that has left the group deletes its logs
+    isMine.checkHasKeysOf(groups);
+    if (isCopying) {
+      throw new IOException("Raft group " + group.number() + " is catching up on this node");
+    }
   }
 
   /**

@@ -106,7 +106,8 @@ public final class RaftConnections implements AutoCloseable {
     READ_INDEX,
     REQUEST,
     MEMBERS,
-    ADMIN;
+    ADMIN,
+    BACKUP;
 
     @SuppressWarnings("EnumOrdinal") // see above
     int code() {

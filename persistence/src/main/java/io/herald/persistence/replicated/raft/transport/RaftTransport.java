@@ -312,7 +312,7 @@ public final class RaftTransport
 
   private MessageLite answer(Kind kind, byte[] request) throws IOException {
     return switch (kind) {
-      case HELLO, STATUS, ADMIN -> StatusExchange.answer(service, kind, request);
+      case HELLO, STATUS, ADMIN, BACKUP -> StatusExchange.answer(service, kind, request);
       case ENTRIES, HEARTBEAT -> append(AppendEntriesRequestProto.parseFrom(request), kind);
       case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
       case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));

@@ -20,11 +20,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Exchanges statuses and operator requests over the Raft port, as JSON. This needs no quorum, and
+ * Exchanges statuses, operator requests and backups over the Raft port. This needs no quorum, and
  * works even before the nodes share a cluster.
  */
 public final class StatusExchange {
@@ -47,6 +48,9 @@ public final class StatusExchange {
 
     /** Handles a JSON request of {@link #call}, possibly twice, and returns a record. */
     Object administer(ByteBuffer request) throws IOException;
+
+    /** Handles a JSON request of {@link StatusExchange#backup}, possibly twice. */
+    ByteBuffer backup(ByteBuffer request) throws IOException;
   }
 
   public StatusExchange(Endpoint self, RaftConnections connections) {
@@ -55,6 +59,9 @@ public final class StatusExchange {
   }
 
   static BytesValue answer(Service service, Kind kind, byte[] request) throws IOException {
+    if (kind == Kind.BACKUP) {
+      return BytesValue.of(UnsafeByteOperations.unsafeWrap(service.backup(decode(request))));
+    }
     return encode(
         kind == Kind.ADMIN
             ? service.administer(decode(request))
@@ -79,6 +86,12 @@ public final class StatusExchange {
     return Json.read(
         decode(connections.call(node, Kind.ADMIN, encode(request), RaftConnections.LONG_TIMEOUT)),
         response);
+  }
+
+  /** Requests part of a backup from another node, and waits for up to 30 s. */
+  public ByteBuffer backup(Endpoint node, Object request) throws IOException {
+    return decode(
+        connections.call(node, Kind.BACKUP, encode(request), RaftConnections.LONG_TIMEOUT));
   }
 
   /** Sends a {@link Poll}. Completes with empty if the node does not respond within 3 s. */

@@ -1,0 +1,117 @@
+package io.herald.persistence.replicated;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.herald.persistence.journal.Backup;
+import io.herald.persistence.journal.Restore;
+import io.herald.persistence.replicated.raft.RemoteReplica;
+import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Backups, listings and comparisons while groups split and replicas move. */
+@Tag("long")
+class ReadsWhileScalingTest extends ThreeMachines {
+  private static final int HEADER_BYTES = 20;
+
+  private final List<String> ids =
+      IntStream.range(0, 6).mapToObj("cursor|orders|1|%d|c|0"::formatted).toList();
+  private int restores;
+
+  @Test
+  void nothingIsOmittedAndABackupOutlastsTheReplicasThatItIsReadFrom() throws Exception {
+    ids.forEach(id -> store(id, 1, "one"));
+    for (Machine machine : machines) {
+      Await.until("it has all logs", () -> machine.store().ids().containsAll(ids));
+    }
+    List<Backup.Part> outdated = machines[0].replicas().parts(List.of());
+    try (InputStream early = beginBackup(0)) {
+      addMachine();
+      Await.until(
+          () -> "the groups have split and moved",
+          UNTIL_FIT,
+          () -> {
+            checkReads();
+            return Await.isMetWithin(Duration.ofMillis(200), this::isSpread);
+          });
+      assertComplete(early);
+    }
+    assertThatThrownBy(() -> Backup.checkpoint(outdated))
+        .isInstanceOfAny(IOException.class, CompletionException.class);
+
+    String elsewhere =
+        ids.stream()
+            .filter(id -> !machines[0].store().highestSequenceNrs().containsKey(id))
+            .findFirst()
+            .orElseThrow();
+    int source = home(elsewhere);
+    try (InputStream remote = beginBackup(0)) {
+      remove(0, members.get(source));
+      Await.until(
+          () -> "its logs are deleted", LIMIT, () -> machines[source].store().ids().isEmpty());
+      assertComplete(remote);
+    }
+  }
+
+  private boolean isSpread() {
+    return Stream.of(machines)
+        .map(machine -> machine.store().highestSequenceNrs().size())
+        .sorted()
+        .toList()
+        .equals(List.of(4, 4, 5, 5));
+  }
+
+  private void checkReads() throws IOException {
+    List<Machine> founders = List.of(machines).subList(0, 3);
+    for (Machine machine : founders) {
+      assertThat(machine.replicas().compareReplicas(false).differences()).isEmpty();
+      var unused = machine.replicas().compareReplicas(true);
+      assertThat(machine.store().persistenceIds().join()).containsExactlyInAnyOrderElementsOf(ids);
+    }
+    try (InputStream backup = beginBackup(restores % founders.size())) {
+      assertComplete(backup);
+    }
+  }
+
+  /** Takes the checkpoints. A stall of the test can make a group unavailable for a moment. */
+  private InputStream beginBackup(int machine) throws IOException {
+    return RemoteReplica.withRetries(
+        () -> {
+          var stream = new BufferedInputStream(machines[machine].replicas().backup(List.of()));
+          stream.mark(HEADER_BYTES);
+          if (ByteBuffer.wrap(stream.readNBytes(HEADER_BYTES)).getLong(HEADER_BYTES - Long.BYTES)
+              < 0) {
+            throw new IOException(new String(stream.readAllBytes(), UTF_8));
+          }
+          stream.reset();
+          return stream;
+        },
+        LIMIT.toNanos(),
+        failure -> failure.getMessage().contains("quorum"));
+  }
+
+  private void assertComplete(InputStream backup) throws IOException {
+    Path restored = directory.resolve("restored" + restores++);
+    Restore.run(backup, restored, (bytes, total) -> {});
+    assertThat(
+            LiveFiles.below(restored.resolve("journal"))
+                .filter(file -> file.toString().endsWith(".log"))
+                .map(file -> file.toFile().length())
+                .toList())
+        .hasSameSizeAs(ids)
+        .allMatch(bytes -> bytes > 0);
+  }
+}
