@@ -51,7 +51,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   /**
    * Limits the Raft log size to the disk size divided by this number. Each group retains up to
-   * twice that size, so three groups use a tenth of a small disk.
+   * twice that size, and all together at most an eighth of a small disk.
    */
   private static final int LOGS_PER_DISK = 64;
 
@@ -104,6 +104,7 @@ final class ReplicatedNodeStore implements NodeStore {
         cluster.replaceAfter(),
         changeBytesMax(settings.broker()),
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
+        settings.store().catchUpRate(),
         Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::refused)));
   }
 

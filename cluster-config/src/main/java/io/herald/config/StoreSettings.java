@@ -17,7 +17,8 @@ public record StoreSettings(
     Duration retentionCheckInterval,
     long minFreeSpace,
     Duration localRetentionAge,
-    long localRetentionBytes) {
+    long localRetentionBytes,
+    long catchUpRate) {
   /** The maximum batch size on any node, regardless of its settings. */
   public static final int BATCH_BYTES_MAX = 1 << 20;
 
@@ -106,6 +107,14 @@ public record StoreSettings(
           .describedAs(
               "Uncompressed size of a partition's local segments above which those that are in"
                   + " the --archive are deleted from the disk; 0 = no limit.");
+
+  static final Setting<Long> CATCH_UP_RATE =
+      Setting.of("catch-up-rate", SIZE, 100 * MIB)
+          .within(MIB, 1L << 40)
+          .describedAs(
+              "Bytes per second that this node sends, and that it receives, to build or catch up"
+                  + " replicas (replicated store). So that a catch-up always ends, it may also"
+                  + " use twice the write rate of its Raft group.");
 
   /**
    * The maximum batch size in bytes, unless a single message is larger. The replicated store uses

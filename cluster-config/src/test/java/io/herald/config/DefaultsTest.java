@@ -197,7 +197,8 @@ class DefaultsTest {
                 Duration.ofSeconds(60),
                 0,
                 Duration.ofHours(6),
-                0));
+                0,
+                100L << 20));
   }
 
   @Test

@@ -116,7 +116,8 @@ public final class PartitionWorld implements AutoCloseable {
           Duration.ofMillis(50),
           given.minFreeSpace(),
           given.localRetentionAge(),
-          given.localRetentionBytes());
+          given.localRetentionBytes(),
+          100 << 20);
     }
   }
 

@@ -90,6 +90,19 @@ final class CompressedFile implements Storage.File {
     }
   }
 
+  /** Whether every byte of the stored file matches its checksum. Decompresses nothing. */
+  boolean isIntact() throws IOException {
+    checkCopies();
+    var content = ByteBuffer.allocate(FrameCodec.STORED_BYTES_MAX);
+    for (Frame frame : frames()) {
+      stored.readFully(content.clear().limit(frame.storedBytes()), frame.at() + Frame.BYTES);
+      if (LogRecord.crc32c(content.flip()) != frame.storedChecksum()) {
+        return false;
+      }
+    }
+    return !hasDamagedCopy && stored.bytes() == summary.storedBytes();
+  }
+
   /**
    * Where to start scanning for a sequence number: an atomic write that starts at or before it,
    * usually in the same frame, or else the first record.

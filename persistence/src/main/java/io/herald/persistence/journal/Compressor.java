@@ -118,8 +118,23 @@ public final class Compressor implements Compression {
   }
 
   /** Empty unless the log is sealed and has been measured. */
-  Optional<LogCompression.Size> size(String persistenceId) {
+  private Optional<LogCompression.Size> size(String persistenceId) {
     return sealedSizes.getOrDefault(persistenceId, Optional.empty());
+  }
+
+  /** The size of any log; empty if it has been deleted or cannot be read. May block. */
+  Optional<LogCompression.Size> currentSize(String persistenceId) {
+    Optional<LogCompression.Size> known = size(persistenceId);
+    try {
+      return known.isPresent() ? known : Optional.of(files.measure(persistenceId));
+    } catch (IOException unreadable) {
+      return Optional.empty();
+    }
+  }
+
+  /** Must be called before a compressed file from another node is added to a log. */
+  void raiseFormat() throws IOException {
+    files.raiseFormat();
   }
 
   @Override

@@ -267,28 +267,24 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   /**
    * Replaces the local replica of a persistence ID. Reads and writes wait until it is done. If this
    * fails, the log stays damaged.
-   *
-   * @param changes supplies the changes read by a {@link StoreCopy} on another node, then null
    */
-  public CompletableFuture<?> replaceLog(String persistenceId, Blocking<ByteBuffer> changes) {
+  public CompletableFuture<?> replaceLog(String persistenceId, CopyTarget.Filler filler) {
     LogSlot renewed =
         slots.compute(
             persistenceId,
             (id, old) ->
                 new LogSlot(
                     removal(id, old, EventLog::markReplaced)
-                        .thenApplyAsync(done -> copied(id, changes), COPYING),
+                        .thenApplyAsync(done -> copied(id, filler), COPYING),
                     executor));
     return renewed.opening();
   }
 
-  private EventLog copied(String persistenceId, Blocking<ByteBuffer> changes) {
+  private EventLog copied(String persistenceId, CopyTarget.Filler filler) {
     EventLog copy = recover(persistenceId);
     return run(
         () -> {
-          for (ByteBuffer change = changes.run(); change != null; change = changes.run()) {
-            StoreChange.copy(change, copy, snapshots);
-          }
+          filler.fill(new CopyTarget(this, copy));
           damaged.remove(persistenceId);
           return copy;
         });

@@ -414,6 +414,39 @@ final class EventLog {
     return true;
   }
 
+  /**
+   * Moves a durable {@link CompressedFile} from another replica to the end of this log. No write
+   * may be in progress. A crash leaves the log with all of its events or with none.
+   *
+   * @return false if it does not continue the log, or if an empty file has its name
+   */
+  boolean appendFile(Path compressed, CompressedFile.Summary summary) throws IOException {
+    var file =
+        new LogFile(persistenceId, directory, summary.firstSequenceNr(), indexIntervalBytes());
+    file.markCreated();
+    file.adoptCompressed(summary.bytes());
+    synchronized (deletion) {
+      var unused = sealAll(); // so that a power failure leaves no gap before the file
+      synchronized (this) {
+        if (summary.firstSequenceNr() != writtenSequenceNr + 1
+            || active != null
+            || Files.exists(file.path())) {
+          return false;
+        }
+        if (!Files.isDirectory(directory)) {
+          LogDirectories.create(context.storage(), directory, persistenceId);
+        }
+        Files.move(compressed, file.path(), StandardCopyOption.ATOMIC_MOVE);
+        files = with(file);
+        writtenSequenceNr = summary.lastSequenceNr();
+        publish(new Mark(file, summary.bytes(), writtenSequenceNr));
+      }
+      notingDamage(() -> force(file));
+    }
+    context.storage().syncDirectory(compressed.getParent());
+    return true;
+  }
+
   private void indexRecords(LogFile file, LogRecord.Batch batch) {
     long position = file.end();
     for (List<LogRecord> write : batch.writes()) {

@@ -238,7 +238,7 @@ final class LogCompression {
     return incompressibleFiles.incrementAndGet();
   }
 
-  private void raiseFormat() throws IOException {
+  synchronized void raiseFormat() throws IOException {
     if (!isFormatRaised) {
       store.dataDirectory().allowCompressedFiles(storage);
       isFormatRaised = true;

@@ -252,6 +252,15 @@ final class LogFile {
     compressed = true;
   }
 
+  /** Records that this is a durable compressed file, whose original had the given size. */
+  void adoptCompressed(long bytes) {
+    markCompressed();
+    seal();
+    index.releaseMemory();
+    end(bytes);
+    markDurable(bytes, truncations);
+  }
+
   /** True once the directory entry has been forced to disk. */
   boolean isNameDurable() {
     return nameDurable;

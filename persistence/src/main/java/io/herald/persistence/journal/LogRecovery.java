@@ -181,11 +181,7 @@ record LogRecovery(
 
     /** A compressed file has no torn tail, so any damage in it is left for readers to report. */
     private long adopt(CompressedFile compressed) {
-      file.markCompressed();
-      file.seal();
-      file.index().releaseMemory();
-      file.end(compressed.bytes());
-      file.markDurable(compressed.bytes(), file.truncations());
+      file.adoptCompressed(compressed.bytes());
       return compressed.summary().lastSequenceNr();
     }
 

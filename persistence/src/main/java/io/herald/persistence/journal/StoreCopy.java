@@ -3,9 +3,7 @@ package io.herald.persistence.journal;
 import akka.persistence.SnapshotSelectionCriteria;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -16,14 +14,15 @@ import java.util.stream.Stream;
 /**
  * Reads the data that another replica is missing from this store's logs, as {@link StoreChange}s.
  * The other replica describes each of its logs by a {@link Position}, so no state is kept between
- * pages, and a transfer can resume from any node at any time.
+ * pages, and a transfer can resume from any node at any time. A compressed file of which the other
+ * replica has no events is sent as it is ({@link FileOffer}).
  *
  * <p>The store may change while it is read. The other replica may then contain parts of later
  * changes; it converges when it applies those changes in order. All methods block.
  */
 public final class StoreCopy {
   /** A page ends with the first change that makes it exceed this size. */
-  private static final int PAGE_BYTES = 2 << 20;
+  public static final int PAGE_BYTES = 2 << 20;
 
   private final EmbeddedStore store;
   private final int pageBytes;
@@ -64,8 +63,25 @@ public final class StoreCopy {
    * @param next the position of the following log, if the page ends inside it
    * @param hasDiverged whether the following log is not a prefix of this store's log, in which case
    *     the other replica must replace it
+   * @param file the file that follows {@code next}, if it is compressed
    */
-  public record Progress(int completed, Optional<Position> next, boolean hasDiverged) {}
+  public record Progress(
+      int completed, Optional<Position> next, boolean hasDiverged, Optional<FileOffer> file) {
+
+    private static Progress of(int completed, Optional<Position> next, boolean hasDiverged) {
+      return new Progress(completed, next, hasDiverged, Optional.empty());
+    }
+  }
+
+  /**
+   * A compressed file that continues the other replica's log; see {@link StoreCopy#readFile}.
+   *
+   * @param first its first sequence number
+   * @param end the other replica's position once it has the file
+   * @param bytes its size on disk
+   * @param originalBytes its size before compression
+   */
+  public record FileOffer(long first, Position end, long bytes, long originalBytes) {}
 
   /** Changes for another replica. Changes to the same log must be applied in order. */
   public record Page(List<ByteBuffer> changes, Progress progress) {}
@@ -75,23 +91,18 @@ public final class StoreCopy {
     this.pageBytes = pageBytes;
   }
 
-  /** The approximate size of the given logs before compression, as they are copied, in bytes. */
-  public static long bytes(EmbeddedStore store, Collection<String> ids) throws IOException {
-    long sum = 0;
-    for (String id : ids) {
-      Optional<LogCompression.Size> sealed = store.compression().size(id);
-      if (sealed.isPresent()) {
-        sum += sealed.get().originalBytes();
-        continue;
-      }
-      Path log = store.dataDirectory().journal().resolve(EscapedName.of(id));
-      try (Stream<Path> files = Files.list(log)) {
-        sum += files.mapToLong(file -> file.toFile().length()).sum();
-      } catch (NoSuchFileException deleted) {
-        continue;
-      }
-    }
-    return sum;
+  /** The size of the given logs before compression, in bytes. */
+  public static long originalBytes(EmbeddedStore store, Collection<String> ids) {
+    return sizes(store, ids).mapToLong(LogCompression.Size::originalBytes).sum();
+  }
+
+  /** The size of the given logs on disk, in bytes. */
+  public static long diskBytes(EmbeddedStore store, Collection<String> ids) {
+    return sizes(store, ids).mapToLong(LogCompression.Size::bytes).sum();
+  }
+
+  private static Stream<LogCompression.Size> sizes(EmbeddedStore store, Collection<String> ids) {
+    return ids.stream().flatMap(id -> store.compression().currentSize(id).stream());
   }
 
   /**
@@ -111,35 +122,94 @@ public final class StoreCopy {
   }
 
   /**
-   * Reads about 2 MiB of the data that a replica is missing.
+   * Reads about {@code pageBytes}, which must be positive, of the data that a replica is missing.
    *
+   * @param takesFiles whether the page ends with an offer when it reaches a compressed file
    * @throws IOException if one of the logs is damaged in this store
    */
-  public static Page read(EmbeddedStore store, List<Position> positions) throws IOException {
-    return read(store, positions, PAGE_BYTES);
-  }
-
-  /** Reads a page of about {@code pageBytes}, which must be positive. */
-  public static Page read(EmbeddedStore store, List<Position> positions, int pageBytes)
+  public static Page read(
+      EmbeddedStore store, List<Position> positions, boolean takesFiles, int pageBytes)
       throws IOException {
     var copy = new StoreCopy(store, pageBytes);
-    return new Page(copy.changes, copy.read(positions));
+    return new Page(copy.changes, copy.read(positions, takesFiles));
   }
 
-  private Progress read(List<Position> positions) throws IOException {
+  /**
+   * Reads up to {@code pageBytes} of an offered file, which the receiver must check.
+   *
+   * @param first see {@link FileOffer}, also for {@code end}
+   * @return no bytes if the file has been deleted since the offer
+   */
+  public static ByteBuffer readFile(
+      EmbeddedStore store, long first, Position end, long offset, int pageBytes)
+      throws IOException {
+    EventLog log = open(store, end.persistenceId());
+    try (Storage.File file =
+        log.context().storage().open(log.directory().resolve(LogFile.name(first)))) {
+      // Checked once the file is open, because a purged log's successor reuses the name.
+      boolean isSame = fingerprint(log, end.highest()) == end.fingerprint();
+      long left = isSame ? Math.max(0, file.bytes() - offset) : 0;
+      var part = ByteBuffer.allocate((int) Math.min(pageBytes, left));
+      file.readFully(part, offset);
+      return part.flip();
+    } catch (NoSuchFileException deleted) {
+      return ByteBuffer.allocate(0);
+    }
+  }
+
+  private Progress read(List<Position> positions, boolean takesFiles) throws IOException {
     for (int i = 0; i < positions.size(); i++) {
       Position theirs = positions.get(i);
       EventLog log = open(store, theirs.persistenceId());
       if (!isPrefix(theirs, log)) {
-        return new Progress(i, Optional.empty(), true);
+        return Progress.of(i, Optional.empty(), true);
       }
       Position next = addSnapshots(theirs);
-      next = isFull() ? next : addEvents(next, log);
+      Optional<FileOffer> file = takesFiles && !isFull() ? nextFile(next, log) : Optional.empty();
+      if (file.isPresent()) {
+        long before = file.get().first() - 1;
+        next = addEvents(next, log, before);
+        if (next.highest() == before) {
+          return new Progress(i, Optional.of(next), false, file);
+        }
+      }
+      next = isFull() ? next : addEvents(next, log, Long.MAX_VALUE);
       if (isFull()) {
-        return new Progress(i, Optional.of(next), false);
+        return Progress.of(i, Optional.of(next), false);
       }
     }
-    return new Progress(positions.size(), Optional.empty(), false);
+    return Progress.of(positions.size(), Optional.empty(), false);
+  }
+
+  /** The first compressed file that has neither deleted events nor any that the replica has. */
+  private static Optional<FileOffer> nextFile(Position theirs, EventLog log) throws IOException {
+    EventLog.View view = log.view();
+    for (LogFile file : view.files()) {
+      if (file.firstSequenceNr() > Math.max(theirs.highest(), view.deletedTo())) {
+        Optional<CompressedFile.Summary> summary = summary(log, file);
+        long last = summary.map(CompressedFile.Summary::lastSequenceNr).orElse(0L);
+        long fingerprint = fingerprint(log, last);
+        if (fingerprint != 0) {
+          long deletedTo = Math.max(theirs.deletedTo(), view.deletedTo());
+          var end =
+              new Position(
+                  theirs.persistenceId(), last, deletedTo, fingerprint, theirs.snapshots());
+          return summary.map(
+              its -> new FileOffer(file.firstSequenceNr(), end, its.storedBytes(), its.bytes()));
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Optional<CompressedFile.Summary> summary(EventLog log, LogFile file) {
+    try (FileHandles.Lease lease = log.context().handles().open(file.path())) {
+      return lease.file() instanceof CompressedFile compressed
+          ? Optional.of(compressed.summary())
+          : Optional.empty();
+    } catch (IOException deletedOrDamaged) {
+      return Optional.empty(); // reading its events shows which
+    }
   }
 
   private static EventLog open(EmbeddedStore store, String id) throws IOException {
@@ -228,7 +298,7 @@ public final class StoreCopy {
     }
   }
 
-  private Position addEvents(Position theirs, EventLog log) throws IOException {
+  private Position addEvents(Position theirs, EventLog log, long to) throws IOException {
     String id = theirs.persistenceId();
     long deletedTo = log.view().deletedTo();
     var events = new Events(theirs);
@@ -237,7 +307,7 @@ public final class StoreCopy {
       // it, because the deletion may have ended inside one.
       events.write.add(filler(deletedTo));
     }
-    var reader = new LogReader(log, theirs.highest() + 1, Long.MAX_VALUE);
+    var reader = new LogReader(log, theirs.highest() + 1, to);
     while (reader.read(events)) {
       // the next chunk
     }

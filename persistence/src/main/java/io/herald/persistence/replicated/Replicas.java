@@ -336,7 +336,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private ReplicaStateMachine createMachine(LocalReplica group) {
     var machine =
-        new ReplicaStateMachine(store, group.group(), settings.keptLogBytes(), this::diskHasFailed);
+        new ReplicaStateMachine(store, group.group(), server.budget(), this::diskHasFailed);
     group.machine(machine);
     return machine;
   }

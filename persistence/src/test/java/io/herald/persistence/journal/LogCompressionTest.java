@@ -96,6 +96,42 @@ class LogCompressionTest {
 
   /** The commit log still has the events, so its replay meets the compressed file. */
   @Test
+  void aPowerCutLeavesAllOrNoneOfAFileFromAnotherReplica() throws IOException {
+    var disk = new PowerCutStorage(root);
+    var storage = new Steps(disk);
+    var random = new Random(79);
+    List<Long> lengths = new ArrayList<>();
+    EventLog.FileTask cut =
+        () -> {
+          String image = "cut" + lengths.size();
+          disk.copyAfterCut(root.resolve("data"), root.resolve(image), random);
+          try (RawStore store =
+              RawStore.copy(
+                  settings(image, Durability.PROCESS, 1 << 20), FaultyStorage.withoutForce())) {
+            lengths.add(store.highest(ID));
+            assertThat(store.read(ID, 1)).hasSize((int) store.highest(ID));
+          }
+        };
+    try (RawStore source = open("source");
+        RawStore store = open("data", Durability.POWER, storage)) {
+      write(store, 1, 2);
+      write(source, 1, 2);
+      compress(source, ID);
+      write(source, 3, EVENTS);
+      compress(source, ID);
+      var position = List.of(StoreCopy.position(store.store(), ID));
+      var offer = StoreCopy.read(source.store(), position, true, 1).progress().file().orElseThrow();
+      var file = StoreCopy.readFile(source.store(), offer.first(), offer.end(), 0, 1 << 20);
+      storage.before = cut;
+      assertThat(CopyTarget.of(store.store(), ID).add(offer, offset -> file)).isTrue();
+      storage.before = () -> {};
+      cut.run();
+    }
+    assertThat(lengths).containsOnly(2L, (long) EVENTS).endsWith((long) EVENTS);
+    assertThat(root.resolve("data").resolve("format")).hasContent("2\n");
+  }
+
+  @Test
   void aPowerCutAtAnyStepLosesNothing() throws IOException {
     var disk = new PowerCutStorage(root);
     var storage = new Steps(disk);

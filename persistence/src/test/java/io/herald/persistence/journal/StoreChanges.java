@@ -81,6 +81,22 @@ public final class StoreChanges {
       }
     }
 
+    /** Compresses all files of a log, even if that saves nothing. */
+    public void compress(String id) throws IOException {
+      EventLog log = raw.log(id);
+      Storage disk = log.context().storage();
+      Path temporary = store().dataDirectory().trash().resolve("compressed");
+      for (LogFile file : log.sealAll()) {
+        try (Storage.File original = CompressedFile.original(disk.open(file.path()));
+            Storage.File target = disk.create(temporary)) {
+          var unused =
+              CompressedFileWriter.write(
+                  original, original.bytes(), id, file.firstSequenceNr(), target);
+        }
+        log.replace(file, temporary);
+      }
+    }
+
     /** The position and the events of each log, for comparisons. */
     public Map<String, String> content() throws IOException {
       Map<String, String> all = new TreeMap<>();

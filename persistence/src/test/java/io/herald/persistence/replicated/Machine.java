@@ -144,6 +144,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
                 replaceAfter,
                 changeBytesMax,
                 logBytes,
+                100 << 20,
                 Optional.empty())));
     EmbeddedStore opened = store();
     beforeStart.accept(disk);

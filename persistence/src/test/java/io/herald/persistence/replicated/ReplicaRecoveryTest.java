@@ -111,8 +111,9 @@ class ReplicaRecoveryTest extends ThreeMachines {
         ((DiskMonitor) machines[0].replicas().peerDisks()).machines().get(machines[0].shardOf(ID));
     long index = source.snapshot().index();
     List<Position> all = List.of(Position.empty(ID));
-    assertThat(source.page(all, index).changes()).hasSize(1);
-    assertThatThrownBy(() -> source.page(all, index + 1000)).isInstanceOf(BehindException.class);
+    assertThat(source.page(all, index, true).changes()).hasSize(1);
+    assertThatThrownBy(() -> source.page(all, index + 1000, true))
+        .isInstanceOf(BehindException.class);
   }
 
   @Test

@@ -6,6 +6,7 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.replicated.membership.DiskStatus;
 import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -22,7 +23,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -57,6 +57,9 @@ public final class DiskMonitor implements PeerDisks {
    */
   private static final long LAG_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  /** What groups without a replica on this node may add to a peer's disk between routine polls. */
+  private static final long UNSEEN_BYTES_MAX = 1L << 30;
+
   /** The commit index of a group at two polls that were at least {@link #LAG_NANOS} apart. */
   record Committed(long older, long newer, long nanos) {
     Committed then(Committed now) {
@@ -72,7 +75,7 @@ public final class DiskMonitor implements PeerDisks {
    *
    * @param usedBytes this node's {@link #usedBytes()} at the time of the poll
    */
-  record Reports(List<Level> all, List<Level> needed, long usedBytes) {
+  record Reports(List<Level> all, List<Level> needed, Map<Integer, Long> usedBytes) {
     private static final Comparator<ReplicaDisk> BEST_FIRST =
         Comparator.comparing(ReplicaDisk::keepsUp)
             .thenComparingLong(copy -> copy.disk().writableBytes())
@@ -87,7 +90,8 @@ public final class DiskMonitor implements PeerDisks {
      * @param others the number of other members
      * @return empty if too few members responded to form a majority
      */
-    static Optional<Reports> of(Level own, List<ReplicaDisk> copies, int others, long usedBytes) {
+    static Optional<Reports> of(
+        Level own, List<ReplicaDisk> copies, int others, Map<Integer, Long> usedBytes) {
       int needed = (others + 1) / 2;
       if (copies.size() < needed) {
         return Optional.empty();
@@ -104,9 +108,9 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   private final List<LocalReplica> groups;
-  private final Map<LocalReplica, Reports> reports = new ConcurrentHashMap<>(); // most recent
+  private volatile Optional<DiskPoll> polled = Optional.empty();
   private final Map<LocalReplica, Committed> committed = new HashMap<>(); // polling thread only
-  private final AtomicLong deletedBytes = new AtomicLong();
+  private final Map<Integer, Long> deletedBytes = new ConcurrentHashMap<>(); // by group
   private final Consumer<Throwable> onRepairFailure;
   private boolean wasOtherShort; // at the last poll; polling thread only
   private long failingSince; // repair thread only; 0 while the disk is healthy
@@ -174,46 +178,90 @@ public final class DiskMonitor implements PeerDisks {
     return Math.max(ROOM_BYTES_MIN, 2 * reserveBytes);
   }
 
-  /**
-   * Tracks the space that replicas use. Each change is stored in both the Raft log and the store.
-   */
-  private long usedBytes() {
-    return 2 * groups.stream().mapToLong(LocalReplica::appliedBytes).sum() - deletedBytes.get();
+  /** Tracks the space that each group uses. A change is in both the Raft log and the store. */
+  private Map<Integer, Long> usedBytes() {
+    Map<Integer, Long> used = new HashMap<>();
+    for (LocalReplica group : groups) {
+      long applied = group.appliedBytes();
+      long deleted = deletedBytes.getOrDefault(group.number(), 0L);
+      if (applied > 0 || deleted > 0) {
+        used.put(group.number(), 2 * applied - deleted);
+      }
+    }
+    return used;
+  }
+
+  /** This node must know its cluster. */
+  private KeySpace keys() {
+    return groups.get(0).group().keys().identity().map().keys();
   }
 
   /** Polls the other nodes and records the free space on those that replicate this node's data. */
   public Map<Endpoint, NodeStatus> compareWith(
       Endpoint self, DiskSpace space, Supplier<Map<Endpoint, NodeStatus>> poll) {
-    long usedBytes = usedBytes();
+    Map<Integer, Long> usedBytes = usedBytes();
     Map<Endpoint, NodeStatus> answers = poll.get();
-    var level = new Level("", space.freeBytes(), reserveBytes);
+    List<LocalReplica> known = List.copyOf(groups);
+    if (!known.isEmpty()) {
+      KeySpace keys = keys().at(Math.max(known.size(), keys().initialGroups()));
+      List<LocalReplica> own =
+          known.stream()
+              .filter(
+                  each ->
+                      keys.hasMessages(each.number())
+                          && (each.machine().isPresent() || !each.isElsewhere()))
+              .toList();
+      var level = new Level("", space.freeBytes(), reserveBytes);
+      polled = Optional.of(new DiskPoll(keys, reports(own, level, answers, usedBytes)));
+      othersFreeBytes = lowestFreeBytes(self, own, answers);
+    }
+    return answers;
+  }
+
+  /** A group keeps its previous reports while too few members respond. */
+  private Map<Integer, Reports> reports(
+      List<LocalReplica> own,
+      Level level,
+      Map<Endpoint, NodeStatus> answers,
+      Map<Integer, Long> usedBytes) {
+    Map<Integer, Reports> reports = new HashMap<>();
+    boolean hasAll = groups.stream().allMatch(each -> each.machine().isPresent());
+    long unseenBytes = hasAll ? 0 : UNSEEN_BYTES_MAX;
+    committed.keySet().retainAll(own);
     wasOtherShort = false;
-    for (LocalReplica group : groups) {
+    for (LocalReplica group : own) {
+      polled
+          .flatMap(last -> last.of(group.number()))
+          .ifPresent(last -> reports.put(group.number(), last));
       Optional<GroupStatus> part = group.part();
-      if (part.isPresent() && group.group().keys().hasMessages()) {
+      if (part.isPresent()) {
         var now = new Committed(0, part.get().committed(), System.nanoTime());
         long index = committed.merge(group, now, Committed::then).older();
         List<ReplicaDisk> copies = copies(group, answers, index);
-        wasOtherShort |= copies.stream().anyMatch(copy -> copy.disk().missingBytes() > 0);
+        wasOtherShort |=
+            copies.stream()
+                .map(ReplicaDisk::disk)
+                .anyMatch(disk -> disk.freeBytes() - unseenBytes < disk.reserveBytes());
         Reports.of(level, copies, group.others().size(), usedBytes)
-            .ifPresent(latest -> reports.put(group, latest));
+            .ifPresent(latest -> reports.put(group.number(), latest));
       }
     }
-    List<List<Endpoint>> own =
-        groups.stream().map(LocalReplica::nodes).filter(nodes -> nodes.contains(self)).toList();
-    othersFreeBytes =
-        own.stream().anyMatch(nodes -> nodes.size() < Placement.REPLICATION_FACTOR)
-            ? 0
-            : own.stream()
-                .flatMap(List::stream)
-                .filter(node -> !node.equals(self))
-                .map(node -> disk(answers, node))
-                .mapToLong(
-                    disk ->
-                        disk.filter(DiskStatus::takesTopics).map(DiskStatus::freeBytes).orElse(0L))
-                .min()
-                .orElse(0);
-    return answers;
+    return reports;
+  }
+
+  private static long lowestFreeBytes(
+      Endpoint self, List<LocalReplica> own, Map<Endpoint, NodeStatus> answers) {
+    List<List<Endpoint>> members =
+        own.stream().map(LocalReplica::nodes).filter(nodes -> nodes.contains(self)).toList();
+    return members.stream().anyMatch(nodes -> nodes.size() < Placement.REPLICATION_FACTOR)
+        ? 0
+        : members.stream()
+            .flatMap(List::stream)
+            .filter(node -> !node.equals(self))
+            .map(node -> disk(answers, node).filter(DiskStatus::takesTopics))
+            .mapToLong(disk -> disk.map(DiskStatus::freeBytes).orElse(0L))
+            .min()
+            .orElse(0);
   }
 
   /** Excludes members that have stopped replicating, because nothing is stored or deleted there. */
@@ -259,23 +307,29 @@ public final class DiskMonitor implements PeerDisks {
 
   /** Estimates disk usage for the groups that this node leads, because their topics run here. */
   private List<Level> estimate(Function<Reports, List<Level>> which) {
-    List<Level> levels = new ArrayList<>();
-    long takenNow = usedBytes();
-    reports.forEach(
-        (group, last) -> {
-          for (Level disk : group.leads() ? which.apply(last) : List.<Level>of()) {
-            long free = disk.freeBytes() - (takenNow - last.usedBytes());
-            // The estimate ignores compression, so only a report can show that it has not helped.
-            boolean isCompressing = disk.isCompressing() || disk.missingBytes() == 0;
-            levels.add(new Level(disk.node(), free, disk.reserveBytes(), isCompressing));
-          }
-        });
-    return levels;
+    Optional<DiskPoll> last = polled;
+    Map<Integer, Long> used = usedBytes();
+    return last.isEmpty()
+        ? List.of()
+        : groups.stream()
+            .filter(LocalReplica::leads)
+            .flatMap(group -> last.get().estimate(group.number(), which, used).stream())
+            .toList();
+  }
+
+  @Override
+  public boolean stores(String node, TopicOrPartition key) {
+    return polled.filter(last -> last.has(key, Reports::all, node)).isPresent();
+  }
+
+  @Override
+  public boolean needs(String node, TopicOrPartition key) {
+    return polled.filter(last -> last.has(key, Reports::needed, node)).isPresent();
   }
 
   @Override
   public void deleted(TopicOrPartition partition, long bytes) {
-    deletedBytes.addAndGet(bytes);
+    deletedBytes.merge(keys().groupOf(partition.shardHash()), bytes, Long::sum);
   }
 
   /**

@@ -1,23 +1,24 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.persistence.journal.CopyTarget;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreCopy;
+import io.herald.persistence.journal.StoreCopy.FileOffer;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * Fetches the data that this node's logs are missing from another replica. Logs are append-only, so
@@ -39,14 +40,22 @@ final class CatchUp {
   private final DiskSpace disk;
   private final Source source;
   private volatile long bytes;
+  private volatile long originalBytes;
+  private String withoutFiles = ""; // the last log with a file that could not be used
 
   /** The other replica. */
   interface Source {
-    /** See {@link StoreCopy#read(EmbeddedStore, List)}. */
-    Page read(List<Position> positions) throws IOException;
+    /** See {@link StoreCopy#read(EmbeddedStore, List, boolean, int)}. */
+    Page read(List<Position> positions, boolean takesFiles) throws IOException;
+
+    /** See {@link StoreCopy#readFile}. */
+    ByteBuffer readFile(FileOffer file, long offset) throws IOException;
 
     /** Fails unless the other replica can read the entire log. */
     void verify(String id) throws IOException;
+
+    /** Called with the size of each response. Blocks to limit the rate. */
+    default void throttle(long bytes) throws IOException {}
   }
 
   CatchUp(EmbeddedStore store, Source source) {
@@ -60,11 +69,15 @@ final class CatchUp {
     return bytes;
   }
 
+  /** Like {@link #bytes}, but counts compressed files with their original size. */
+  long originalBytes() {
+    return originalBytes;
+  }
+
   /**
    * Brings logs up to date. No other changes may be applied to them meanwhile.
    *
-   * @throws IOException if the other replica fails; local disk errors are thrown as unchecked
-   *     exceptions
+   * @throws IOException if either replica fails, which may also cause an unchecked exception
    */
   void fetch(List<String> unsorted) throws IOException {
     // Manifests sort before segments, and tell the compressor which segments are sealed.
@@ -99,7 +112,11 @@ final class CatchUp {
       Page page = read(wanted);
       apply(page.changes());
       wanted.subList(0, page.progress().completed()).clear();
-      page.progress().next().ifPresent(next -> wanted.set(0, next));
+      Optional<Position> next = page.progress().next();
+      if (next.isPresent()) {
+        String id = next.get().persistenceId();
+        wanted.set(0, fetchFile(page, () -> CopyTarget.of(store, id)).orElse(next.get()));
+      }
       if (page.progress().hasDiverged()) {
         Position diverged = wanted.remove(0);
         replace(diverged.persistenceId(), diverged.highest());
@@ -108,9 +125,41 @@ final class CatchUp {
   }
 
   private Page read(List<Position> positions) throws IOException {
-    Page page = source.read(positions);
-    bytes = bytes() + page.changes().stream().mapToLong(ByteBuffer::remaining).sum();
+    // As events, a damaged file is either still readable or reported on the other replica.
+    Page page =
+        positions.get(0).persistenceId().equals(withoutFiles)
+            ? source.read(positions.subList(0, 1), false)
+            : source.read(positions, CopyTarget.takesFiles());
+    long size = page.changes().stream().mapToLong(ByteBuffer::remaining).sum();
+    fetched(size, size);
     return page;
+  }
+
+  private void fetched(long size, long originalSize) throws IOException {
+    bytes = bytes() + size;
+    originalBytes = originalBytes() + originalSize;
+    source.throttle(size);
+  }
+
+  /** Returns the position after the file that a page offers; empty if none was added. */
+  private Optional<Position> fetchFile(Page page, Supplier<CopyTarget> target) throws IOException {
+    if (page.progress().file().isEmpty()) {
+      return Optional.empty();
+    }
+    FileOffer file = page.progress().file().get();
+    long before = originalBytes;
+    if (target.get().add(file, offset -> unchecked(() -> readFile(file, offset)))) {
+      return Optional.of(file.end());
+    }
+    originalBytes = before;
+    withoutFiles = file.end().persistenceId();
+    return Optional.empty();
+  }
+
+  private ByteBuffer readFile(FileOffer file, long offset) throws IOException {
+    ByteBuffer part = source.readFile(file, offset);
+    fetched(part.remaining(), part.remaining() * file.originalBytes() / file.bytes());
+    return part;
   }
 
   /** Logs are written in parallel. A snapshot is stored before the events it covers are deleted. */
@@ -134,36 +183,30 @@ final class CatchUp {
   void replace(String id, long highest) throws IOException {
     source.verify(id); // check before deleting: the damaged local log may be the best one left
     store.lacks(id, highest);
-    store.replaceLog(id, new WholeLog(id)::next).join();
+    store.replaceLog(id, target -> fill(id, target)).join();
   }
 
-  /** Streams an entire log as a sequence of changes. */
-  private final class WholeLog {
-    private final Queue<ByteBuffer> ready = new ArrayDeque<>();
-    private Optional<Position> position; // empty at the end
-
-    WholeLog(String id) {
-      position = Optional.of(Position.empty(id));
-    }
-
-    /**
-     * Returns null at the end. Throws unchecked exceptions, because an IOException would be
-     * attributed to the local disk.
-     */
-    ByteBuffer next() {
-      try {
-        while (ready.isEmpty() && position.isPresent()) {
-          Page page = read(List.of(position.get()));
-          if (page.progress().hasDiverged()) {
-            throw new IOException(position.get().persistenceId() + " was deleted in the meantime");
-          }
-          ready.addAll(page.changes());
-          position = page.progress().next();
-        }
-        return ready.poll();
-      } catch (IOException sourceFailed) {
-        throw new UncheckedIOException(sourceFailed);
+  private void fill(String id, CopyTarget target) throws IOException {
+    Optional<Position> position = Optional.of(Position.empty(id));
+    while (position.isPresent()) {
+      List<Position> wanted = List.of(position.get());
+      Page page = unchecked(() -> read(wanted));
+      if (page.progress().hasDiverged()) {
+        throw new UncheckedIOException(new IOException(id + " was deleted in the meantime"));
       }
+      for (ByteBuffer change : page.changes()) {
+        target.apply(change);
+      }
+      position = fetchFile(page, () -> target).or(page.progress()::next);
+    }
+  }
+
+  /** Calls the other replica where an IOException would be attributed to the local disk. */
+  private static <T> T unchecked(EmbeddedStore.Blocking<T> call) {
+    try {
+      return call.run();
+    } catch (IOException sourceFailed) {
+      throw new UncheckedIOException(sourceFailed.getMessage(), sourceFailed);
     }
   }
 }

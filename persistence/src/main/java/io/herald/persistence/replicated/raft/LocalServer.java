@@ -21,7 +21,6 @@ import org.apache.ratis.util.TimeDuration;
 
 /** This node's Ratis server, which runs all of its replicas. */
 public final class LocalServer {
-  private static final long SEGMENT_BYTES = 32L << 20;
 
   /** The pause before a failed request to a follower is repeated. */
   private static final long RETRY_MILLIS = 100;
@@ -29,7 +28,9 @@ public final class LocalServer {
   private final ReplicaSettings settings;
   private final RaftConnections connections;
   private final RaftTransport transport;
+  private final RaftBudget budget;
   private volatile RaftServer server;
+  private volatile boolean hasResumed; // the replicas that were on disk have started
 
   /**
    * Creates an instance that is inactive until {@link #start}.
@@ -40,6 +41,7 @@ public final class LocalServer {
       ReplicaSettings settings, RaftConnections connections, StatusExchange.Service service) {
     this.connections = connections;
     this.settings = settings;
+    this.budget = new RaftBudget(settings);
     this.transport = new RaftTransport(settings.listen(), connections, service);
   }
 
@@ -60,12 +62,17 @@ public final class LocalServer {
             .setProperties(properties(identity.changeBytesMax()))
             .setParameters(transport.parameters())
             .setOption(RaftStorage.StartupOption.RECOVER)
-            .setStateMachineRegistry(id -> machines.apply(find(groups, id)))
+            .setStateMachineRegistry(
+                id -> {
+                  assignShare(id);
+                  return machines.apply(find(groups, id));
+                })
             .build();
     for (RaftGroupId id : server.getGroupIds()) {
       checkLog(id);
     }
     server.start();
+    hasResumed = true;
     for (RaftGroupId id : server.getGroupIds()) {
       long last = server.getDivision(id).getRaftLog().getNextIndex() - 1;
       find(groups, id).machine().ifPresent(machine -> machine.appliedBefore(last));
@@ -88,6 +95,10 @@ public final class LocalServer {
   /** Lets a group use this server, which must have started. */
   public void attach(LocalReplica group) {
     group.start(server, transport, connections.threads());
+  }
+
+  public RaftBudget budget() {
+    return budget;
   }
 
   public boolean hasStarted() {
@@ -125,17 +136,7 @@ public final class LocalServer {
     int buffer = ReplicaSettings.bufferBytes(largestBytes);
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
-    long heap = Runtime.getRuntime().maxMemory();
-    long segment = // the Raft log is purged one segment at a time
-        Math.min(Math.min(SEGMENT_BYTES, settings.keptLogBytes()), Math.max(1 << 20, heap / 64));
-    RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segment));
-    RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf(segment / 8));
-    // By default, Ratis caches 200 MB of each group's log and queues 64 MB for the disk, regardless
-    // of heap size.
-    RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 2);
-    RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(2 * segment));
-    RaftServerConfigKeys.Log.setQueueByteLimit(
-        properties, SizeInBytes.valueOf(Math.max(heap / 32, buffer)));
+    limitMemory(properties, RaftBudget.shareAtStart(budget.replicas().size()));
     // A power failure may leave the last entries partially written, in any order. They were never
     // acknowledged.
     RaftServerConfigKeys.Log.setCorruptionPolicy(
@@ -148,6 +149,28 @@ public final class LocalServer {
     RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
     RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
     return properties;
+  }
+
+  /** Ratis reads the properties of a new replica after it has requested the state machine. */
+  private void assignShare(RaftGroupId id) {
+    if (hasResumed) {
+      List<String> all = budget.replicas();
+      int others = all.size() - (all.contains(id.getUuid().toString()) ? 1 : 0);
+      limitMemory(server.getProperties(), RaftBudget.shareBeside(others));
+    }
+  }
+
+  /** By default, Ratis caches 200 MB of each group's log and queues 64 MB for the disk. */
+  private void limitMemory(RaftProperties properties, double share) {
+    long heap = Runtime.getRuntime().maxMemory();
+    long segment = RaftBudget.segmentBytes(share, heap, settings.keptLogBytes());
+    long entry = RaftServerConfigKeys.Log.Appender.bufferByteLimit(properties).getSize();
+    RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segment));
+    RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf(segment / 8));
+    RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 1); // besides the open one
+    RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(2 * segment));
+    RaftServerConfigKeys.Log.setQueueByteLimit(
+        properties, SizeInBytes.valueOf(Math.max(RaftBudget.queueBytes(share, heap), entry)));
   }
 
   private static TimeDuration millis(long count) {

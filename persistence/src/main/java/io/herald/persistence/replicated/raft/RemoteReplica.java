@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.LogChecksum;
+import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.journal.StoreCopy.Progress;
@@ -56,6 +57,8 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     SNAPSHOT,
     HAS_LOG,
     PAGE,
+    FILE,
+    CHARGE,
     PIECE,
     LENGTHS,
     LACKS,
@@ -77,6 +80,14 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     }
   }
 
+  /**
+   * The response to {@link RemoteReplica#charge}.
+   *
+   * @param pauseNanos how long the receiver must pause to keep the source within its rate
+   * @param appliedBytes see {@link ReplicaStateMachine#appliedBytes}
+   */
+  record Charged(long pauseNanos, long appliedBytes) {}
+
   /** Serves a query from another node. An empty response means that it should retry later. */
   static ByteBuffer answer(ByteBuffer query, ReplicaStateMachine machine) throws IOException {
     Query asked = Json.read(query, Query.class);
@@ -89,7 +100,10 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
             case FITNESS -> machine.fitness();
             case SNAPSHOT -> machine.snapshot();
             case HAS_LOG -> machine.hasLog(id, numbers.get(0), numbers.get(1));
-            case PAGE -> encode(machine.page(asked.positions(), numbers.get(0)));
+            case PAGE ->
+                encode(machine.page(asked.positions(), numbers.get(0), numbers.get(1) == 1));
+            case FILE -> machine.file(numbers.get(0), asked.positions().get(0), numbers.get(1));
+            case CHARGE -> machine.charge(numbers.get(0));
             case PIECE -> machine.piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
             case LENGTHS -> machine.lengths();
             case LACKS -> machine.lacks(id, numbers.get(0));
@@ -165,14 +179,36 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   }
 
   /** Calls {@link ReplicaStateMachine#page} remotely. */
-  Page page(List<Position> positions, long index) throws IOException {
+  Page page(List<Position> positions, long index, boolean takesFiles) throws IOException {
     List<ByteBuffer> parts =
         Proposal.split(
-            ask(new Query(Kind.PAGE, "", List.of(index), positions, group.keys().groups())));
+            ask(
+                new Query(
+                    Kind.PAGE,
+                    "",
+                    List.of(index, takesFiles ? 1L : 0L),
+                    positions,
+                    group.keys().groups())));
     if (parts.isEmpty()) {
       throw new BehindException();
     }
     return new Page(parts.subList(1, parts.size()), Json.read(parts.get(0), Progress.class));
+  }
+
+  /** Calls {@link ReplicaStateMachine#file} remotely. */
+  ByteBuffer file(StoreCopy.FileOffer file, long offset) throws IOException {
+    return ask(
+        new Query(
+            Kind.FILE,
+            "",
+            List.of(file.first(), offset),
+            List.of(file.end()),
+            group.keys().groups()));
+  }
+
+  /** Calls {@link ReplicaStateMachine#charge} remotely. */
+  Charged charge(long bytes) throws IOException {
+    return ask(Charged.class, Kind.CHARGE, "", bytes);
   }
 
   /** Encodes the progress as JSON, followed by the changes, each prefixed with a 4-byte length. */

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import io.herald.config.DaemonThread;
 import io.herald.persistence.LocalBackupPart;
+import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -31,6 +32,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -88,15 +90,18 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   /** The minimum amount of the Raft log to retain, unless a lower limit is configured. */
   private static final long LOG_BYTES_MIN = 4 << 20;
 
-  /** The number of {@link #purgeLog} calls between measurements of the store's size. */
-  private static final int TRIMS_PER_MEASUREMENT = 60;
+  /** The number of {@link #purgeLog} calls after which the log adapts to the store's size. */
+  private static final int TRIMS_PER_RESIZE = 60;
+
+  /** A measurement of the store's size is valid for this many times as long as it took. */
+  private static final int MEASUREMENT_REST_FACTOR = 500;
 
   private final EmbeddedStore store;
   private final ReplicaGroup group;
   private final GroupKeys isMine;
   private final StoredIdentity identity;
   private final Consumer<Throwable> diskHasFailed;
-  private final long keptLogBytes;
+  private final RaftBudget budget;
   private final List<RaftMember> founders;
   private volatile GroupState state = new GroupState();
   private final Object order = new Object(); // held while changes are applied or logs are copied
@@ -111,7 +116,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private long bytesTrimmed;
   private long nextTrim = RaftLog.INVALID_LOG_INDEX;
   private int trims; // used by one thread
-  private volatile long storeBytes;
+  private volatile long storeBytes; // on disk
+  private long measureAtNanos = System.nanoTime(); // used by one thread
+  private long usefulLogBytes; // used by one thread
   private volatile IntSupplier copiedPercent = () -> 0;
   private volatile LongSupplier fetchedBytes = () -> 0;
   private volatile long pageServedNanos = System.nanoTime() - CATCH_UP_IDLE_NANOS;
@@ -129,13 +136,13 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   public ReplicaStateMachine(
       EmbeddedStore store,
       ReplicaGroup group,
-      long keptLogBytes,
+      RaftBudget budget,
       Consumer<Throwable> diskHasFailed) {
     this.store = store;
     this.group = group;
     this.isMine = group.keys();
     this.identity = isMine.identity();
-    this.keptLogBytes = keptLogBytes;
+    this.budget = budget;
     this.founders =
         identity.current().founds(group.number()) ? group.definition().founders() : List.of();
     this.diskHasFailed = diskHasFailed;
@@ -364,19 +371,12 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    */
   public void purgeLog() throws IOException {
     long end;
-    boolean isMeasuring = trims++ % TRIMS_PER_MEASUREMENT == 0;
-    if (isMeasuring) {
-      storeBytes = StoreCopy.bytes(store, ids());
-    }
-    // Copying a small store costs no more than reading the same amount of log.
-    long enough = Math.min(keptLogBytes, Math.max(LOG_BYTES_MIN, storeBytes));
-    // A replica that is catching up needs the log from the point where it started.
-    boolean isSource = System.nanoTime() - pageServedNanos < CATCH_UP_IDLE_NANOS;
-    long kept = isSource ? Math.max(enough, storeBytes) : enough;
+    boolean isResizing = trims++ % TRIMS_PER_RESIZE == 0;
+    long kept = keptLogBytes(isResizing);
     synchronized (this) {
       boolean isLong =
           bytes.get() - bytesAtTrim >= kept
-              || (isMeasuring && bytes.get() - bytesTrimmed >= 2 * kept);
+              || (isResizing && bytes.get() - bytesTrimmed >= 2 * kept);
       // Ratis would treat the copied state as committed and search for its entries forever.
       if (durable == null || !isLong || isCopying || awaitsResume()) {
         return;
@@ -387,6 +387,23 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       nextTrim = durable.getIndex();
     }
     var unused = division().getRaftLog().purge(end);
+  }
+
+  private long keptLogBytes(boolean isResizing) throws IOException {
+    long begun = System.nanoTime();
+    if (isResizing || begun - measureAtNanos >= 0) {
+      storeBytes = StoreCopy.diskBytes(store, ids());
+      measureAtNanos = begun + MEASUREMENT_REST_FACTOR * (System.nanoTime() - begun);
+    }
+    if (isResizing) { // copying a small store costs no more than reading the same amount of log
+      usefulLogBytes = Math.max(LOG_BYTES_MIN, storeBytes);
+    }
+    long enough = Math.min(budget.keptLogBytes(), usefulLogBytes);
+    if (begun - pageServedNanos >= CATCH_UP_IDLE_NANOS) {
+      return enough;
+    }
+    // Without the log from the point where it started, a replica needs another, shorter catch-up.
+    return Math.max(enough, Math.min(storeBytes, DiskSpace.of(store).freeBytes() / 4));
   }
 
   /** The total size of all entries that this state machine has applied. Does not block. */
@@ -419,7 +436,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    *
    * @param term the term of the last entry known to be in the store
    * @param index the index of that entry
-   * @param bytes the approximate size of the group's logs
+   * @param bytes the approximate size of the group's logs before compression
    * @param state the {@link GroupState} after that entry
    * @param ids the persistence IDs of the group
    * @param groups the source's {@link GroupKeys#groups}
@@ -450,11 +467,11 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     ids.addAll(
         lengths().byId().keySet()); // a log that is missing locally must not be treated as deleted
     pageServedNanos = System.nanoTime();
-    storeBytes = StoreCopy.bytes(store, ids);
+    storeBytes = StoreCopy.diskBytes(store, ids);
     return new Snapshot(
         now.applied().getTerm(),
         now.applied().getIndex(),
-        storeBytes,
+        StoreCopy.originalBytes(store, ids),
         ByteBuffer.wrap(now.group()),
         List.copyOf(ids),
         isMine.groups(),
@@ -512,12 +529,24 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    * @throws BehindException if that index has not been applied, for example because this node
    *     restarted and lost the end of its logs
    */
-  public Page page(List<Position> positions, long index) throws IOException {
+  public Page page(List<Position> positions, long index, boolean takesFiles) throws IOException {
     var unused = appliedTo(index);
     pageServedNanos = System.nanoTime();
-    Page page = StoreCopy.read(store, positions);
+    Page page = StoreCopy.read(store, positions, takesFiles, StoreCopy.PAGE_BYTES);
     checkIsOpen(); // a node that has left the group deletes its logs
     return page;
+  }
+
+  /** Reads part of a file that a page has offered; see {@link StoreCopy#readFile}. */
+  ByteBuffer file(long first, Position end, long offset) throws IOException {
+    pageServedNanos = System.nanoTime();
+    return StoreCopy.readFile(store, first, end, offset, StoreCopy.PAGE_BYTES);
+  }
+
+  /** Counts bytes that another replica has fetched against this node's catch-up rate. */
+  RemoteReplica.Charged charge(long fetched) {
+    return new RemoteReplica.Charged(
+        budget.served().charge(fetched, System.nanoTime()), appliedBytes());
   }
 
   /** The highest sequence number of a log; −1 if it is damaged. */
@@ -599,7 +628,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         new RemoteReplica(group, leader, () -> !isClosed && group.leader().equals(leader.disk()));
     Snapshot snapshot = snapshotOf(remote);
     deleteObsolete(snapshot);
-    long kept = StoreCopy.bytes(store, snapshot.ids());
+    long kept = StoreCopy.originalBytes(store, snapshot.ids());
     if (failedCatchUps.get() == 0) {
       LOG.info(
           "Raft group {} is catching up from {}: this node has {} of about {} KiB",
@@ -608,9 +637,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
           kept >> 10,
           snapshot.bytes() >> 10);
     }
-    var catchUp = new CatchUp(store, source(remote, snapshot.index()));
+    var catchUp = catchUp(remote, snapshot.index(), Optional.of(budget.received()));
     long total = Math.max(1, snapshot.bytes());
-    copiedPercent = () -> (int) Math.min(COPIED_MAX, 100 * (kept + catchUp.bytes()) / total);
+    copiedPercent =
+        () -> (int) Math.min(COPIED_MAX, 100 * (kept + catchUp.originalBytes()) / total);
     fetchedBytes = catchUp::bytes;
     catchUp.fetch(snapshot.ids());
     Map<String, Long> lengths = lengths().byId();
@@ -652,21 +682,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
   }
 
-  private CatchUp.Source source(RemoteReplica remote, long index) {
-    return new CatchUp.Source() {
-      @Override
-      public Page read(List<Position> positions) throws IOException {
-        Page page = remote.page(positions, index);
-        checkIsOpen();
-        return page;
-      }
-
-      @Override
-      public void verify(String id) throws IOException {
-        remote.verify(id);
-        checkIsOpen();
-      }
-    };
+  private CatchUp catchUp(RemoteReplica remote, long index, Optional<CatchUpThrottle> throttle) {
+    return new CatchUp(store, new RemoteSource(remote, index, this::checkIsOpen, throttle));
   }
 
   private void checkIsOpen() throws IOException {
@@ -797,7 +814,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         if (!remote.hasLog(id, highest, index)) {
           damaged++;
         } else {
-          new CatchUp(store, source(remote, index)).replace(id, highest);
+          // Not throttled, because the group applies no entries meanwhile.
+          catchUp(remote, index, Optional.empty()).replace(id, highest);
           LOG.info("Repaired {} with a copy from {}", id, other.node());
           return true;
         }

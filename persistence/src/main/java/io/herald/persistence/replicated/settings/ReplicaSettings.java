@@ -20,7 +20,9 @@ import java.util.Optional;
  * @param replaceAfter the silence after which a node's replicas are rebuilt elsewhere; 0 = never
  * @param changeBytesMax the largest store change
  * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes; each
- *     group's log is one to two times this size, or as large as a store that is being copied
+ *     group's log is one to two times this size, or as large as a store that is being copied. More
+ *     than four replicas share what four would get
+ * @param catchUpRate the bytes per second for catch-ups in each direction; positive
  * @param tls empty for plaintext connections
  */
 public record ReplicaSettings(
@@ -34,6 +36,7 @@ public record ReplicaSettings(
     Duration replaceAfter,
     int changeBytesMax,
     long keptLogBytes,
+    long catchUpRate,
     Optional<RaftTls> tls) {
   private static final int BUFFER_BYTES_MIN = 8 << 20;
 

@@ -2,11 +2,14 @@ package io.herald.persistence.replicated.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.replicated.disk.DiskMonitor.Committed;
 import io.herald.persistence.replicated.disk.DiskMonitor.ReplicaDisk;
 import io.herald.persistence.replicated.disk.DiskMonitor.Reports;
+import io.herald.persistence.replicated.membership.KeySpace;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -25,17 +28,39 @@ class DiskMonitorTest {
   }
 
   private static Optional<Reports> reports(Level own, ReplicaDisk... copies) {
-    return Reports.of(own, List.of(copies), 2, 0);
+    return Reports.of(own, List.of(copies), 2, Map.of());
   }
 
   private static Reports onlyFor(Level... disks) {
-    return new Reports(List.of(disks), List.of(disks), 0);
+    return new Reports(List.of(disks), List.of(disks), Map.of());
   }
 
   @Test
   void oneFullDiskDoesNotStopPublishingIfTheOthersHaveAmpleSpace() {
     assertThat(reports(ROOMY, inSync(FULL), inSync(ROOMY)))
-        .contains(new Reports(List.of(ROOMY, FULL), List.of(ROOMY), 0));
+        .contains(new Reports(List.of(ROOMY, FULL), List.of(ROOMY), Map.of()));
+  }
+
+  @Test
+  void aDiskIsChargedOnlyForItsGroupsAndForThoseThatHaveSplitOffThem() {
+    var poll =
+        new DiskPoll(new KeySpace(4, 4), Map.of(1, onlyFor(ROOMY), 3, onlyFor(ROOMY, TIGHT)));
+    Map<Integer, Long> used = Map.of(1, 100L, 3, 20L, 4, 3L); // 4 is the child of 3
+
+    assertThat(poll.estimate(4, Reports::all, used))
+        .extracting(Level::freeBytes)
+        .containsExactly(ROOMY.freeBytes() - 123, TIGHT.freeBytes() - 23);
+    assertThat(poll.estimate(2, Reports::all, used)).isEmpty();
+  }
+
+  @Test
+  void aKeyLeavesAFullDiskWithItsNewGroup() {
+    var key = new TopicOrPartition("", 3);
+    var before = new DiskPoll(new KeySpace(4, 4), Map.of(3, onlyFor(FULL)));
+    var after = new DiskPoll(new KeySpace(4, 5), Map.of(3, onlyFor(FULL), 4, onlyFor(ROOMY)));
+
+    assertThat(before.has(key, Reports::needed, "full")).isTrue();
+    assertThat(after.has(key, Reports::needed, "full")).isFalse();
   }
 
   @Test

@@ -1,0 +1,80 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.persistence.replicated.settings.ReplicaSettings;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The heap, disk space and catch-up bandwidth that all of a node's Raft replicas share.
+ * Thread-safe.
+ *
+ * <p>Ratis sizes a log's memory once, when the replica starts, and small segments cost extra
+ * fsyncs. The heap budget therefore has a full share for each of the four replicas of a three-node
+ * cluster, and a quarter of a share for each further one. A restart divides it evenly.
+ */
+public final class RaftBudget {
+  private static final int FULL_SHARES = 4;
+  private static final double SMALL_SHARE = 0.25;
+
+  /** A full share is two segments, the open one and the one before it. */
+  private static final int SEGMENTS_PER_HEAP = 64;
+
+  private static final long SEGMENT_BYTES_MAX = 32L << 20;
+
+  private final ReplicaSettings settings;
+  private final CatchUpThrottle received;
+  private final CatchUpThrottle served;
+
+  RaftBudget(ReplicaSettings settings) {
+    this.settings = settings;
+    this.received = new CatchUpThrottle(settings.catchUpRate(), System.nanoTime());
+    this.served = new CatchUpThrottle(settings.catchUpRate(), System.nanoTime());
+  }
+
+  CatchUpThrottle received() {
+    return received;
+  }
+
+  CatchUpThrottle served() {
+    return served;
+  }
+
+  /** The share of each of the replicas that start with the node, from 0.25 to 1. */
+  static double shareAtStart(int replicas) {
+    return replicas <= FULL_SHARES
+        ? 1
+        : (FULL_SHARES + SMALL_SHARE * (replicas - FULL_SHARES)) / replicas;
+  }
+
+  /** The share of a replica that starts while others are running. */
+  static double shareBeside(int others) {
+    return others < FULL_SHARES ? 1 : SMALL_SHARE;
+  }
+
+  /** The size of a segment, which is the unit in which a Raft log is cached and purged. */
+  static long segmentBytes(double share, long heapBytes, long keptLogBytes) {
+    long full = Math.min(keptLogBytes, heapBytes / SEGMENTS_PER_HEAP);
+    return Math.min(SEGMENT_BYTES_MAX, (long) (share * full));
+  }
+
+  /** The size of the entries that may wait for the disk. They are also in the cached segments. */
+  static long queueBytes(double share, long heapBytes) {
+    return (long) (share * 2 * heapBytes / SEGMENTS_PER_HEAP);
+  }
+
+  /** How much of its Raft log each replica may retain now, in bytes. */
+  long keptLogBytes() {
+    return settings.keptLogBytes() / Math.max(FULL_SHARES, replicas().size()) * FULL_SHARES;
+  }
+
+  /**
+   * The groups that have a Raft log on this node, by UUID. Ratis cannot be asked while it starts.
+   */
+  List<String> replicas() {
+    String[] names = settings.directory().toFile().list();
+    return Stream.ofNullable(names)
+        .flatMap(Stream::of)
+        .filter(name -> name.matches("[-0-9a-f]{36}"))
+        .toList();
+  }
+}

@@ -1,0 +1,80 @@
+package io.herald.persistence.replicated.raft;
+
+import io.herald.persistence.journal.StoreCopy.FileOffer;
+import io.herald.persistence.journal.StoreCopy.Page;
+import io.herald.persistence.journal.StoreCopy.Position;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/** The source of a {@link CatchUp} on another node. Used by one thread at a time. */
+final class RemoteSource implements CatchUp.Source {
+  /** Smaller responses are charged together, because that takes a request. */
+  private static final long CHARGE_BYTES_MIN = 1 << 20;
+
+  private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  private final RemoteReplica remote;
+  private final long index;
+  private final Check isOpen;
+  private final Optional<CatchUpThrottle> throttle;
+  private final CatchUpThrottle.Exemption exemption = new CatchUpThrottle.Exemption();
+  private long unchargedBytes;
+
+  /** Fails once the local replica has stopped, after which nothing may be written. */
+  interface Check {
+    void run() throws IOException;
+  }
+
+  /**
+   * Creates a source.
+   *
+   * @param index the Raft log index that the other replica must have applied
+   * @param throttle this node's; if it is empty, the other node's does not apply either
+   */
+  RemoteSource(RemoteReplica remote, long index, Check isOpen, Optional<CatchUpThrottle> throttle) {
+    this.remote = remote;
+    this.index = index;
+    this.isOpen = isOpen;
+    this.throttle = throttle;
+  }
+
+  @Override
+  public Page read(List<Position> positions, boolean takesFiles) throws IOException {
+    return remote.page(positions, index, takesFiles);
+  }
+
+  @Override
+  public ByteBuffer readFile(FileOffer file, long offset) throws IOException {
+    return remote.file(file, offset);
+  }
+
+  @Override
+  public void verify(String id) throws IOException {
+    remote.verify(id);
+    isOpen.run();
+  }
+
+  @Override
+  public void throttle(long bytes) throws IOException {
+    unchargedBytes += bytes;
+    if (throttle.isPresent() && unchargedBytes >= CHARGE_BYTES_MIN) {
+      long charged = exemption.deduct(unchargedBytes);
+      unchargedBytes = 0;
+      RemoteReplica.Charged theirs = remote.charge(charged);
+      exemption.ingested(theirs.appliedBytes());
+      long now = System.nanoTime();
+      pauseUntil(now + Math.max(theirs.pauseNanos(), throttle.get().charge(charged, now)));
+    }
+    isOpen.run();
+  }
+
+  private void pauseUntil(long nanos) {
+    while (nanos - System.nanoTime() > 0 && remote.isWorthWaiting().getAsBoolean()) {
+      LockSupport.parkNanos(Math.min(CHECK_NANOS, nanos - System.nanoTime()));
+    }
+  }
+}
