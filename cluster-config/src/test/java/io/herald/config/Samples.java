@@ -85,6 +85,7 @@ final class Samples {
       min-free-space      3GiB
       local-retention-age 2h
       local-retention-bytes 2GiB
+      catch-up-rate 20MiB
       archive             s3://logs/herald
       archive-endpoint    http://minio.example:9000
       http-address        127.0.0.1:5153
