@@ -48,8 +48,8 @@ class ClusterTextTest {
     assertThat(text(cluster))
         .contains(
             "2 NO QUORUM 9 B - a, D:1 (offline), E:1 (offline)",
-            "No quorum. Unavailable topics: t0, t1,",
-            "t9 and 1990 more.",
+            "Unavailable topics: t0, t1,",
+            "t9 and 1990 more. No quorum.",
             "Raft group 0 is under-replicated");
     assertThat(cluster.removalObstacles("D:1")).hasSize(1);
     assertThat(cluster.removalObstacles("b:1")).isEmpty();

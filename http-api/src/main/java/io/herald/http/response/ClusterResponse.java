@@ -70,8 +70,10 @@ public record ClusterResponse(
       boolean hasProblem = group.problem().isPresent();
       described.add(GroupResponse.of(group, hasProblem ? topics.apply(group.number()) : List.of()));
     }
+    // Without the metadata group, its last warnings are stale, and their advice cannot be followed.
+    List<String> current = described.get(0).problem().isEmpty() ? layout.warnings() : List.of();
     return new ClusterResponse(
-        cluster, self, leader, registered, layout.nodes(), described, layout.warnings());
+        cluster, self, leader, registered, layout.nodes(), described, current);
   }
 
   /** This response for a caller that may not see all topics. */
@@ -161,10 +163,10 @@ public record ClusterResponse(
     return obstacles;
   }
 
+  /** Adds no period after a command's option, where it would be copied along. */
   static String sentence(String text) {
-    return Character.toUpperCase(text.charAt(0))
-        + text.substring(1)
-        + (text.endsWith(".") ? "" : ".");
+    String end = text.endsWith(".") || text.startsWith("--", text.lastIndexOf(' ') + 1) ? "" : ".";
+    return Character.toUpperCase(text.charAt(0)) + text.substring(1) + end;
   }
 
   private Optional<String> underReplicationWarning() {

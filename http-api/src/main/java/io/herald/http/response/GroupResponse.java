@@ -67,9 +67,9 @@ public record GroupResponse(
     return others > 0 ? named + " and " + others + " more" : named;
   }
 
-  /** The problem and the affected topics, as sentences; empty if the group is available. */
+  /** The affected topics and the problem, as sentences; empty if the group is available. */
   public Optional<String> outage() {
-    String affected = topics.isEmpty() ? "" : " Unavailable topics: " + topicSummary() + ".";
-    return problem.map(reason -> ClusterResponse.sentence(reason) + affected);
+    String affected = topics.isEmpty() ? "" : "Unavailable topics: " + topicSummary() + ". ";
+    return problem.map(reason -> affected + ClusterResponse.sentence(reason));
   }
 }
