@@ -10,6 +10,7 @@ import java.util.regex.Pattern;
 
 /** The machine's cores. With {@code -Dherald.cores=N}, tests and their processes see N instead. */
 public final class Cores {
+  private static final Pattern MASK = Pattern.compile("Cpus_allowed:\\s*(\\S+)");
   private static final int SIMULATED = Integer.getInteger("herald.cores", -1);
 
   /**
@@ -30,9 +31,7 @@ public final class Cores {
 
   private static int allowedByLinux() {
     try {
-      Matcher mask =
-          Pattern.compile("Cpus_allowed:\\s*(\\S+)")
-              .matcher(Files.readString(Path.of("/proc/self/status")));
+      Matcher mask = MASK.matcher(Files.readString(Path.of("/proc/self/status")));
       return mask.find()
           ? new BigInteger(mask.group(1).replace(",", ""), 16).bitCount()
           : SIMULATED;
