@@ -308,7 +308,7 @@ abstract class DeliveryScenario extends ClientScenario {
       while (sampling.delivery(Duration.ofSeconds(1)).isPresent()) {
         received++;
       }
-      assertThat(received).as("20 % of 2000").isBetween(320, 480);
+      assertThat(received).as("19 or 20 % of 2000, within 6 sigma").isBetween(270, 510);
     }
   }
 
