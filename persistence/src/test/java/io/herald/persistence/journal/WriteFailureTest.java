@@ -212,7 +212,7 @@ final class WriteFailureTest {
     }
   }
 
-  /** After {@code cluster detach}, only the marker records the length of an unused log. */
+  /** After a standalone recovery, only the marker records the length of an unused log. */
   @Test
   void aCleanShutdownKeepsTheLengthOfALogThatWasNotOpened() {
     try (RawStore store = open(Durability.POWER)) {
