@@ -31,8 +31,6 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Brings this node's replicas in line with its {@link ClusterMap}. One thread calls {@link
@@ -45,7 +43,6 @@ record GroupMembership(
     List<LocalReplica> groups,
     RaftLeadership leadership,
     PeerStatuses statuses) {
-  private static final Logger LOG = LoggerFactory.getLogger(GroupMembership.class);
 
   private RaftMember self() {
     return identity.current().self();
@@ -190,7 +187,9 @@ record GroupMembership(
         if (group.isSuperseded()) {
           group.succeed();
         }
-        if (identity.current().superseded(group.number()) && !group.isJoined()) {
+        DiskIdentity own = identity.current();
+        // A disk that was named as lost may have the only copy of the newest entries.
+        if (own.superseded(group.number()) && own.rejection().isEmpty() && !group.isJoined()) {
           Detachment.release(store, settings.directory(), identity, group.number());
         }
         if (identity.current().recovering().contains(group.number())) {
@@ -207,8 +206,9 @@ record GroupMembership(
         if (group.isMember()) {
           removeSurplus(group);
         }
+        group.onUpdated();
       } catch (IOException | RuntimeException e) {
-        LOG.debug("Cannot update this node's part in Raft group {} yet", group.number(), e);
+        group.onUpdateFailed(e);
       }
     }
   }

@@ -101,6 +101,7 @@ final class RaftLeadership implements Leadership {
     /** Held during a transfer; guards the backoff. */
     final ReentrantLock transferring = new ReentrantLock();
 
+    volatile CompletableFuture<Done> split = CompletableFuture.completedFuture(Done.getInstance());
     int retries;
     long retryNanos = System.nanoTime();
 
@@ -390,7 +391,7 @@ final class RaftLeadership implements Leadership {
   boolean tryTransfer(int group, List<RaftMember> targets, boolean acceptsSlow, String reason) {
     Shard shard = shards.get(group);
     if (!shard.transferring.tryLock()) {
-      return false;
+      return !shard.split.isDone() && abandonSplit(shard.replica.group(), targets);
     }
     try {
       boolean hasMoved =
@@ -403,6 +404,18 @@ final class RaftLeadership implements Leadership {
     } finally {
       shard.transferring.unlock();
     }
+  }
+
+  /**
+   * A split never ends while this node's disk is stalled. Its topics have stopped already, and the
+   * next leader knows the outcome.
+   */
+  private boolean abandonSplit(ReplicaGroup group, List<RaftMember> targets) {
+    return group.isDiskFailing()
+        && group
+            .successor(targets, Fitness.FIT)
+            .map(target -> transferTo(group, target).get().exceptionally(failure -> false).join())
+            .orElse(false);
   }
 
   private boolean attempt(Shard shard, List<RaftMember> targets, boolean acceptsSlow) {
@@ -462,7 +475,11 @@ final class RaftLeadership implements Leadership {
         LOG.info("Splitting Raft group {}", number);
         var unused =
             resignFor(
-                shard, () -> group.commit(term, map.split(members)).thenApply(stays -> false));
+                shard,
+                () -> {
+                  shard.split = group.commit(term, map.split(members));
+                  return shard.split.thenApply(stays -> false);
+                });
         statuses.announce();
       }
     } finally {

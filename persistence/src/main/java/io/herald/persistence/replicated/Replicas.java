@@ -47,6 +47,7 @@ import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
+import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
@@ -122,6 +123,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private volatile String archiveProof = "";
   private volatile Optional<DiskStatus> diskStatus = Optional.empty(); // as last measured
   private volatile String obstacle = "Waiting for the other nodes";
+  private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1)); // joining thread only
   private int joins; // joining thread only
   private long measuredNanos = System.nanoTime(); // monitoring thread only
   private long watchedNanos = System.nanoTime(); // watcher thread only
@@ -319,6 +321,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
                 });
       }
     }
+    own.rejection().ifPresent(startup::reject);
     own.rejection().ifPresent(this::stopReplication);
   }
 
@@ -359,6 +362,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       identity.flush();
     } catch (IOException | RuntimeException e) {
       LOG.debug("Cannot join the Raft groups yet", e);
+      if (e instanceof IOException && !joining.isShutdown() && joinLog.allows(System.nanoTime())) {
+        LOG.warn("Cannot store this node's membership; retrying: {}", e.toString());
+      }
     }
   }
 
@@ -638,15 +644,17 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private void stop() {
-    backups.endAll();
+    // First, or the replicas would count as lost and resign from their groups.
+    groups.forEach(LocalReplica::withdraw);
     groups.forEach(group -> group.machine(null));
     leadership.onRaftEvent();
+    backups.endAll();
     try {
       server.close();
     } catch (IOException e) {
       LOG.debug("Cannot close the Raft server", e);
     }
-    groups.forEach(LocalReplica::withdraw);
+    groups.forEach(group -> group.group().onLeaderChanged(""));
   }
 
   void makeDurable() {

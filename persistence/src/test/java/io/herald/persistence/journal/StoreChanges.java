@@ -46,7 +46,7 @@ public final class StoreChanges {
     return write("log" + random.nextInt(4));
   }
 
-  private ByteBuffer write(String id) {
+  public ByteBuffer write(String id) {
     List<LogRecord> write = new ArrayList<>();
     for (int count = random.nextInt(1, 4); count > 0; count--) {
       write.add(record(highest.merge(id, 1L, Long::sum)));

@@ -63,6 +63,9 @@ public final class LocalReplica {
    */
   private static final long ASK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+  /** Updates fail briefly during elections and other changes of members. */
+  private static final long WARN_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   private final int number;
   private final ReplicaGroup group;
   private final RaftMember self;
@@ -81,6 +84,7 @@ public final class LocalReplica {
       Admission.Step.WAIT; // the last step chosen while there was a leader
   private volatile boolean hasWithdrawn;
   private long formerBytes; // guarded by this
+  private long updatedNanos = System.nanoTime(); // or when a failure was last logged
   private long askedNanos = System.nanoTime() - ASK_AGAIN_NANOS;
 
   /**
@@ -367,6 +371,23 @@ public final class LocalReplica {
       requestMembership();
     } else if (changes) {
       leave();
+    }
+  }
+
+  /** Called by the thread that calls {@link #update}, after a round without failures. */
+  public void onUpdated() {
+    updatedNanos = System.nanoTime();
+  }
+
+  /** Warns once a minute while every round fails. */
+  public void onUpdateFailed(Exception failure) {
+    LOG.debug("Cannot update this node's replica of Raft group {} yet", number, failure);
+    if (System.nanoTime() - updatedNanos >= WARN_NANOS) {
+      updatedNanos = System.nanoTime();
+      LOG.warn(
+          "Cannot add or remove a replica of Raft group {}; retrying: {}",
+          number,
+          failure.toString());
     }
   }
 

@@ -72,6 +72,7 @@ public final class ReplicaGroup {
 
   private volatile RaftServer server;
   private volatile RaftServer.Division division; // null until Raft has started a replica
+  private volatile TermIndex lastEntry; // null until watchDisk has seen one
   private RaftTransport transport;
   private volatile boolean isDiskFailing;
   private volatile boolean isDiskSlow;
@@ -245,7 +246,19 @@ public final class ReplicaGroup {
 
   /** Called when Raft starts the local replica. */
   void onStarted(RaftServer.Division own) {
+    lastEntry = null;
     division = own;
+  }
+
+  /**
+   * The end of the log at the last {@link #watchDisk}, because asking Ratis blocks while a leader's
+   * appends wait for a stalled disk. Empty if the replica may be joining, which needs the exact
+   * end.
+   */
+  Optional<TermIndex> lastEntry() {
+    return asVoter()
+        .filter(own -> own.getInfo().isLeader() || own.getRaftConf().getPreviousPeers().isEmpty())
+        .map(any -> lastEntry);
   }
 
   /** Completes when the change is committed and applied here; fails unless this node leads. */
@@ -362,6 +375,7 @@ public final class ReplicaGroup {
     RaftServer.Division own = server.getDivision(id());
     RaftLog log = own.getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
+    lastEntry = last;
     long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
     boolean isLate = isLate(own, written);
     pace.check(written, log.getFlushIndex(), isLate, isBusy);

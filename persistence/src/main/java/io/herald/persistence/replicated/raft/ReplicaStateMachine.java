@@ -260,9 +260,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     int child = map.groups().size() - 1;
     applying.join();
     store.syncAll();
-    boolean hasData =
-        store.health().isHealthy()
-            && damaged().keySet().stream().noneMatch(id -> map.keys().groupOf(id) == child);
+    // A failed write or fsync damages its log. The store's health also reflects a slow fsync.
+    boolean hasData = damaged().keySet().stream().noneMatch(id -> map.keys().groupOf(id) == child);
     try {
       identity.update(own -> own.splitting(group.number(), map, hasData));
     } catch (IOException e) {
@@ -275,7 +274,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   /** What this replica has stored. Does not block. */
   GroupStatus.Content content(RaftLog log) {
     TermIndex applied = getLastAppliedTermIndex();
-    TermIndex logged = log.getLastEntryTermIndex();
+    TermIndex logged = group.lastEntry().orElseGet(log::getLastEntryTermIndex);
     TermIndex last = logged == null || logged.compareTo(applied) < 0 ? applied : logged;
     boolean isPartial = isCopying || applied.getIndex() < catchUpIndex;
     return new GroupStatus.Content(
@@ -378,7 +377,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
           bytes.get() - bytesAtTrim >= kept
               || (isResizing && bytes.get() - bytesTrimmed >= 2 * kept);
       // Ratis would treat the copied state as committed and search for its entries forever.
-      if (durable == null || !isLong || isCopying || awaitsResume()) {
+      if (durable == null || !isLong || isClosed || isCopying || awaitsResume()) {
         return;
       }
       bytesTrimmed = bytesAtTrim;
