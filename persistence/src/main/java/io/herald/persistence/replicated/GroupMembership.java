@@ -23,6 +23,7 @@ import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -253,8 +254,14 @@ record GroupMembership(
 
   /** A message that explains what is blocking this node's startup. */
   String obstacle(NodeStatus own, Map<Endpoint, NodeStatus> answers) {
-    LocalReplica group =
-        groups.stream().filter(each -> !each.hasPlace()).findFirst().orElse(groups.get(0));
+    Optional<LocalReplica> awaited =
+        groups.stream()
+            .filter(each -> !each.hasPlace() || !progress(each).isJoined())
+            .min(Comparator.comparing(LocalReplica::hasPlace));
+    if (awaited.isEmpty()) {
+      return "Waiting for the metadata group to register this node";
+    }
+    LocalReplica group = awaited.get();
     Optional<RaftMember> leader = group.leader();
     if (leader.equals(Optional.of(self()))) { // this node is the group's only member
       List<Endpoint> others = new ArrayList<>(nodes().size() > 1 ? nodes() : settings.members());
