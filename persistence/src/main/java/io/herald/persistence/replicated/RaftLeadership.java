@@ -266,7 +266,11 @@ final class RaftLeadership implements Leadership {
                 && newest.filter(known -> confirms(known, group.number(), all)).isPresent());
     long now = System.nanoTime();
     shard.certainNanos = shard.isCertain ? now : shard.certainNanos;
-    shard.ledNanos = newest.isPresent() ? now : shard.ledNanos;
+    // After a recovery, the statuses describe the old group for a moment.
+    shard.ledNanos =
+        newest.isPresent() || lowest > shard.highestEpoch || shard.replica.isSuperseded()
+            ? now
+            : shard.ledNanos;
     shard.highestEpoch = newest.map(KnownLeader::epoch).orElse(lowest);
     publish(
         shard,
