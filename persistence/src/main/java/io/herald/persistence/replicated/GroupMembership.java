@@ -194,6 +194,7 @@ record GroupMembership(
           Detachment.release(store, settings.directory(), identity, group.number());
         }
         if (identity.current().recovering().contains(group.number())) {
+          store.syncAll(); // the new group has no log from which to replay its data
           identity.update(DiskIdentity::claimingRecovered);
         }
         group.found();

@@ -173,6 +173,8 @@ record OperatorRequests(
   private Set<Endpoint> awaitAgreement(Set<Endpoint> lost) throws IOException {
     Set<Endpoint> asked = new HashSet<>(members.nodes());
     asked.addAll(lost);
+    Survey known = survey.get(); // members may not have been registered yet
+    known.map().groups().forEach(group -> asked.addAll(known.involved(group.number())));
     Optional<String> rejection = members.identity().current().rejection();
     if (rejection.isPresent()) {
       throw new IllegalStateException(rejection.get());

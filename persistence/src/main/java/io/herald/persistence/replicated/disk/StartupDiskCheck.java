@@ -142,7 +142,7 @@ public record StartupDiskCheck(
   }
 
   /**
-   * Checks all replicas and returns the identity. A node that has lost data no longer bootstraps
+   * Checks all replicas and returns the identity. A disk that was rolled back no longer bootstraps
    * groups.
    */
   private DiskIdentity checkReplicas(DiskIdentity own, Collection<NodeStatus> others)
@@ -178,8 +178,8 @@ public record StartupDiskCheck(
     if (losses.isEmpty()) {
       return own;
     }
-    DiskIdentity cautious = own.bootstrappingNothing();
-    for (int number : acknowledgedMore) {
+    DiskIdentity cautious = acknowledgedMore.isEmpty() ? own : own.bootstrappingNothing();
+    for (int number : isRestored ? own.recovering() : acknowledgedMore) {
       cautious = cautious.notRecovering(number);
     }
     cautious.write(settings.directory());

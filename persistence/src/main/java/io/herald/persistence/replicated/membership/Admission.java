@@ -201,7 +201,9 @@ public final class Admission {
           ? Step.LEAVE
           : Step.STAY;
     }
-    Optional<GroupStatus> leader = leader(others);
+    long term = own.map(part -> part.content().lastTerm()).orElse(0L);
+    // A deposed leader does not know that its successor relies on this replica.
+    Optional<GroupStatus> leader = leader(others).filter(part -> part.content().lastTerm() >= term);
     if (leader.isEmpty()) {
       return Step.WAIT;
     } else if (own.isEmpty() && !leader.get().hasReleased(self)) {

@@ -71,7 +71,8 @@ public record ClusterMap(
   }
 
   public boolean hasRegistered(RaftMember member) {
-    return nodes().stream().anyMatch(node -> node.member().equals(member));
+    return !removed.contains(member)
+        && assignment.nodes().stream().anyMatch(node -> node.member().equals(member));
   }
 
   /** Whether a node should have a replica of a group. */
@@ -121,7 +122,8 @@ public record ClusterMap(
 
   ClusterMap recovered(int number, RaftMember founder, long millis) {
     List<Group> next = new ArrayList<>(groups);
-    next.set(number, group(number).successor(number, List.of(founder), millis));
+    long later = Math.max(millis, group(number).recoveredMillis() + 1); // clocks may differ
+    next.set(number, group(number).successor(number, List.of(founder), later));
     return new ClusterMap(initialGroups, List.copyOf(next), removed, assignment);
   }
 

@@ -134,7 +134,7 @@ public record DiskIdentity(
 
   /**
    * The status to report to other nodes. It offers the cluster to new nodes only if this node is
-   * bootstrapping it or holds some of its data.
+   * bootstrapping it, is registered in it or holds some of its data.
    */
   public NodeStatus status(
       String name,
@@ -142,17 +142,18 @@ public record DiskIdentity(
       Optional<DiskStatus> disk,
       List<GroupStatus> parts,
       Set<Integer> quarantined) {
-    boolean hasData =
+    boolean belongs =
         !quarantined.isEmpty()
             || bootstraps()
-            || parts.stream().anyMatch(part -> !part.members().isEmpty());
+            || parts.stream().anyMatch(part -> !part.members().isEmpty())
+            || map.filter(known -> known.hasRegistered(self)).isPresent();
     return new NodeStatus(
         name,
         self,
         zone,
         changeBytesMax,
         disk,
-        cluster.filter(found -> hasData),
+        cluster.filter(found -> belongs),
         cluster.map(Cluster::id).orElse(""),
         map,
         claims,
@@ -214,7 +215,7 @@ public record DiskIdentity(
     }
     Set<Integer> mine =
         merged.groups().stream()
-            .filter(group -> group.founders().equals(List.of(self)))
+            .filter(group -> group.founders().size() == 1 && group.founders().contains(self))
             .filter(
                 group -> recovering.contains(group.number()) || !before.groups().contains(group))
             .map(ClusterMap.Group::number)
@@ -264,8 +265,13 @@ public record DiskIdentity(
   public boolean mayChange(int group) {
     return !founds(group)
         && !superseded(group)
-        && !feedsRecovery(group)
+        && !recovering.contains(group)
         && covering(group).isEmpty();
+  }
+
+  /** Whether a key must outlast its replica, because a recovery on this node starts from it. */
+  public boolean recovers(String id) {
+    return recovering.contains(map.orElseThrow().keys().groupOf(id));
   }
 
   /** Whether a recovery on this node starts from the data of its replica of a group. */

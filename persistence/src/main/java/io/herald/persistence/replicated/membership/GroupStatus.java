@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.membership;
 
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -41,6 +42,10 @@ public record GroupStatus(
 
     /** For a status that describes only the members. */
     public static final Content UNKNOWN = new Content(0, -1, 0, 0, false);
+
+    /** The order in which Raft compares logs in an election. */
+    static final Comparator<Content> BY_RECENCY =
+        Comparator.comparingLong(Content::lastTerm).thenComparingLong(Content::lastIndex);
 
     boolean complete() {
       return intact && copiedPercent == ALL_COPIED;

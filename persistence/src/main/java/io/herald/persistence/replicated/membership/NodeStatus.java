@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * @param name the configured cluster name
  * @param zone its failure domain; empty if it has none
  * @param disk empty if its data directory is missing
- * @param cluster empty unless the node has data from a cluster
+ * @param cluster empty unless the node has data from a cluster or is registered in it
  * @param clusterId the cluster that it has joined, even without data; otherwise empty
  * @param map omitted if the requesting node has the same
  * @param claims see {@link DiskIdentity}, also for {@code recovering}

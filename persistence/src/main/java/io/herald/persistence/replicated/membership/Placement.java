@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -61,11 +61,14 @@ public final class Placement {
   private final Survey survey;
   private final ClusterMap map;
   private final Map<Endpoint, Duration> silences;
-  private final Map<Endpoint, Assignment.Node> nodes = new TreeMap<>(BY_NAME);
+  private final Map<Endpoint, Assignment.Node> nodes = new HashMap<>();
+  private final List<Boolean> led; // by group
+  private final long[] bytes; // by group
   private final List<List<Endpoint>> members; // by group
   private final List<List<Endpoint>> replicas = new ArrayList<>(); // by group
   private final Map<Endpoint, Integer> counts = new HashMap<>(); // of replicas with messages
   private final Map<Endpoint, Long> incomingBytes = new HashMap<>(); // only targets of moves
+  private final Set<String> zones = new HashSet<>();
   private final List<String> warnings = new ArrayList<>();
 
   /**
@@ -80,6 +83,8 @@ public final class Placement {
     this.survey = survey;
     this.map = survey.map();
     this.silences = silences;
+    this.led = survey.groups().mapToObj(group -> survey.leader(group).isPresent()).toList();
+    this.bytes = survey.groups().mapToLong(survey::bytes).toArray();
     this.members = survey.groups().mapToObj(survey::nodes).toList();
   }
 
@@ -98,6 +103,7 @@ public final class Placement {
 
   private Plan plan(Duration replaceAfter, boolean isCalm) {
     register();
+    nodes.values().forEach(node -> zones.add(node.zone()));
     survey.groups().forEach(this::load);
     boolean isSuspended = isSuspended();
     if (!isSuspended && !replaceAfter.isZero()) {
@@ -114,7 +120,7 @@ public final class Placement {
     gone.forEach(member -> nodes.remove(member.node()));
     ClusterMap next =
         map.assigned(
-            List.copyOf(nodes.values()),
+            nodes.keySet().stream().sorted(BY_NAME).map(nodes::get).toList(),
             replicas.stream().map(List::copyOf).toList(),
             replicas.size() + (splits ? 1 : 0));
     return new Plan(next.without(gone), List.copyOf(warnings));
@@ -164,7 +170,7 @@ public final class Placement {
     replicas.get(group).add(node);
     counts.merge(node, weight(group), Integer::sum);
     if (isLed(group) && !members.get(group).contains(node)) {
-      incomingBytes.merge(node, survey.bytes(group), Long::sum);
+      incomingBytes.merge(node, bytes[group], Long::sum);
     }
   }
 
@@ -182,7 +188,7 @@ public final class Placement {
   }
 
   private boolean isLed(int group) {
-    return survey.leader(group).isPresent();
+    return led.get(group);
   }
 
   private boolean isActive(Endpoint node) {
@@ -283,8 +289,12 @@ public final class Placement {
   private Comparator<Endpoint> byPreference(int group) {
     return Comparator.comparingInt((Endpoint node) -> zoneMates(group, node))
         .thenComparing(node -> !members.get(group).contains(node))
-        .thenComparing(node -> usage(node, survey.bytes(group)) > USAGE_HIGH)
-        .thenComparingInt(this::count)
+        .thenComparing(node -> usage(node, bytes[group]) > USAGE_HIGH)
+        .thenComparing(byLoad());
+  }
+
+  private Comparator<Endpoint> byLoad() {
+    return Comparator.comparingInt(this::count)
         .thenComparingDouble(node -> usage(node, 0))
         .thenComparing(BY_NAME);
   }
@@ -295,7 +305,7 @@ public final class Placement {
         && (members.get(group).contains(node)
             || (count(node) + weight(group) <= REPLICAS_MAX
                 && isHealthy(node)
-                && spareBytes(node) > survey.bytes(group)));
+                && spareBytes(node) > bytes[group]));
   }
 
   private boolean isHealthy(Endpoint node) {
@@ -322,20 +332,27 @@ public final class Placement {
 
   /** The number of a group's other replicas that are in a node's zone. */
   private int zoneMates(int group, Endpoint node) {
-    int mates = 0;
-    for (Endpoint other : replicas.get(group)) {
-      mates += !other.equals(node) && shareZone(node, other) ? 1 : 0;
-    }
-    return mates;
+    return replicasIn(nodes.get(node).zone(), group, node);
   }
 
-  private boolean shareZone(Endpoint one, Endpoint other) {
-    String zone = nodes.get(one).zone();
-    return !zone.isEmpty() && zone.equals(nodes.get(other).zone());
+  /** The reduction in the number of a group's replica pairs that share a zone, if one moves. */
+  private int zoneGain(int group, Endpoint from, String toZone) {
+    return zoneMates(group, from) - replicasIn(toZone, group, from);
+  }
+
+  private int replicasIn(String zone, int group, Endpoint except) {
+    int count = 0;
+    for (Endpoint other : replicas.get(group)) {
+      count +=
+          !zone.isEmpty() && zone.equals(nodes.get(other).zone()) && !other.equals(except) ? 1 : 0;
+    }
+    return count;
   }
 
   private boolean isMoving(int group) {
-    return isLed(group) && !Set.copyOf(replicas.get(group)).equals(Set.copyOf(members.get(group)));
+    return isLed(group)
+        && (replicas.get(group).size() != members.get(group).size()
+            || !replicas.get(group).containsAll(members.get(group)));
   }
 
   private boolean isSettled(int group) {
@@ -354,17 +371,21 @@ public final class Placement {
       return true;
     }
     long moving = survey.groups().filter(this::isMoving).count();
+    List<Integer> settled =
+        new ArrayList<>(survey.groups().filter(this::isSettled).boxed().toList());
     for (; moving < Math.min(MOVES_MAX, nodes.size() / 2); moving++) {
-      Optional<Move> best = bestMove();
+      Optional<Move> best = bestMove(settled);
       if (best.isEmpty()) {
         break;
       }
+      settled.remove(Integer.valueOf(best.get().group()));
       drop(best.get().group(), best.get().from());
       add(best.get().group(), best.get().to());
     }
     return incomingBytes.isEmpty() && maySplit(REPLICAS_MAX);
   }
 
+  /** A member with a full or failing disk would delay the split, and with it all moves. */
   private boolean maySplit(int replicasMax) {
     KeySpace keys = map.keys();
     int parent = keys.nextToSplit();
@@ -372,13 +393,13 @@ public final class Placement {
             < keys.groupsFor((int) nodes.keySet().stream().filter(this::isUsable).count())
         && isSettled(parent)
         && !replicas.get(keys.groups() - 1).isEmpty()
-        && replicas.get(parent).stream().allMatch(node -> count(node) < replicasMax);
+        && replicas.get(parent).stream()
+            .allMatch(node -> count(node) < replicasMax && isHealthy(node));
   }
 
   /**
    * A possible move of one replica.
    *
-   * @param zoneGain the reduction in the number of replica pairs that share a zone
    * @param relievesDisk whether it frees a nearly full disk
    * @param countGap how many more replicas the source has than the target
    * @param usageGap the same for the used share of their disks
@@ -399,49 +420,70 @@ public final class Placement {
   }
 
   /** A node receives one replica at a time. */
-  private Optional<Move> bestMove() {
+  private Optional<Move> bestMove(List<Integer> settled) {
     List<Endpoint> idle =
-        nodes.keySet().stream().filter(node -> !incomingBytes.containsKey(node)).toList();
-    Set<Endpoint> shrinking = new HashSet<>();
-    survey
-        .groups()
-        .filter(this::isMoving)
-        .forEach(
-            group ->
-                members.get(group).stream()
-                    .filter(node -> !replicas.get(group).contains(node))
-                    .forEach(shrinking::add));
+        nodes.keySet().stream()
+            .filter(node -> !incomingBytes.containsKey(node))
+            .sorted(byLoad())
+            .toList();
+    Set<Endpoint> full =
+        nodes.keySet().stream()
+            .filter(node -> usage(node, 0) > USAGE_HIGH && !isShrinking(node))
+            .collect(Collectors.toSet());
     List<Move> moves = new ArrayList<>();
-    for (int group : survey.groups().filter(this::isSettled).toArray()) {
-      for (Endpoint to : idle) {
-        if (accepts(to, group)) {
-          replicas
-              .get(group)
-              .forEach(
-                  from -> move(group, from, to, shrinking.contains(from)).ifPresent(moves::add));
-        }
+    for (int group : settled) {
+      for (Endpoint from : replicas.get(group)) {
+        addMoves(group, from, full.contains(from), idle, moves);
       }
     }
     return moves.stream().max(Move.BY_GAIN);
   }
 
-  /** Empty unless the move is an improvement. A shrinking source is about to have more space. */
-  private Optional<Move> move(int group, Endpoint from, Endpoint to, boolean isShrinking) {
-    int zoneGain = zoneMates(group, from) - zoneMates(group, to) + (shareZone(from, to) ? 1 : 0);
+  /** The targets are sorted by load, so the first improvement is the best if only counts matter. */
+  private void addMoves(
+      int group, Endpoint from, boolean needsSpace, List<Endpoint> targets, List<Move> moves) {
+
+    boolean isMisplaced =
+        needsSpace
+            || (zoneMates(group, from) > 0
+                && zones.stream().anyMatch(zone -> zoneGain(group, from, zone) > 0));
+    for (Endpoint to : targets) {
+      if (!isMisplaced && count(from) - count(to) <= 1) {
+        return;
+      }
+      Optional<Move> move = move(group, from, to, needsSpace).filter(any -> accepts(to, group));
+      move.ifPresent(moves::add);
+      if (!isMisplaced && move.isPresent()) {
+        return;
+      }
+    }
+  }
+
+  /** Whether a node is about to have more space, because a replica is leaving it. */
+  private boolean isShrinking(Endpoint node) {
+    return survey
+        .groups()
+        .anyMatch(
+            group ->
+                members.get(group).contains(node)
+                    && !replicas.get(group).contains(node)
+                    && isLed(group));
+  }
+
+  /** Empty unless the move is an improvement. */
+  private Optional<Move> move(int group, Endpoint from, Endpoint to, boolean needsSpace) {
+    int zoneGain = zoneGain(group, from, nodes.get(to).zone());
     if (zoneGain < 0) {
       return Optional.empty();
     }
-    long bytes = survey.bytes(group);
     double source = usage(from, 0);
-    double target = usage(to, bytes);
+    double target = usage(to, bytes[group]);
     boolean relievesDisk =
-        !isShrinking
-            && source > USAGE_HIGH
-            && target < USAGE_LOW
-            && source - usage(from, -bytes) >= USAGE_STEP;
+        needsSpace && target < USAGE_LOW && source - usage(from, -bytes[group]) >= USAGE_STEP;
     int countGap = weight(group) * (count(from) - count(to));
     boolean evensCounts = countGap > 1 && target < Math.max(USAGE_LOW, source + USAGE_STEP);
-    return zoneGain > 0 || relievesDisk || evensCounts
+    boolean spreads = zoneGain > 0 && target < Math.max(USAGE_HIGH, source + USAGE_STEP);
+    return spreads || relievesDisk || evensCounts
         ? Optional.of(new Move(group, from, to, zoneGain, relievesDisk, countGap, source - target))
         : Optional.empty();
   }

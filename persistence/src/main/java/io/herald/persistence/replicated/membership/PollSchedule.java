@@ -2,13 +2,11 @@ package io.herald.persistence.replicated.membership;
 
 import io.herald.config.Endpoint;
 import java.time.Duration;
-import java.util.Comparator;
-import java.util.HashMap;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Decides which nodes to ask for their status, at a rate that does not grow with the cluster.
@@ -25,10 +23,11 @@ public final class PollSchedule {
   /** The number of nodes other than neighbors that are asked per tick. */
   static final int DISTANT_PER_TICK = 2;
 
-  private final Map<Endpoint, Long> askedNanos = new HashMap<>();
+  private final Map<Endpoint, Long> askedNanos = new LinkedHashMap<>(); // oldest first
 
   /** Records a request, whatever has caused it. */
   public void onAsked(Endpoint node, long nanos) {
+    askedNanos.remove(node);
     askedNanos.put(node, nanos);
   }
 
@@ -39,20 +38,17 @@ public final class PollSchedule {
    */
   public List<Endpoint> due(Set<Endpoint> others, Set<Endpoint> neighbors, long nanos) {
     askedNanos.keySet().retainAll(others);
-    Map<Boolean, List<Endpoint>> stale =
-        others.stream()
-            .filter(
-                node ->
-                    !askedNanos.containsKey(node)
-                        || nanos - askedNanos.get(node) >= INTERVAL.toNanos())
-            .collect(
-                Collectors.partitioningBy(
-                    node -> neighbors.contains(node) || !askedNanos.containsKey(node)));
-    return Stream.concat(
-            stale.get(true).stream(),
-            stale.get(false).stream()
-                .sorted(Comparator.comparingLong(node -> askedNanos.get(node) - nanos))
-                .limit(DISTANT_PER_TICK))
-        .toList();
+    List<Endpoint> due = new ArrayList<>();
+    if (askedNanos.size() < others.size()) {
+      others.stream().filter(node -> !askedNanos.containsKey(node)).forEach(due::add);
+    }
+    int distant = 0;
+    for (Map.Entry<Endpoint, Long> last : askedNanos.entrySet()) {
+      if (nanos - last.getValue() >= INTERVAL.toNanos()
+          && (neighbors.contains(last.getKey()) || distant++ < DISTANT_PER_TICK)) {
+        due.add(last.getKey());
+      }
+    }
+    return due;
   }
 }

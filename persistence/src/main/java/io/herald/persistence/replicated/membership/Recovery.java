@@ -29,8 +29,7 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
         Comparator.comparing(Candidate::source, Comparator.reverseOrder())
             .thenComparingInt(Candidate::heldBy)
             .thenComparingInt(each -> each.content().copiedPercent())
-            .thenComparingLong(each -> each.content().lastTerm())
-            .thenComparingLong(each -> each.content().lastIndex())
+            .thenComparing(Candidate::content, Content.BY_RECENCY)
             .thenComparingInt(each -> -each.replicas())
             .thenComparing(each -> each.member().node(), Placement.BY_NAME);
   }

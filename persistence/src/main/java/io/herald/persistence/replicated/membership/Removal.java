@@ -40,7 +40,8 @@ public record Removal(ClusterMap map, int remainingReplicas) {
         map.nodes().stream()
             .map(each -> each.equals(node.get()) ? each.in(NodeState.LEAVING) : each)
             .toList();
-    if (node.get().state() != NodeState.LEAVING && needing.length > 0) {
+    NodeState state = node.get().state();
+    if (state == NodeState.ACTIVE || (state == NodeState.REPLACED && needing.length > 0)) {
       for (int group : needing) {
         if (!survey.hasQuorum(group)) {
           throw new IllegalStateException(

@@ -20,6 +20,9 @@ import java.util.stream.Stream;
  * Immutable.
  */
 public final class Survey {
+  private static final Comparator<GroupStatus> BY_LOG =
+      Comparator.comparing(GroupStatus::content, GroupStatus.Content.BY_RECENCY);
+
   private final ClusterMap map;
   private final Map<Endpoint, NodeStatus> statuses;
   private final Map<UUID, List<GroupStatus>> parts;
@@ -57,11 +60,7 @@ public final class Survey {
 
   private Optional<GroupStatus> newest(int group) {
     return leader(group)
-        .or(
-            () ->
-                parts(group).stream()
-                    .filter(part -> !part.members().isEmpty())
-                    .max(Comparator.comparingLong(GroupStatus::since)));
+        .or(() -> parts(group).stream().filter(part -> !part.members().isEmpty()).max(BY_LOG));
   }
 
   /** A group's latest known members. If none of its replicas is running, this is an estimate. */
@@ -122,11 +121,27 @@ public final class Survey {
     if (!isUp(member.node()) || !node.self().equals(member) || node.quarantined().contains(group)) {
       return false;
     }
-    return claim(node, group).isPresent()
+    return parts(group).stream().anyMatch(part -> part.self().equals(member) && votes(part))
+        || claim(node, group).filter(Claim::founds).isPresent()
         || node.recovering().contains(group)
         || Claim.covering(node.claims(), map.keys(), group)
             .filter(parent -> canVote(member, parent) && hasQuorum(parent))
             .isPresent();
+  }
+
+  /**
+   * A replica without data has no vote. A leaving one with the longest log rejects all other
+   * candidates, and Ratis does not let it stand for election.
+   */
+  private boolean votes(GroupStatus part) {
+    if (part.leaving().contains(part.self()) && !part.leads()) {
+      return parts(part.number()).stream()
+          .anyMatch(
+              other ->
+                  !part.leaving().contains(other.self())
+                      && (other.leads() || BY_LOG.compare(other, part) >= 0));
+    }
+    return !part.members().isEmpty() || part.content().lastIndex() >= 0;
   }
 
   /** Whether a group can elect a leader. A change of members needs the old and the new majority. */

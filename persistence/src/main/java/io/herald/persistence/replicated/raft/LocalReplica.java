@@ -402,7 +402,8 @@ public final class LocalReplica {
 
   private Admission.Step nextStep(Collection<GroupStatus> others) {
     observe(others);
-    return Admission.next(self, part(false), others, identity.map().wants(number, self));
+    return Admission.next(
+        self, asMember().or(this::part), others, identity.map().wants(number, self));
   }
 
   /** The first PASS deletes any data that a split or a recovery has left behind. */
@@ -509,7 +510,9 @@ public final class LocalReplica {
     RaftFiles.deleteAll(files());
     discardQuarantine();
     for (String id : ReplicaStateMachine.allIds(store, group.keys())) {
-      store.purgeHere(id).join();
+      if (!identity.current().recovers(id)) {
+        store.purgeHere(id).join();
+      }
     }
     identity.update(own -> own.releasing(number));
   }
