@@ -1,0 +1,114 @@
+package io.herald.persistence.replicated.membership;
+
+import static io.herald.persistence.replicated.membership.SurveyedCluster.member;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.Admission.Step;
+import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class AdmissionTest {
+
+  /**
+   * Stale DNS or wrong seeds can point to a node whose groups are further ahead than this node's.
+   */
+  @Test
+  void noReplicaIsDeletedBecauseOfAnotherCluster() {
+    RaftMember self = member(1);
+    RaftMember foreign = member(2);
+    DiskIdentity own = founder(self);
+    NodeStatus theirs =
+        founder(foreign).status("herald", "", Optional.empty(), List.of(), Set.of());
+    assertThat(own.trusts(theirs)).isFalse();
+    assertThat(founder(foreign).trusts(theirs)).isTrue();
+    assertThat(
+            NodeStatus.parts(
+                new SurveyedCluster("---").survey().statuses(),
+                founder(foreign).map().orElseThrow().group(1).id()))
+        .isEmpty();
+  }
+
+  private static DiskIdentity founder(RaftMember self) {
+    return DiskIdentity.of(self, 0).in(Cluster.begin("herald", self, List.of(self), 3));
+  }
+
+  @Test
+  void aReplicaIsNotDeletedOnTheWordOfADeposedLeader() {
+    var cluster = new SurveyedCluster("---");
+    List<RaftMember> old = List.of(member(0), member(1), member(2));
+    GroupStatus joining = cluster.part(1, member(3), false, old, List.of(), 5);
+    for (int term = 4; term <= 5; term++) {
+      GroupStatus leader = cluster.part(1, member(0), true, old, List.of(), term);
+      assertThat(Admission.next(member(3), Optional.of(joining), List.of(leader), false))
+          .isEqualTo(term == 5 ? Step.PASS : Step.WAIT);
+    }
+  }
+
+  @Test
+  void seedsWithoutReplicasPreventASecondCluster() {
+    var cluster = new SurveyedCluster("---");
+    cluster.add("--");
+    cluster.decide(false);
+    Map<Endpoint, NodeStatus> answers = cluster.survey().statuses();
+    List<Endpoint> seeds = List.of(member(0).node(), member(3).node(), member(4).node());
+    answers.keySet().retainAll(seeds.subList(1, 3));
+    NodeStatus wiped = status(new RaftMember("new", seeds.get(0)), Set.of());
+    assertThat(Admission.enter(wiped, false, seeds, answers).cluster()).isEmpty();
+  }
+
+  /** In Kubernetes, a name may resolve to its pod's previous address. */
+  @Test
+  void aClusterBootstrapsOnlyWhenAllSeedsAreDistinctNodes() {
+    List<Endpoint> seeds = IntStream.rangeClosed(1, 3).mapToObj(i -> member(i).node()).toList();
+    for (int third = 2; third <= 3; third++) {
+      Map<Endpoint, NodeStatus> answers =
+          Map.of(seeds.get(1), newcomer(2), seeds.get(2), newcomer(third));
+      assertThat(Admission.enter(newcomer(1), false, seeds, answers).cluster().isPresent())
+          .isEqualTo(third == 3);
+    }
+  }
+
+  /** Without an explanation, an operator might delete a directory that is still needed. */
+  @Test
+  void aWaitingNodeReportsWhatIsMissing() {
+    List<RaftMember> members = List.of(member(1), member(2), member(3));
+    List<Endpoint> seeds = members.stream().map(RaftMember::node).toList();
+    Map<Endpoint, NodeStatus> second = Map.of(seeds.get(1), newcomer(2));
+    assertThat(Admission.whyNoLeader(newcomer(1), 0, members, seeds, Map.of()))
+        .isEqualTo(
+            "Waiting for %s or %s: a leader needs the votes of 2 of the 3 replicas"
+                .formatted(seeds.get(1), seeds.get(2)));
+    NodeStatus renewed = status(new RaftMember("new", seeds.get(0)), Set.of());
+    assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, second))
+        .startsWith("Waiting for " + seeds.get(2) + ", which may have data")
+        .endsWith(
+            seeds.get(0)
+                + " came back with a new or damaged disk and cannot vote. Do not delete any data directory");
+    assertThat(Admission.whyNoLeader(status(member(1), Set.of(0)), 0, members, seeds, second))
+        .isEqualTo(Admission.whyNoLeader(renewed, 0, members, seeds, second));
+    NodeStatus replaced = status(new RaftMember("other", seeds.get(1)), Set.of());
+    assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, Map.of(seeds.get(1), replaced)))
+        .startsWith("No leader can be elected")
+        .endsWith("see herald cluster recover");
+    String soon = "Waiting for the replicas to elect a leader";
+    assertThat(Admission.whyNoLeader(newcomer(1), 0, members, seeds, second)).isEqualTo(soon);
+    Map<Endpoint, NodeStatus> all = Map.of(seeds.get(1), newcomer(2), seeds.get(2), newcomer(3));
+    assertThat(Admission.whyNoLeader(renewed, 0, members, seeds, all)).isEqualTo(soon);
+  }
+
+  private static NodeStatus newcomer(int number) {
+    return status(member(number), Set.of());
+  }
+
+  private static NodeStatus status(RaftMember self, Set<Integer> quarantined) {
+    return DiskIdentity.of(self, 0).status("herald", "", Optional.empty(), List.of(), quarantined);
+  }
+}
