@@ -442,7 +442,6 @@ public final class Placement {
   /** The targets are sorted by load, so the first improvement is the best if only counts matter. */
   private void addMoves(
       int group, Endpoint from, boolean needsSpace, List<Endpoint> targets, List<Move> moves) {
-
     boolean isMisplaced =
         needsSpace
             || (zoneMates(group, from) > 0

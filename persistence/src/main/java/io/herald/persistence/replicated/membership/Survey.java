@@ -4,6 +4,7 @@ import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ClusterLayout.ReplicaState;
 import io.herald.config.Endpoint;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -129,19 +130,22 @@ public final class Survey {
             .isPresent();
   }
 
-  /**
-   * A replica without data has no vote. A leaving one with the longest log rejects all other
-   * candidates, and Ratis does not let it stand for election.
-   */
+  /** Whether a replica would vote for a candidate that can win; see {@code VoteHandler}. */
   private boolean votes(GroupStatus part) {
-    if (part.leaving().contains(part.self()) && !part.leads()) {
-      return parts(part.number()).stream()
+    List<GroupStatus> all = parts(part.number());
+    if (leader(part.number()).isPresent()) {
+      return true;
+    } else if (part.content().lastIndex() < 0) { // it knows only the founders, if any members
+      GroupStatus longest = Collections.max(all, BY_LOG);
+      return all.stream()
           .anyMatch(
               other ->
-                  !part.leaving().contains(other.self())
-                      && (other.leads() || BY_LOG.compare(other, part) >= 0));
+                  part.members().contains(other.self()) && BY_LOG.compare(other, longest) == 0);
     }
-    return !part.members().isEmpty() || part.content().lastIndex() >= 0;
+    // Ratis does not let a leaving member stand for election, even if it has the longest log.
+    return all.stream()
+        .anyMatch(
+            other -> !other.leaving().contains(other.self()) && BY_LOG.compare(other, part) >= 0);
   }
 
   /** Whether a group can elect a leader. A change of members needs the old and the new majority. */

@@ -402,8 +402,10 @@ public final class LocalReplica {
 
   private Admission.Step nextStep(Collection<GroupStatus> others) {
     observe(others);
-    return Admission.next(
-        self, asMember().or(this::part), others, identity.map().wants(number, self));
+    // Only the step of a replica that is not a member depends on its log.
+    Optional<GroupStatus> own =
+        part(false).map(brief -> brief.hasMember(self) ? brief : part().orElse(brief));
+    return Admission.next(self, own, others, identity.map().wants(number, self));
   }
 
   /** The first PASS deletes any data that a split or a recovery has left behind. */

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
@@ -46,47 +47,47 @@ final class ClusterSimulation {
     /** Two empty nodes bootstrap a cluster without the third, which is only offline. */
     BEGINS_WITHOUT_ALL(0),
     /** A node reports its status before checking its disk, as if the disk were empty. */
-    ANSWERS_TOO_EARLY(0),
+    ANSWERS_TOO_EARLY(10),
     /** A replica that was stopped during a catch-up counts as damaged. */
-    AN_INTERRUPTED_CATCH_UP_IS_DAMAGE(0),
+    AN_INTERRUPTED_CATCH_UP_IS_DAMAGE(40),
     /** Damage in one group takes all of a node's replicas out of their groups. */
-    DAMAGE_TAKES_THE_WHOLE_DISK(0),
+    DAMAGE_TAKES_THE_WHOLE_DISK(14),
     /** The Raft log is truncated at an unreadable entry, and the replica stays a member. */
-    DAMAGE_IS_CUT_OFF(0),
+    DAMAGE_IS_CUT_OFF(3),
     /** A disk that was restored from a backup resumes from the time of the backup. */
-    BACKUPS_COUNT(0),
+    BACKUPS_COUNT(6),
     /** A node leaves before a majority have agreed that it may. */
-    LEAVES_TOO_EARLY(0),
+    LEAVES_TOO_EARLY(3),
     /** A vote does not survive a crash. */
     FORGETS_VOTES(0),
     /** Ratis without {@code VoteHandler}: no vote until a replica learns that it is a member. */
-    JOINING_REPLICAS_DO_NOT_VOTE(0),
+    JOINING_REPLICAS_DO_NOT_VOTE(3),
     /**
      * Ratis without {@code VoteHandler}: no vote for a candidate outside the voter's configuration.
      */
-    UNKNOWN_CANDIDATES_GET_NO_VOTE(0),
+    UNKNOWN_CANDIDATES_GET_NO_VOTE(1010),
     /**
      * Actual Ratis behavior, which differs from the model: see "Known gaps" in docs/reliability.md.
      */
-    LEAVING_MEMBERS_DO_NOT_STAND(0),
+    LEAVING_MEMBERS_DO_NOT_STAND(123),
     /** A replica replays changes of keys that a split has passed to another group. */
-    APPLIES_FOREIGN_KEYS(0),
+    APPLIES_FOREIGN_KEYS(15),
     /** A node joins a group whose keys its replica of the parent still has. */
-    JOINS_WHILE_COVERED(0),
+    JOINS_WHILE_COVERED(28),
     /** A replica that has skipped a split through a snapshot bootstraps the child. */
-    FOUNDS_AFTER_A_SNAPSHOT(0),
+    FOUNDS_AFTER_A_SNAPSHOT(28),
     /** The store is not fsynced before a split. */
     SPLITS_WITHOUT_SYNC(0),
     /** A leader accepts writes while its split is being committed. */
     WRITES_DURING_A_SPLIT(0),
     /** A recovery does not record the lost disks as removed. */
-    LOST_DISKS_MAY_RETURN(0),
+    LOST_DISKS_MAY_RETURN(10),
     /** A group acknowledges writes while it has one member. */
     ACKNOWLEDGES_ALONE(0),
     /** A recovery believes the operator that a responding node is lost. */
-    RECOVERS_DESPITE_A_RESPONSE(0),
+    RECOVERS_DESPITE_A_RESPONSE(33),
     /** A recovery starts from the store without applying the rest of the Raft log. */
-    RECOVERS_WITHOUT_THE_LOG(0),
+    RECOVERS_WITHOUT_THE_LOG(4),
     /** Nodes are replaced even if a third of them is silent. */
     REPAIRS_DURING_AN_OUTAGE(0),
     /** A surplus member is removed without checking the replicas that stay. */
@@ -726,9 +727,19 @@ final class ClusterSimulation {
           .filter(own -> own.group.equals(group) && !own.isDamaged && !own.members().isEmpty())
           .ifPresent(own -> intact.put(node.self(), own));
     }
-    return intact.values().stream()
-        .max(SimulatedReplica.RECENCY)
-        .filter(latest -> latest.agree(intact.keySet()))
+    Optional<RaftMember> latest =
+        intact.keySet().stream().max(Comparator.comparing(intact::get, SimulatedReplica.RECENCY));
+    // A founder that has never received an entry votes only for other founders.
+    intact
+        .values()
+        .removeIf(own -> own.log.isEmpty() && !own.members().contains(latest.orElseThrow()));
+    // The rules expect Ratis, in which a leaving member cannot be elected.
+    return latest
+        .filter(
+            any ->
+                intact.get(any).members().contains(any) || has(Fault.LEAVING_MEMBERS_DO_NOT_STAND))
+        .map(intact::get)
+        .filter(own -> own.agree(intact.keySet()))
         .isPresent();
   }
 

@@ -16,7 +16,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-@Tag("fast")
 @Order(1)
 class ClusterSimulationTest {
   private static final long SEED = Long.getLong("seed", 0);
@@ -28,6 +27,7 @@ class ClusterSimulationTest {
   private static final int DATA_GROUPS = 192;
 
   @Test
+  @Tag("fast")
   void smallClustersLoseNothingAndConvergeAfterRandomFaults() {
     Map<String, Integer> completed = new TreeMap<>();
     for (long seed = SEED; seed < SEED + CLUSTERS; seed++) {
