@@ -106,6 +106,7 @@ final class ClusterSimulation {
   final SimulationChecker checker;
   final List<SimulatedNode> nodes = new ArrayList<>(); // excluding lost and removed ones
   long keyBytes = 1000;
+  int pollTicks = 1; // between routine polls, and the age that a status may have
   int tick;
   int serial; // of the last write
 

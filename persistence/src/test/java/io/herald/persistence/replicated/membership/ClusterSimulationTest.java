@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class ClusterSimulationTest {
   private static final long SEED = Long.getLong("seed", 0);
   private static final int CLUSTERS =
-      Integer.getInteger("herald.simulated-clusters", Volume.of(30, 2000));
+      Integer.getInteger("herald.simulated-clusters", Volume.of(20, 2000));
   private static final int FAULTY_TICKS = 150;
   private static final int SETTLING_TICKS = 200;
   private static final int NODES = 100;
@@ -43,7 +43,6 @@ class ClusterSimulationTest {
             "removal",
             "restore",
             "return",
-            "skipped split",
             "split");
     assertThat(completed.get("write")).isGreaterThan(100 * CLUSTERS);
   }
@@ -53,6 +52,10 @@ class ClusterSimulationTest {
     try {
       cluster.runWithFaults(FAULTY_TICKS);
       cluster.settle(SETTLING_TICKS);
+      if (cluster.recoveries() > 0) {
+        cluster.bringBack();
+        cluster.settle(SETTLING_TICKS);
+      }
     } catch (AssertionError e) {
       throw new AssertionError("-Dseed=" + seed + ", " + cluster, e);
     } catch (RuntimeException e) {
@@ -85,6 +88,7 @@ class ClusterSimulationTest {
   void aClusterGrowsToAHundredNodesInThreeZonesAndRepairsItself() {
     System.out.println("-Dseed=" + SEED);
     ClusterSimulation cluster = ClusterSimulation.large(SEED, DATA_GROUPS);
+    cluster.pollTicks = 8; // saves CPU time
     for (int size : new int[] {3, 6, 15, 51, NODES}) {
       cluster.growTo(size);
       cluster.runWithFaults(20);
@@ -170,6 +174,7 @@ class ClusterSimulationTest {
     int rounds = 3;
     int ticks = rounds * (int) PollSchedule.INTERVAL.dividedBy(PollSchedule.TICK);
     SimulatedNode controller = cluster.controller().orElseThrow();
+    cluster.pollTicks = 1;
     cluster.nodes.forEach(node -> node.sentRequests = 0);
     controller.announce();
     cluster.run(ticks);

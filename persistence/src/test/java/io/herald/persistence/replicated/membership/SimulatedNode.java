@@ -96,7 +96,7 @@ final class SimulatedNode {
   private long controllerEpoch;
   private int calmSince;
   private NodeStatus status;
-  private int statusTick;
+  private int statusTick = Integer.MIN_VALUE / 2;
 
   SimulatedNode(ClusterSimulation cluster, Endpoint address, String zone) {
     this.cluster = cluster;
@@ -161,7 +161,7 @@ final class SimulatedNode {
         !next.map().map(ClusterMap::removed).equals(identity.map().map(ClusterMap::removed));
     identity = next;
     hasChanged = true;
-    statusTick = -1;
+    statusTick = cluster.pollTicks == 1 ? -1 : statusTick;
     if (removes) {
       statuses.values().removeIf(other -> !next.trusts(other));
     }
@@ -298,7 +298,9 @@ final class SimulatedNode {
       return;
     }
     review();
-    poll();
+    if (cluster.tick % cluster.pollTicks == 0) {
+      poll();
+    }
     for (int group : List.copyOf(relevant)) {
       if (isUp && !cluster.fails(3)) {
         update(group);
@@ -405,7 +407,7 @@ final class SimulatedNode {
 
   void announce() {
     hasNews = false;
-    statusTick = -1;
+    statusTick = -cluster.pollTicks;
     cluster.count("announcement");
     List.copyOf(peers).forEach(node -> ask(node, false, !cluster.fails(4)));
   }
@@ -416,7 +418,7 @@ final class SimulatedNode {
         .forEach(node -> ask(node, true, false));
   }
 
-  /** Unless the caller waits for it, a response may be up to a tick old. */
+  /** Unless the caller waits for it, a response may be slightly out of date. */
   private void ask(Endpoint node, boolean waits, boolean announces) {
     sentRequests++;
     peers.add(node);
@@ -427,7 +429,11 @@ final class SimulatedNode {
       return;
     }
 
-    onStatus(node, waits || other.statusTick != cluster.tick ? other.status() : other.status);
+    onStatus(
+        node,
+        waits || cluster.tick - other.statusTick >= cluster.pollTicks
+            ? other.status()
+            : other.status);
     if (other.identity.cluster().isPresent() && (announces || !other.peers.contains(address))) {
       other.ask(address, false, false);
     }
