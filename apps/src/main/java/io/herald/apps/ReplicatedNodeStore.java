@@ -196,8 +196,10 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public InputStream backup(Set<String> topics) {
     replicas.requireAdmitted();
+    // First, because a topic whose group has no quorum may appear not to exist.
+    InputStream backup = replicas.backup(topics);
     EmbeddedNodeStore.checkExist(topics, store);
-    return replicas.backup(topics);
+    return backup;
   }
 
   @Override

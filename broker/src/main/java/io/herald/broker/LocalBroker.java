@@ -401,6 +401,10 @@ public final class LocalBroker implements Broker {
             names -> {
               Set<TopicName> all = new HashSet<>(names);
               all.addAll(stats.topics().keySet());
+              // The store omits a shard of which no replica responds.
+              shared.listener().announcedTopics().keySet().stream()
+                  .filter(name -> directory.unavailableReason(name).isPresent())
+                  .forEach(all::add);
               return all;
             });
   }

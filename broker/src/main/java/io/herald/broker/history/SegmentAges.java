@@ -8,11 +8,16 @@ import java.util.function.LongPredicate;
 /**
  * The ages of a partition's segments at a point in time. Times are epoch milliseconds.
  *
+ * @param topicRecoveredMillis when the topic was last rebuilt after a recovery; near 0 = never
  * @param idleMillis the time since the open segment was written or recovered
  * @param mayExpire {@link NodeClock#mayExpire}
  */
 public record SegmentAges(
-    ManifestState manifest, long nowMillis, long idleMillis, LongPredicate mayExpire) {
+    ManifestState manifest,
+    long topicRecoveredMillis,
+    long nowMillis,
+    long idleMillis,
+    LongPredicate mayExpire) {
 
   /**
    * When a segment was last written. If an incorrect clock gave it a future timestamp, the next
@@ -44,7 +49,8 @@ public record SegmentAges(
 
   /**
    * Whether a segment is older than the retention age. The retention period restarts after a
-   * restore, because the purpose of restoring a backup is to recover its messages.
+   * restore, because the purpose of restoring a backup is to recover its messages. It also restarts
+   * after a recovery of the topic, which may have lost its retention settings.
    */
   public boolean isOlder(Segment segment, long ageMillis) {
     return hasPassed(retainedFromMillis(segment), ageMillis);
@@ -52,7 +58,7 @@ public record SegmentAges(
 
   /** When the retention period of a segment started. */
   public long retainedFromMillis(Segment segment) {
-    long restored = manifest.restores().lastMillis();
+    long restored = Math.max(manifest.restores().lastMillis(), topicRecoveredMillis);
     return Math.max(writtenMillis(segment), NodeClock.isFuture(restored, nowMillis) ? 0 : restored);
   }
 }

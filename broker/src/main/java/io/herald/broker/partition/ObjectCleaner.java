@@ -161,6 +161,9 @@ final class ObjectCleaner {
     orphans.removeIf(key -> !key.startsWith(own) || copier.isWriting(key));
     // These are the only copies of messages that a recovery has lost, so they stay with the topic.
     orphans.removeIf(key -> log.restores().gaps().contains(ObjectKeys.baseOffset(key)));
+    // No predecessor has sealed these. They come from a recovery that this node has not heard of.
+    Segment open = log.manifest().openSegment();
+    orphans.removeIf(key -> open != null && ObjectKeys.baseOffset(key) >= open.baseOffset());
     uploading.forEach(orphans::remove);
     Stream.concat(log.manifest().segments().stream(), log.manifest().replaced().stream())
         .filter(Segment::isArchived)

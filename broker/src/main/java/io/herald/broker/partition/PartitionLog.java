@@ -519,7 +519,11 @@ final class PartitionLog {
 
   SegmentAges ages() {
     return new SegmentAges(
-        manifest.state(), NodeClock.millis(), idleMillis(), NodeClock::mayExpire);
+        manifest.state(),
+        topicRecoveredMillis,
+        NodeClock.millis(),
+        idleMillis(),
+        NodeClock::mayExpire);
   }
 
   LogCleaner cleaner() {

@@ -136,8 +136,9 @@ final class RecoveredShard {
         known -> {
           Map<PartitionId, Inspected> found = new ConcurrentHashMap<>();
           TopicSpec announced = known.announced().getOrDefault(topic, TopicSpec.UNSPECIFIED);
+          List<PartitionId> listed = known.partitions().getOrDefault(topic, List.of());
           return CompletableFuture.allOf(
-                  known.partitions().getOrDefault(topic, List.of()).stream()
+                  candidates(topic, stored, listed, announced).stream()
                       .map(
                           id ->
                               inspect(id)
@@ -147,6 +148,22 @@ final class RecoveredShard {
               .thenApply(
                   all -> logged(topic, stored, merge(stored, found, announced, recoveredMillis)));
         });
+  }
+
+  /** The partitions that may exist. A listing omits a shard of which no replica responds. */
+  static Set<PartitionId> candidates(
+      TopicName topic, TopicState stored, List<PartitionId> listed, TopicSpec announced) {
+    Set<PartitionId> all = new HashSet<>(listed);
+    long incarnation =
+        listed.stream().mapToLong(PartitionId::incarnation).reduce(stored.incarnation(), Math::max);
+    if (stored.isLive() || incarnation > stored.incarnation()) {
+      for (TopicSpec spec : List.of(stored.spec(), announced)) {
+        for (int index : spec.indexes()) {
+          all.add(new PartitionId(topic, incarnation, index));
+        }
+      }
+    }
+    return all;
   }
 
   private CompletionStage<Inspected> inspect(PartitionId id) {

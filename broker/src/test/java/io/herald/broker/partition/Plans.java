@@ -25,7 +25,7 @@ final class Plans {
   }
 
   static Log log(ManifestState manifest, long tail, long openBytes, long now, long copyBytesMax) {
-    var ages = new SegmentAges(manifest, now, 0, age -> true);
+    var ages = new SegmentAges(manifest, 0, now, 0, age -> true);
     return new Log(manifest, tail, openBytes, ages, each -> false, Segment::bytes, copyBytesMax);
   }
 

@@ -245,6 +245,21 @@ class TieringTest {
   }
 
   @Test
+  void aLostMajorityThatReturnsSparesTheObjectsOfTheRecoveredPartition() throws Exception {
+    publishAndEvict();
+    world.close();
+    Path any = objects().get(0);
+    Path orphan = Files.createFile(any.resolveSibling("1-0123456789abcdef"));
+    Path newer =
+        Files.createFile(any.resolveSibling((first() + MESSAGES + 10) + "-0123456789abcdef"));
+    open(1);
+    world.start(false, "c");
+    Await.until("the sweep", () -> Files.notExists(orphan));
+    assertDeliversAll();
+    assertThat(newer).exists();
+  }
+
+  @Test
   void aSweepSparesUploadsThatAreAboutToBeRecorded() throws Exception {
     archive.uploadsEnd = new CompletableFuture<>();
     archive.listsStart = new CompletableFuture<>();

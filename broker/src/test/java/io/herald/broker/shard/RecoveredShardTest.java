@@ -10,6 +10,7 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -71,6 +72,18 @@ class RecoveredShardTest {
         .isEqualTo(announced);
     assertThat(RecoveredShard.merge(TopicState.NONE, Map.of(), announced, RECOVERED))
         .isEqualTo(TopicState.NONE);
+  }
+
+  @Test
+  void partitionsThatTheListingHasMissedAreInspectedToo() {
+    TopicName topic = id(7, 0).topic();
+    assertThat(RecoveredShard.candidates(topic, STORED, List.of(id(7, 0)), TopicSpec.UNSPECIFIED))
+        .containsExactlyInAnyOrder(id(7, 0), id(7, 1));
+    assertThat(
+            RecoveredShard.candidates(topic, TopicState.NONE, List.of(id(8, 1)), TopicSpec.of(3)))
+        .containsExactlyInAnyOrder(id(8, 0), id(8, 1), id(8, 2));
+    assertThat(RecoveredShard.candidates(topic, TopicState.NONE, List.of(), TopicSpec.of(3)))
+        .isEmpty();
   }
 
   private static Inspected manifest(long revision) {
