@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.disk;
 
 import akka.Done;
+import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -22,6 +23,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -97,6 +99,7 @@ public final class Detachment {
     identity.flush();
     var detachment = new Detachment(store, directory, identity, true);
     if (identity.current().feedsRecovery(group)) {
+      detachment.checkSpace(group);
       detachment.replay(group);
       detachment.sync();
     }
@@ -129,6 +132,23 @@ public final class Detachment {
           ("this replica is damaged: %s. If no other node has a better one, add"
                   + " --accept-damage")
               .formatted(String.join(", ", store.damaged().keySet())));
+    }
+  }
+
+  /** The Raft log is deleted after its replay, so entries that did not fit would be lost. */
+  private void checkSpace(int group) throws IOException {
+    AppliedState applied = applied(files(group));
+    var bytes = new AtomicLong();
+    read(
+        files(group),
+        applied,
+        entry ->
+            entry
+                .proposal()
+                .filter(any -> entry.index() > applied.index())
+                .ifPresent(changes -> bytes.addAndGet(changes.remaining())));
+    if (DiskSpace.of(store).freeBytes() < 2 * bytes.get()) {
+      throw new IOException("its recovery needs " + 2 * bytes.get() + " bytes of free disk space");
     }
   }
 
