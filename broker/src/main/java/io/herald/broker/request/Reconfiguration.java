@@ -155,10 +155,7 @@ public interface Reconfiguration extends Change, Retryable {
       return from.isEmpty();
     }
 
-    /**
-     * Consumers must reach the remaining partitions. The others open the channel before they accept
-     * a message.
-     */
+    /** The consumers of an existing channel must reach the remaining partitions. */
     @Override
     public int[] requiredPartitions(TopicSpec topic) {
       return from.isEmpty() ? new int[] {0} : topic.indexes();

@@ -766,7 +766,11 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       }
       events = ask.request().events(kept.state());
       TopicSpec spec = specAfter(events);
-      requireAvailable(ask.request().requiredPartitions(spec));
+      // A partition that is merely cut off from this node would accept messages without the
+      // channel.
+      boolean addsChannel =
+          !events.isEmpty() && ask.request().inPartitions() instanceof OpenChannels;
+      requireAvailable(addsChannel ? spec.indexes() : ask.request().requiredPartitions(spec));
       requireRoom(ask.request(), events, spec);
     } catch (BrokerException refusal) {
       ask.refuse(refusal);
@@ -867,7 +871,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
         return;
       }
     }
-    if (shared.directory().unavailableReason(name, partitions).isPresent()) {
+    if (!isStored && shared.directory().unavailableReason(name, partitions).isPresent()) {
       partitions =
           IntStream.concat(
                   IntStream.of(ask.request().requiredPartitions(current.spec())),

@@ -613,6 +613,7 @@ class ShardedTopicsTest {
     assertThat(interrupted.getError()).hasMessageContaining(NO_QUORUM);
     expectNoQuorum(publishTo(1));
     expectNoQuorum(answer(new PauseTopic(false)));
+    expectNoQuorum(answer(new CreateChannel(new ChannelName("new"), List.of())));
     expectNoQuorum(this.<Done>ask(to -> new TopicsProtocol.DeleteTopic(ORDERS, to)));
     assertThat(state().paused()).isTrue();
     assertThat(subscribe(1)).isEqualTo(new ConnectionMessage.SubscribeFailed(NO_QUORUM));
