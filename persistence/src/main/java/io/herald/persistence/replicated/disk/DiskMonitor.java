@@ -274,10 +274,7 @@ public final class DiskMonitor implements PeerDisks {
       boolean keepsUp = part.committed() >= index;
       disk(answers, node)
           .filter(any -> others.contains(part.self()))
-          .map(
-              disk ->
-                  new Level(
-                      node.toString(), disk.freeBytes(), disk.reserveBytes(), disk.compresses()))
+          .map(disk -> disk.level(node))
           .ifPresent(level -> copies.add(new ReplicaDisk(level, keepsUp)));
     }
     return copies;

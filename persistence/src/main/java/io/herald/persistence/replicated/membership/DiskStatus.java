@@ -1,5 +1,8 @@
 package io.herald.persistence.replicated.membership;
 
+import io.herald.config.Endpoint;
+import io.herald.persistence.journal.DiskSpace.Level;
+
 /**
  * The status of a node's disk.
  *
@@ -8,4 +11,9 @@ package io.herald.persistence.replicated.membership;
  * @param compresses whether compression may soon free space
  */
 public record DiskStatus(
-    long totalBytes, long freeBytes, long reserveBytes, boolean takesTopics, boolean compresses) {}
+    long totalBytes, long freeBytes, long reserveBytes, boolean takesTopics, boolean compresses) {
+  /** How full the disk of this node is. */
+  public Level level(Endpoint node) {
+    return new Level(node.toString(), freeBytes, reserveBytes, compresses);
+  }
+}

@@ -305,14 +305,22 @@ public final class Placement {
         && (members.get(group).contains(node)
             || (count(node) + weight(group) <= REPLICAS_MAX
                 && isHealthy(node)
-                && spareBytes(node) > bytes[group]));
+                && writableBytes(node) > bytes[group]));
   }
 
   private boolean isHealthy(Endpoint node) {
     return survey
         .disk(node)
-        .filter(disk -> disk.takesTopics() && disk.freeBytes() > disk.reserveBytes())
+        .filter(DiskStatus::takesTopics)
+        .map(disk -> disk.level(node))
+        .filter(level -> level.freeBytes() > 0 && !level.isExhausted())
         .isPresent();
+  }
+
+  /** Like a publish, a missing replica may use the reserve, at the expense of finished messages. */
+  private long writableBytes(Endpoint node) {
+    return survey.disk(node).map(disk -> disk.level(node).writableBytes()).orElse(0L)
+        - incomingBytes.getOrDefault(node, 0L);
   }
 
   private long spareBytes(Endpoint node) {
@@ -472,7 +480,7 @@ public final class Placement {
   /** Empty unless the move is an improvement. */
   private Optional<Move> move(int group, Endpoint from, Endpoint to, boolean needsSpace) {
     int zoneGain = zoneGain(group, from, nodes.get(to).zone());
-    if (zoneGain < 0) {
+    if (zoneGain < 0 || spareBytes(to) <= bytes[group]) {
       return Optional.empty();
     }
     double source = usage(from, 0);

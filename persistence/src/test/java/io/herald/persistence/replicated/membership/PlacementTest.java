@@ -145,6 +145,15 @@ class PlacementTest {
   }
 
   @Test
+  void onlyMissingReplicasUseTheReserveOfADisk() {
+    cluster = new SurveyedCluster("---");
+    cluster.reserveBytes = SurveyedCluster.DISK_BYTES;
+    cluster.add("-");
+    assertThat(cluster.settle()).isZero();
+    assertThat(remove(member(0))).isEqualTo(6);
+  }
+
+  @Test
   void anotherZoneIsNoReasonToFillADisk() {
     cluster = new SurveyedCluster("----");
     cluster.zones.replaceAll((member, none) -> member.equals(member(0)) ? "a" : "b");

@@ -25,6 +25,7 @@ final class SurveyedCluster {
   private final Cluster cluster;
   ClusterMap map;
   long groupBytes = 1;
+  long reserveBytes;
   int added;
 
   /** Replaces or hides the status of a replica. */
@@ -120,7 +121,7 @@ final class SurveyedCluster {
     return own.status(
         "herald",
         zones.get(self),
-        Optional.of(new DiskStatus(DISK_BYTES, Math.max(0, free), 0, true, false)),
+        Optional.of(new DiskStatus(DISK_BYTES, Math.max(0, free), reserveBytes, true, false)),
         parts,
         Set.of());
   }
