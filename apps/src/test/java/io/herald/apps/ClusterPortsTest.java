@@ -134,14 +134,19 @@ class ClusterPortsTest {
     }
     try (Socket socket = sockets.createSocket(InetAddress.getLoopbackAddress(), ports.get(0) + 1)) {
       socket.setSoTimeout(Await.limitMillis());
-      String addresses = "a:1 127.0.0.1:" + ports.get(0);
-      String hello = "\n" + (char) addresses.length() + addresses;
-      String frames = "\0\0\0\0" + (char) hello.length() + hello + "\1\0\0\0\0"; // HELLO, STATUS
-      socket.getOutputStream().write(frames.getBytes(UTF_8));
+      String hello = frame(0, "a:1 127.0.0.1:" + ports.get(0));
+      String status = frame(1, "{\"from\":\"a:1\",\"digest\":\"\",\"announces\":false}");
+      socket.getOutputStream().write((hello + status).getBytes(UTF_8));
       return socket.getInputStream().read() == 0;
     } catch (IOException refused) {
       return false;
     }
+  }
+
+  /** A request whose Protocol Buffers message has one short field. */
+  private static String frame(int kind, String value) {
+    String message = "\n" + (char) value.length() + value;
+    return (char) kind + "\0\0\0" + (char) message.length() + message;
   }
 
   private static ClusterKeys own() {

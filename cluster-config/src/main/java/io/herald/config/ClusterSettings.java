@@ -125,7 +125,9 @@ public record ClusterSettings(
   static final Setting<Duration> REBALANCE_INTERVAL =
       Setting.of("rebalance-interval", DURATION, Duration.ofSeconds(10))
           .within(Duration.ofSeconds(1), Duration.ofHours(1))
-          .describedAs("How often leadership can move to less loaded nodes, with a shared store.");
+          .describedAs(
+              "How often leadership can move to less loaded nodes, with a shared store."
+                  + " With the replicated store, the default is 2s.");
 
   public ClusterSettings {
     clusterSeed = List.copyOf(clusterSeed);

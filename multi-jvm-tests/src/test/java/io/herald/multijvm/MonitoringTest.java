@@ -208,7 +208,8 @@ class MonitoringTest {
     for (String panel : panels) {
       // A panel that ends with "> 0" hides its lines while nothing happens.
       String expression = panel.replaceAll("\\$\\w+", ".*").replaceFirst(" > 0$", "");
-      boolean isExpected = Collections.disjoint(names(panel), absent);
+      boolean isExpected =
+          panel.endsWith(" or vector(0)") || Collections.disjoint(names(panel), absent);
       Await.until(
           panel + (isExpected ? " shows something" : " is empty"),
           () -> query(prometheus, expression),

@@ -145,21 +145,28 @@ class StartWithoutQuorumTest {
 
     void expectRefusals(String reason) throws Exception {
       awaitReason(reason);
+      HttpProbe.Response ready = http.get("/ready");
+      assertThat(ready.text()).contains("this node is starting", reason);
+      assertThat(ready.status()).isEqualTo(503);
+      // After an election timeout, a node that knows a topic's group explains that group's outage.
+      String either = "this node is starting.*" + reason + "|Raft group \\d has no quorum";
       for (HttpProbe.Response refusal :
           List.of(
-              http.get("/ready"),
               http.post("/pub?topic=t", "refused"),
               http.post("/topic/create?topic=t"),
               http.post("/channel/empty?topic=t&channel=c"))) {
-        assertThat(refusal.text()).contains("this node is starting", reason);
+        assertThat(refusal.text()).containsPattern(either);
         assertThat(refusal.status()).isEqualTo(503);
       }
       assertThat(http.get("/backup").text()).contains("NO_BACKUP", reason);
       assertThat(new HttpProbe(lookup).post("/cluster/remove?node=" + text(cluster)).text())
           .contains("CANNOT_LEAVE", reason);
       assertThat(reply(CommandBytes.pub("t", "refused".getBytes(UTF_8))))
-          .contains("E_PUB_FAILED", reason);
-      assertThat(reply("SUB t c\n".getBytes(UTF_8))).contains("E_SUB_FAILED", reason);
+          .contains("E_PUB_FAILED")
+          .containsPattern(either);
+      assertThat(reply("SUB t c\n".getBytes(UTF_8)))
+          .contains("E_SUB_FAILED")
+          .containsPattern(either);
       for (HttpProbe.Response served :
           List.of(
               http.get("/alive"),

@@ -42,6 +42,7 @@ final class SuiteBroker
   private final AtomicInteger names = new AtomicInteger();
   private final Callable<Nodes> start;
   private volatile Nodes nodes;
+  private volatile String ownedTopic;
   private volatile BrokerProcess owner;
   private volatile BrokerProcess entry;
 
@@ -129,6 +130,7 @@ final class SuiteBroker
               return found;
             },
             found -> Set.copyOf(found).size() == probes.size());
+    ownedTopic = probes.get(0);
     owner = owners.get(0);
     entry = owners.get(owners.size() - 1);
   }
@@ -141,8 +143,19 @@ final class SuiteBroker
   }
 
   @Override
-  public void beforeEach(ExtensionContext context) {
+  public void beforeEach(ExtensionContext context) throws Exception {
+    if (nodes().size() > 1) {
+      ownerOf(ownedTopic).ifPresent(this::follow);
+    }
     ((ClientScenario) context.getRequiredTestInstance()).use(this);
+  }
+
+  /** If a stall has caused a failover, the balancer need not move the same shard back. */
+  private synchronized void follow(BrokerProcess current) {
+    if (current.equals(entry)) {
+      entry = owner;
+    }
+    owner = current;
   }
 
   @Override

@@ -75,10 +75,7 @@ class ReplicaMembersTest extends ThreeMachines {
     store(1, "one");
     stop(2);
     Endpoint gone = members.get(2);
-    assertThat(machines[1].replicas().remove(gone))
-        .failsWithin(LIMIT)
-        .withThrowableThat()
-        .withMessageContaining("there would be 2");
+    removeUntil(1, gone, ".*there would be 2.*");
     List<Endpoint> before = List.copyOf(members);
     Path old = Files.move(directory.resolve("node2"), directory.resolve("old"));
     members.set(2, new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));

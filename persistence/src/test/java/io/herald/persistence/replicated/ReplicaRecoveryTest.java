@@ -238,7 +238,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     addMachine();
     assertThat(machines[3].replicas().whenComplete()).succeedsWithin(LIMIT);
     // The group keeps four members while one of those that should stay is offline.
-    assertThat(machines[3].replicas().remove(members.get(1))).succeedsWithin(LIMIT);
+    removeUntil(3, members.get(1), "\\d+");
     lead(3, id);
     lead(0, id);
     store(id, 2, "two");

@@ -227,8 +227,13 @@ abstract class ThreeMachines {
 
   /** Asks a machine to remove a node until no group needs that node. */
   void remove(int asked, Endpoint node) {
+    removeUntil(asked, node, "0");
+  }
+
+  /** Repeats a removal, which fails during elections, until its result or error matches a regex. */
+  void removeUntil(int asked, Endpoint node, String outcome) {
     Await.until(
-        "no group needs " + node,
+        "the removal of " + node + " returns " + outcome,
         UNTIL_FIT,
         () ->
             machines[asked]
@@ -237,7 +242,7 @@ abstract class ThreeMachines {
                 .toCompletableFuture()
                 .handle((left, failure) -> failure == null ? "" + left : failure.toString())
                 .join(),
-        "0"::equals);
+        text -> text.matches(outcome));
   }
 
   /** Runs one machine standalone and checks that it has all expected events. */
