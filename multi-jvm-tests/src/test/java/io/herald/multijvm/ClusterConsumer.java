@@ -6,6 +6,7 @@ import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
@@ -22,7 +23,12 @@ final class ClusterConsumer implements Closeable {
 
   ClusterConsumer(BrokerProcess node, String topic, String channel, int readyCount)
       throws IOException {
-    connection = NsqConnection.open(node.tcp()).readTimeout(LIMIT);
+    this(node.tcp(), topic, channel, readyCount);
+  }
+
+  ClusterConsumer(InetSocketAddress node, String topic, String channel, int readyCount)
+      throws IOException {
+    connection = NsqConnection.open(node).readTimeout(LIMIT);
     connection.sub(topic, channel);
     connection.rdy(readyCount);
   }

@@ -74,7 +74,7 @@ public final class HttpProbe {
    * Makes an idempotent change, retrying on 503 and 504 as the documentation recommends. A cluster
    * may return these whenever a node or the store is slow.
    */
-  void change(String path) throws Exception {
+  public void change(String path) throws Exception {
     Response answer =
         Await.until(
             path + " is answered",

@@ -192,7 +192,11 @@ class OldDataTest {
   }
 
   private void unpack(String name) throws IOException {
-    try (InputStream in = OldDataTest.class.getResourceAsStream("/data-1.0.0/" + name + ".zip");
+    unpack("/data-1.0.0/" + name + ".zip", directory);
+  }
+
+  static void unpack(String resource, Path directory) throws IOException {
+    try (InputStream in = OldDataTest.class.getResourceAsStream(resource);
         ZipInputStream zip = new ZipInputStream(in)) {
       for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
         Path file = directory.resolve(entry.getName());
@@ -304,7 +308,10 @@ class OldDataTest {
   }
 
   private static void pack(Path store, String name) throws IOException {
-    Path archive = Path.of(System.getProperty(WRITES)).toAbsolutePath().resolve(name + ".zip");
+    pack(store, Path.of(System.getProperty(WRITES)).toAbsolutePath().resolve(name + ".zip"));
+  }
+
+  static void pack(Path store, Path archive) throws IOException {
     Files.deleteIfExists(archive);
     try (FileSystem zip = FileSystems.newFileSystem(archive, Map.of("create", "true"));
         Stream<Path> files = Files.walk(store)) {

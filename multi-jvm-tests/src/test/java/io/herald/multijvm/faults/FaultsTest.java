@@ -189,7 +189,7 @@ class FaultsTest {
     return entry.fault().shape().obstacle().isEmpty();
   }
 
-  private static void assertKept(RoundResult result) {
+  static void assertKept(RoundResult result) {
     assertThat(result.report().violations())
         .as("%s, -Dfaults.seed=%d, %s", result.fault(), result.seed(), result.history())
         .isEmpty();

@@ -30,7 +30,7 @@ import java.util.stream.IntStream;
  * acknowledged since it was created, and expect all of them again after each operation.
  */
 final class OperationLoad {
-  /** Consecutive hash codes, so three or four Raft groups get equally many of these topics. */
+  /** Consecutive hash codes, so three, four or six data groups get equally many of these topics. */
   static final List<String> TOPICS =
       IntStream.range(0, 12).mapToObj(n -> "topic-" + (char) ('a' + n)).toList();
 

@@ -48,8 +48,8 @@ final class Operator implements AutoCloseable {
   /** Keeps a transfer from finishing while nodes shut down gracefully. */
   private static final ProxyRules CRAWLING = ProxyRules.slow(128 << 10);
 
-  /** Four nodes have one Raft group on all of them, and four groups on three each. */
-  private static final int REPLICAS_OF_FOUR_NODES = 4 + 4 * 3;
+  /** Four nodes have the metadata group and four data groups, each with three replicas. */
+  private static final int REPLICAS_OF_FOUR_NODES = (1 + 4) * 3;
 
   private static final int DELAY_MILLIS_MAX = 2000;
 

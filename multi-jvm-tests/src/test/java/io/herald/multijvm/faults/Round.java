@@ -93,7 +93,7 @@ final class Round {
   }
 
   private void lookIntoLogs(History history) {
-    for (ClusterNode node : cluster.nodes()) {
+    for (ClusterNode node : cluster.created()) {
       List<String> failures = node.loggedFailures();
       if (!failures.isEmpty()) {
         history.found(I10_ORDERLY, node + " logged " + failures);

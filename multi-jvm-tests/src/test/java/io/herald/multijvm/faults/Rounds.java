@@ -30,7 +30,7 @@ final class Rounds implements AutoCloseable {
   }
 
   private TestCluster cluster(ClusterShape shape) throws Exception {
-    if (cluster == null || !cluster.shape().equals(shape)) {
+    if (cluster == null || cluster.hasChanged() || !cluster.shape().equals(shape)) {
       end();
       cluster = TestCluster.start(shape);
     }

@@ -7,6 +7,7 @@ import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.LaunchOptions;
 import io.herald.multijvm.SmallDisk;
 import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.faults.harness.ClusterProbe;
 import io.herald.multijvm.faults.harness.NodeAddresses;
 import io.herald.multijvm.faults.harness.ReplicaNode;
 import io.herald.multijvm.model.Finding.Rule;
@@ -17,12 +18,11 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -60,6 +60,20 @@ final class Deployment implements AutoCloseable {
       return new HttpProbe(addresses.http());
     }
 
+    ClusterProbe admin() {
+      return new ClusterProbe(http(), new HttpProbe(addresses.lookupHttp()));
+    }
+
+    String clusterAddress() {
+      return NodeAddresses.text(addresses.cluster());
+    }
+
+    /** Kills the node and deletes its data. */
+    void wipe() throws IOException {
+      stop(true);
+      WorkDirectory.delete(root.resolve("data"));
+    }
+
     private List<String> credentials() {
       return List.of(
           "-Daws.accessKeyId=node" + nodes.indexOf(this),
@@ -74,8 +88,7 @@ final class Deployment implements AutoCloseable {
         options = options.withJavaOption(credential);
       }
       for (Node seed : store == Store.EMBEDDED ? List.<Node>of() : nodes) {
-        options =
-            options.withHerald("--cluster-seed", NodeAddresses.text(seed.addresses.cluster()));
+        options = options.withHerald("--cluster-seed", seed.clusterAddress());
       }
       process = BrokerProcess.spawn(options);
       lives.put(process, 0);
@@ -122,7 +135,7 @@ final class Deployment implements AutoCloseable {
 
   final Store store;
   final FaultyBucket bucket = new FaultyBucket();
-  final List<Node> nodes = new ArrayList<>();
+  final List<Node> nodes = new CopyOnWriteArrayList<>();
   private final LaunchOptions common;
 
   /** All processes so far, with the length of the output that earlier scripts have caused. */
@@ -130,6 +143,7 @@ final class Deployment implements AutoCloseable {
 
   private volatile long startedNanos;
   private volatile boolean isSmall;
+  private volatile boolean hasGrown;
 
   /**
    * Starts the nodes.
@@ -151,12 +165,15 @@ final class Deployment implements AutoCloseable {
     if (store.isOnDisk()) {
       options =
           options
-              .withHerald("--store", store.name().toLowerCase(Locale.ROOT))
+              .withHerald("--store", store == Store.EMBEDDED ? "embedded" : "replicated")
               .withHerald("--archive", "s3://" + FaultyBucket.NAME + "/herald")
               .withHerald("--archive-endpoint", bucket.endpoint());
     } else {
       options =
           options.withHerald("--lease-duration", "5s").withHerald("--rebalance-interval", "1h");
+    }
+    if (store == Store.ELASTIC) { // repeated failovers would postpone splits and moves
+      options = options.with("--replace-after=10s").with("--cluster-failure-after=8s");
     }
     common = options;
     for (int i = 0; i < store.nodes; i++) {
@@ -170,9 +187,42 @@ final class Deployment implements AutoCloseable {
     }
   }
 
+  /** Adds a node, which {@link #startAll} starts. */
+  void add() throws IOException {
+    nodes.add(new Node());
+    hasGrown = true;
+  }
+
+  void discard(Node node) throws IOException {
+    nodes.remove(node);
+    node.stop(true);
+    node.disk.ifPresent(SmallDisk::close);
+    WorkDirectory.delete(node.mount);
+  }
+
+  /** Whether a node has been added. Groups split only the first time. */
+  boolean hasGrown() {
+    return hasGrown;
+  }
+
+  /** Waits until all replicas are on the running nodes, and none is moving. */
+  void awaitSettled() throws Exception {
+    for (Node node : running()) {
+      node.admin().awaitSettled(running().stream().map(Node::clusterAddress).toList());
+    }
+  }
+
+  List<Node> others(Node except) {
+    return nodes.stream().filter(each -> each != except).toList();
+  }
+
+  private List<Node> running() {
+    return nodes.stream().filter(each -> each.process != null).toList();
+  }
+
   /** A running node, chosen by any number; the first node if all are down. */
   Node node(int number) {
-    List<Node> running = nodes.stream().filter(each -> each.process != null).toList();
+    List<Node> running = running();
     return running.isEmpty() ? nodes.get(0) : running.get(number % running.size());
   }
 
@@ -243,8 +293,7 @@ final class Deployment implements AutoCloseable {
   /** Replaces all data with a backup, as docs/guide/backup.md describes. */
   void restore(byte[] backup, Map<String, byte[]> objects) throws Exception {
     for (Node node : nodes) {
-      node.stop(true);
-      WorkDirectory.delete(node.root.resolve("data"));
+      node.wipe();
     }
     growDisks();
     bucket.objects().putAll(objects);
@@ -296,9 +345,7 @@ final class Deployment implements AutoCloseable {
   public void close() throws IOException {
     bucket.close();
     for (Node node : nodes) {
-      node.stop(true);
-      node.disk.ifPresent(SmallDisk::close);
-      WorkDirectory.delete(node.mount);
+      discard(node);
     }
   }
 }

@@ -15,7 +15,8 @@ import java.util.concurrent.Executors;
 
 /**
  * Runs scripts against one deployment, each with the new topics {@code a} and {@code b}, and
- * replaces the deployment after a finding. Every script ends with {@link Liveness#settle}.
+ * replaces the deployment after a finding or growth. Every script ends with {@link
+ * Liveness#settle}.
  */
 final class Driver implements AutoCloseable {
   /**
@@ -52,6 +53,10 @@ final class Driver implements AutoCloseable {
         execution.execute(line);
       }
       execution.finish();
+      if (deployment.hasGrown()) {
+        deployment.close();
+        deployment = null;
+      }
       return Optional.empty();
     } catch (Finding finding) {
       Path trace = execution.run.saveTrace();

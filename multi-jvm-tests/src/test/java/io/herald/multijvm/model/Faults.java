@@ -15,7 +15,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Runs the steps that change the environment: processes, disks, backups and the archive. */
+/**
+ * Runs the steps that change the environment: processes, members, disks, backups and the archive.
+ */
 final class Faults {
   static final Set<String> VERBS =
       Set.of(
@@ -23,6 +25,10 @@ final class Faults {
           "restart",
           "kill",
           "freeze",
+          "grow",
+          "repair",
+          "/cluster/remove",
+          "/cluster/recover",
           "backup",
           "restore",
           "small-disk",
@@ -71,6 +77,14 @@ final class Faults {
         run.node(step).freeze(Duration.ofMillis(step.number("millis", 1000)));
         run.end(call, Outcome.OK);
       }
+      case "grow" -> grow();
+      case "repair" -> { // the node stays down until the next step that starts nodes
+        grow();
+        stop(List.of(run.node(step)), true);
+        deployment.awaitSettled();
+      }
+      case "/cluster/remove" -> shrink(step);
+      case "/cluster/recover" -> recover(step);
       case "backup" -> backUp(step);
       case "restore" -> restore();
       case "small-disk" -> {
@@ -94,6 +108,46 @@ final class Faults {
     deployment.startAll();
     outages.forEach(each -> run.end(each, Outcome.OK));
     outages.clear();
+  }
+
+  /** Adds a fourth node. Groups split and move during the following steps. */
+  private void grow() throws Exception {
+    if (deployment.nodes.size() == deployment.store.nodes) {
+      deployment.add();
+    }
+    startNodes();
+  }
+
+  /** Removes one of four nodes, after killing it if {@code dead=true}. */
+  private void shrink(Step step) throws Exception {
+    startNodes();
+    if (deployment.nodes.size() > deployment.store.nodes) {
+      Deployment.Node leaving = run.node(step);
+      stop(step.is("dead") ? List.of(leaving) : List.of(), true);
+      deployment.others(leaving).get(0).admin().remove(leaving.clusterAddress());
+      leaving.stop(false);
+      deployment.discard(leaving);
+      startNodes();
+    }
+  }
+
+  /**
+   * Loses two of three disks. They fail one after the other, so the survivor has everything that
+   * was acknowledged, and the recovery may change no more than a crash does.
+   */
+  private void recover(Step step) throws Exception {
+    shrink(step);
+    deployment.awaitSettled();
+    Deployment.Node survivor = run.node(step);
+    List<Deployment.Node> lost = deployment.others(survivor);
+    stop(lost.subList(0, 1), true);
+    survivor.admin().commitInEveryGroup();
+    for (Deployment.Node node : lost) {
+      node.wipe();
+    }
+    survivor.admin().recover(lost.stream().map(Deployment.Node::clusterAddress).toList());
+    startNodes();
+    deployment.awaitSettled();
   }
 
   /** Ends all faults, except that disks stay small and lost objects stay lost. */

@@ -28,7 +28,8 @@ final class Generator {
   private static final Pattern ALONE =
       Pattern.compile("settle|probe|restore|small-disk|archive|-object|republish|wait|CLS| & ");
 
-  private static final Pattern NODE_FAULT = Pattern.compile("^(crash|restart|kill|freeze)");
+  private static final Pattern NODE_FAULT =
+      Pattern.compile("^(crash|restart|kill|freeze|grow|repair|/cluster/)");
   private static final String KEY = "{key=k1|key=k1|key=k2|key=k3|}";
   private static final String POISON = "{poison=true|}";
   private static final String SUB = "SUB T/C rdy={1|4|100|100} {stay=true||}";
@@ -159,6 +160,12 @@ final class Generator {
               30,
               "",
               "{crash|crash|crash all=true|restart|kill|freeze millis={500|4000}}"),
+          new Feature(
+              "membership",
+              100,
+              Store.ELASTIC::equals,
+              "",
+              List.of("{grow|grow;*;*;/cluster/remove {dead=true|}|repair|/cluster/recover}")),
           onDisk("backups", 15, "", "{backup|backup;" + SUB + " poison=dead;restore}"),
           onDisk(
               "tiering",
@@ -181,13 +188,15 @@ final class Generator {
               Store.REPLICATED::equals,
               "archive faults=private;/topic/config a local-retention-age=0s",
               List.of(FLOOD + ";wait millis=1500;kill;probe T/C")),
-          onDisk(
+          new Feature(
               "small-disk",
               15,
+              Set.of(Store.EMBEDDED, Store.REPLICATED)::contains, // replicas need space to move
               "{/topic/config a archive=false|archive faults=down|};small-disk free={20|28}",
-              "MPUB T batches=60 count=8 size=65000 poison=true "
-                  + KEY
-                  + ";{SUB T/C others=dead|||}"));
+              List.of(
+                  "MPUB T batches=60 count=8 size=65000 poison=true "
+                      + KEY
+                      + ";{SUB T/C others=dead|||}")));
 
   private final Random random;
   private final Store store;

@@ -21,8 +21,6 @@ import org.junit.jupiter.api.Test;
 class GeneratorTest {
   private static final String OF_EVERY_CONSUMER = "Consumer sends it on every connection";
   private static final String DIAGNOSTICS = "changes only diagnostics";
-  private static final String MEMBERSHIP =
-      "changes the cluster's members, which FaultsTest and InterruptedOperationsTest cover";
 
   /** What the generator leaves out, and why. */
   private static final Map<String, String> IRRELEVANT =
@@ -38,9 +36,7 @@ class GeneratorTest {
           Map.entry("/message/trace/enable", "sets trace-one-in, which is generated"),
           Map.entry("/message/trace/disable", "sets trace-one-in, which is generated"),
           Map.entry("/topic/tombstone", "changes only the responses of /lookup"),
-          Map.entry("/cluster/drain", MEMBERSHIP),
-          Map.entry("/cluster/recover", MEMBERSHIP),
-          Map.entry("/cluster/remove", MEMBERSHIP));
+          Map.entry("/cluster/drain", "stops a node gracefully, as the restart step does"));
 
   @Test
   void everyCommandEndpointAndSettingIsGeneratedOrIrrelevant() throws Exception {
@@ -69,7 +65,7 @@ class GeneratorTest {
   private static Set<String> generated() {
     Set<String> words = new HashSet<>();
     for (long seed = 0; seed < 2000; seed++) {
-      for (String line : Generator.script(seed, Store.EMBEDDED, Set.of()).lines()) {
+      for (String line : Generator.script(seed, Store.ELASTIC, Set.of()).lines()) {
         for (Step step : Script.steps(line)) {
           words.addAll(List.of(step.verb(), step.text("poison")));
           step.options().keySet().forEach(name -> words.add(step.verb() + " " + name));

@@ -4,6 +4,8 @@ package io.herald.multijvm.model;
 enum Store {
   EMBEDDED(1),
   REPLICATED(3),
+  /** The replicated store, with steps that add, lose and remove nodes. */
+  ELASTIC(3),
   CASSANDRA(2);
 
   final int nodes;

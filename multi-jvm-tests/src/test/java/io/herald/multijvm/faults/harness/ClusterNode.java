@@ -71,6 +71,23 @@ public final class ClusterNode implements AutoCloseable {
     return addresses.cluster().getPort();
   }
 
+  NodeAddresses addresses() {
+    return addresses;
+  }
+
+  /** Its name in operator commands. */
+  public String clusterAddress() {
+    return NodeAddresses.text(addresses.cluster());
+  }
+
+  public static List<String> clusterAddresses(List<ClusterNode> nodes) {
+    return nodes.stream().map(ClusterNode::clusterAddress).toList();
+  }
+
+  public ClusterProbe admin() {
+    return new ClusterProbe(http(), lookup());
+  }
+
   /** Its current process. */
   public BrokerProcess process() {
     return process;

@@ -41,6 +41,15 @@ public record ClusterShape(
 
   private static final String COPIES = "--store=replicated";
 
+  /** Starting nodes starve the others, and repeated failovers would postpone splits and moves. */
+  private static final List<String> ELASTIC =
+      List.of(
+          COPIES,
+          "--cluster-failure-after=8s",
+          "--replace-after=20s",
+          "--rebalance-interval=3s",
+          "--busy-poll=false");
+
   /** One node with the embedded store. */
   public static final ClusterShape ONE =
       new ClusterShape("one node", 1, false, false, false, false, List.of());
@@ -119,6 +128,14 @@ public record ClusterShape(
   /** Three nodes with the replicated store. */
   public static final ClusterShape THREE_REPLICATED =
       new ClusterShape("three replicas", 3, true, false, false, false, List.of(COPIES));
+
+  /** Three replicated nodes that others will join. */
+  public static final ClusterShape THREE_ELASTIC =
+      new ClusterShape("three replicas, elastic", 3, true, false, false, false, ELASTIC);
+
+  /** Four replicated nodes, which soon rebuild the replicas of a silent one. */
+  public static final ClusterShape FOUR_ELASTIC =
+      new ClusterShape("four nodes, three replicas", 4, true, false, false, false, ELASTIC);
 
   /** Five nodes with the replicated store and three replicas of everything. */
   public static final ClusterShape FIVE_REPLICATED =

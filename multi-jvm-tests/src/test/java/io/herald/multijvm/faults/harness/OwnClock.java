@@ -22,21 +22,21 @@ public final class OwnClock implements AutoCloseable {
   }
 
   /** Why this is unavailable on this machine; empty if it is available. */
-  static Optional<String> obstacle() {
+  public static Optional<String> obstacle() {
     return CppProgram.succeeds("g++", "--version")
         ? Optional.empty()
         : Optional.of("not installed: g++");
   }
 
   /** Creates a clock with no offset. */
-  static OwnClock create() throws IOException {
+  public static OwnClock create() throws IOException {
     OwnClock clock = new OwnClock(Files.createTempFile("herald-clock", ""));
     clock.set(Duration.ZERO);
     return clock;
   }
 
   /** The command prefix that runs a program with this clock. */
-  List<String> wrapper() throws Exception {
+  public List<String> wrapper() throws Exception {
     Path library = CppProgram.of("ownclock", "-shared -fPIC");
     return List.of("env", "LD_PRELOAD=" + library, "OWN_CLOCK=" + file);
   }

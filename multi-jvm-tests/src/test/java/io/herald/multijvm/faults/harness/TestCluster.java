@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -38,7 +39,8 @@ public final class TestCluster implements AutoCloseable {
 
   private final ClusterShape shape;
   private final Path directory;
-  private final List<ClusterNode> nodes = new ArrayList<>();
+  private final List<ClusterNode> nodes = new CopyOnWriteArrayList<>();
+  private final List<ClusterNode> created = new CopyOnWriteArrayList<>();
   private final Optional<CassandraProcess> cassandra;
   private final boolean ownsCassandra;
   private final String keyspace = SharedCassandra.newKeyspace();
@@ -74,7 +76,7 @@ public final class TestCluster implements AutoCloseable {
         addresses.add(cluster.addresses(i));
       }
       for (int i = 0; i < shape.nodeCount(); i++) {
-        cluster.nodes.add(cluster.node(i, addresses));
+        cluster.add(addresses.get(i), addresses);
       }
       cluster.applySchema();
       cluster.recover();
@@ -89,8 +91,52 @@ public final class TestCluster implements AutoCloseable {
     return network.isPresent() ? network.get().addresses(index) : NodeAddresses.onLoopback();
   }
 
-  private ClusterNode node(int index, List<NodeAddresses> all) throws Exception {
-    NodeAddresses addresses = all.get(index);
+  /** Adds a node that has one other node as its only seed, and does not start it. */
+  public ClusterNode add(ClusterNode seed) throws Exception {
+    return add(addresses(created.size()), List.of(seed.addresses()));
+  }
+
+  private ClusterNode add(NodeAddresses addresses, List<NodeAddresses> seeds) throws Exception {
+    ClusterNode node = node(created.size(), addresses, seeds);
+    created.add(node);
+    nodes.add(node);
+    return node;
+  }
+
+  /** Kills a node, which {@link #recover} then no longer restarts. Its data remains. */
+  public void discard(ClusterNode node) {
+    node.kill9();
+    nodes.remove(node);
+  }
+
+  /** Removes a node as an operator would, and then shuts it down if it is running. */
+  public void remove(ClusterNode node) throws Exception {
+    others(node).get(0).admin().remove(node.clusterAddress());
+    if (node.isRunning()) {
+      node.stop();
+    }
+    discard(node);
+  }
+
+  /** Waits until all replicas are on the running nodes, and none is moving. */
+  public void awaitSettled() throws Exception {
+    for (ClusterNode node : running()) {
+      node.admin().awaitSettled(ClusterNode.clusterAddresses(running()));
+    }
+  }
+
+  /** All nodes, including discarded ones. */
+  public List<ClusterNode> created() {
+    return List.copyOf(created);
+  }
+
+  /** Whether nodes have been added or discarded, so that it no longer matches its shape. */
+  public boolean hasChanged() {
+    return created.size() != shape.nodeCount() || nodes.size() != shape.nodeCount();
+  }
+
+  private ClusterNode node(int index, NodeAddresses addresses, List<NodeAddresses> seeds)
+      throws Exception {
     Optional<PowerDisk> disk =
         shape.isOnPowerDisk()
             ? Optional.of(
@@ -109,7 +155,7 @@ public final class TestCluster implements AutoCloseable {
       String port = Integer.toString(proxy.get().address().getPort());
       options = options.with("--broadcast-tcp-port", port);
     }
-    for (NodeAddresses seed : shape.isJoined() ? all : List.<NodeAddresses>of()) {
+    for (NodeAddresses seed : shape.isJoined() ? seeds : List.<NodeAddresses>of()) {
       options = options.withHerald("--cluster-seed", NodeAddresses.text(seed.cluster()));
     }
     for (String flag : shape.hasCassandra() ? LONG_TIMEOUTS : List.<String>of()) {
@@ -335,7 +381,7 @@ public final class TestCluster implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    for (ClusterNode node : nodes) {
+    for (ClusterNode node : created) {
       node.close();
     }
     if (ownsCassandra) {

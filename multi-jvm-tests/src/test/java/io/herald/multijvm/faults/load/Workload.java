@@ -68,6 +68,9 @@ public final class Workload implements AutoCloseable {
       int topics, int publishers, int messagesPerSecond, int paddingMax, boolean isVaried) {
     public static final Plan DEFAULT = new Plan(2, 2, Volume.of(1000, 2500), 200, false);
     public static final Plan LIGHT = new Plan(2, 2, Volume.of(400, 2500), 200, false);
+
+    /** A topic in each of up to six Raft groups. */
+    public static final Plan EVERY_GROUP = new Plan(6, 1, Volume.of(120, 600), 200, false);
   }
 
   public Workload(TestCluster cluster, History history, Plan plan, Random random) {
