@@ -6,6 +6,7 @@
 
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
@@ -29,4 +30,15 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
   int result = real(clock, time);
   if (ahead && clock == CLOCK_REALTIME) time->tv_sec += *ahead;
   return result;
+}
+
+// The kernel compares a deadline with the real clock, so idle pool threads would spin while this
+// clock is behind. A monotonic deadline counts from the boot, and is far below 30 years.
+extern "C" int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex,
+                                      const timespec* deadline) {
+  static const volatile long* const ahead = open();
+  clockid_t clock = deadline->tv_sec > 1'000'000'000 ? CLOCK_REALTIME : CLOCK_MONOTONIC;
+  timespec real = *deadline;
+  if (ahead && clock == CLOCK_REALTIME) real.tv_sec -= *ahead;
+  return pthread_cond_clockwait(condition, mutex, clock, &real);
 }

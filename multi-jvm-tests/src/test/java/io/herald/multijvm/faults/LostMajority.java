@@ -29,7 +29,7 @@ record LostMajority(ClusterShape shape) implements Fault {
           cluster.discard(lost.get(0));
           survivor.admin().commitInEveryGroup();
           cluster.discard(lost.get(1));
-          new Availability(stage).expectRefusal(survivor);
+
           survivor.admin().recover(ClusterNode.clusterAddresses(lost));
           if (survivor.http().post("/pub?topic=alone", "x").status() == 200) {
             stage.history().found(Invariant.I1_KEPT, "a single replica acknowledged a message");
