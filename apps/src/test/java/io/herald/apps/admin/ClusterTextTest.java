@@ -77,7 +77,8 @@ class ClusterTextTest {
   /** An uppercase letter is a dead node. */
   private static Group group(int number, String voters, Replica... added) {
     List<Replica> replicas = new ArrayList<>();
-    for (char name : voters.toCharArray()) {
+    for (int i = 0; i < voters.length(); i++) {
+      char name = voters.charAt(i);
       replicas.add(new Replica(name + ":1", ReplicaState.MEMBER, Character.isLowerCase(name), 100));
     }
     boolean hasQuorum = replicas.stream().filter(Replica::online).count() > voters.length() / 2;
@@ -95,7 +96,8 @@ class ClusterTextTest {
   private static ClusterResponse cluster(
       String registered, List<String> warnings, Group... groups) {
     List<Node> nodes = new ArrayList<>();
-    for (char name : registered.toCharArray()) {
+    for (int i = 0; i < registered.length(); i++) {
+      char name = registered.charAt(i);
       nodes.add(new Node(name + ":1", "", NodeState.ACTIVE, Character.isLowerCase(name), 0, 1, 2));
     }
     List<MemberResponse> running =
