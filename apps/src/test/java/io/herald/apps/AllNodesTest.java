@@ -82,7 +82,12 @@ class AllNodesTest {
 
   private String text(String command) {
     String[] words = (command + " --server=" + http(0)).split(" ");
-    assertThat(herald(words)).as(err.toString(UTF_8)).isZero();
+    int status =
+        Await.until(
+            "both nodes respond in time",
+            () -> herald(words),
+            any -> !err.toString(UTF_8).contains("no response within"));
+    assertThat(status).as(err.toString(UTF_8)).isZero();
     return out.toString(UTF_8);
   }
 

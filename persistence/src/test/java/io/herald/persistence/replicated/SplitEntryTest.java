@@ -35,7 +35,7 @@ class SplitEntryTest {
 
   @ParameterizedTest
   @CsvSource({"1, true", "3, true", "4, false"})
-  void onlyAFailedWriteOfItsOwnKeysKeepsTheChildFromStarting(int failedGroup, boolean founds)
+  void onlyAFailedWriteToItsKeysKeepsTheChildFromStarting(int failedGroup, boolean founds)
       throws Exception {
     List<RaftMember> members =
         IntStream.range(0, 3)

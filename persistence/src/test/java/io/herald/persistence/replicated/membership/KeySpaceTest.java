@@ -33,7 +33,7 @@ class KeySpaceTest {
 
   @ParameterizedTest
   @ValueSource(ints = {3, 4})
-  void anUpgradedAndANewClusterOfThreeSplitAlike(int initial) {
+  void upgradedAndNewClustersOfThreeSplitAlike(int initial) {
     var keys = new KeySpace(initial, 4);
     assertThat(groups(keys, 0, 6)).containsExactly(3, 1, 2, 3, 1, 2);
     assertThat(groups(keys.at(5), 0, 6)).containsExactly(3, 1, 2, 4, 1, 2);
