@@ -13,7 +13,7 @@ import org.junit.jupiter.api.parallel.Resources;
 
 /** Runs one round each of recovery, repair and growth, with a fixed default seed. */
 @Tag("long")
-@Tag("rotation-4")
+@Tag("rotation-6")
 @HeraldOnly("has no replication")
 @ResourceLock(Resources.GLOBAL) // alongside another cluster, both take several times as long
 class MembershipFaultsTest {

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.parallel.Resources;
 
 /** The reference model against a replicated cluster that adds, loses and removes nodes. */
 @Tag("long")
-@Tag("rotation-4")
+@Tag("rotation-5")
 @ResourceLock(Resources.GLOBAL) // alongside another cluster, both take several times as long
 class ModelOnElasticTest extends ModelSuite {
   ModelOnElasticTest() {
