@@ -30,6 +30,7 @@ nav:
       - docs/guide/configuration.md
       - docs/guide/replication.md
       - docs/guide/scaling.md
+      - docs/guide/capacity.md
       - docs/guide/clusters.md
       - docs/guide/security.md
       - docs/guide/idempotent-publishing.md

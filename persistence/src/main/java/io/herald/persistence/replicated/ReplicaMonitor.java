@@ -170,7 +170,8 @@ final class ReplicaMonitor {
       int percent = group.machine().map(ReplicaStateMachine::copiedPercent).orElse(0);
       long bytes = group.machine().map(ReplicaStateMachine::fetchedBytes).orElse(0L);
       boolean hasProgressed = nowApplied != applied || bytes != fetchedBytes;
-      if (percent / LOGGED_PERCENT_STEP > copiedPercent / LOGGED_PERCENT_STEP) {
+      if (percent / LOGGED_PERCENT_STEP > copiedPercent / LOGGED_PERCENT_STEP
+          && group.machine().filter(ReplicaStateMachine::isCopying).isPresent()) {
         LOG.info("Raft group {}: the catch-up is {}% complete", group.number(), percent);
       }
       applied = nowApplied;

@@ -778,6 +778,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     if (!startup.isComplete()) {
       return Optional.of(startingReason());
     }
+    if (members.nodes().size() == 1) {
+      return Optional.of(
+          "this node is the only one left, and writes need two replicas. Start another node with"
+              + " an empty data directory");
+    }
     if (groups.stream().noneMatch(this::isAvailable)) {
       Map<Endpoint, Duration> silences = statuses.silences();
       List<Endpoint> silent = members.nodes().stream().filter(silences::containsKey).toList();

@@ -263,7 +263,7 @@ public final class Placement {
     }
     if (assigned.size() < REPLICATION_FACTOR && weight(group) > 0) {
       warnings.add(
-          "Raft group %d needs another replica, but no other node has room for it. Add a node"
+          "Raft group %d needs another replica, and no further node can take it. Add a node"
               .formatted(group));
     }
   }

@@ -184,7 +184,7 @@ public final class Survey {
                 Admission.names(missing, " and "),
                 surviving.isEmpty()
                     ? "none is online"
-                    : "it survives on " + Admission.names(surviving, " and "),
+                    : "its data survives on " + Admission.names(surviving, " and "),
                 advice(missing)));
   }
 
