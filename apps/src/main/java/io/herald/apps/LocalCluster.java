@@ -6,6 +6,7 @@ import static java.util.stream.Collectors.joining;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.tools.StopSignals;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -181,6 +182,7 @@ final class LocalCluster {
     }
     String now =
         leaderByGroup.entrySet().stream()
+            .filter(each -> each.getKey() != KeySpace.METADATA) // clients do not depend on it
             .map(each -> "group " + each.getKey() + " on " + each.getValue())
             .collect(joining(", "));
     boolean isComplete = responding > nodes.size() / 2 && leaderByGroup.size() == groups.size();

@@ -56,7 +56,7 @@ class LocalClusterTest {
 
       node(1).destroyForcibly();
       awaitEvent(cluster, "node1 was killed");
-      awaitEvent(cluster, "Raft leaders: (group \\d on node[23](, )?){4}");
+      awaitEvent(cluster, "Raft leaders: (group \\d on node[23](, )?){3}");
       assertThat(inProcess("--restart=1")).startsWith("Restarting node1.");
       awaitEvent(cluster, "node1 is ready again");
 

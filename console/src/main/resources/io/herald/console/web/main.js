@@ -266,6 +266,7 @@ function find() {
   let failures = ''; // errors from nodes that did not respond
   let chosen = 0;
   let asked = 0;
+  let pending; // the latest search
   const topic = /^(topics|messages)\//.test(page.path) && page.names[0];
   const end = () => {
     dialog.close();
@@ -273,7 +274,7 @@ function find() {
   };
   const draw = text => render(html`
     <input type="search" autofocus placeholder="Topic, channel, node or message ID" aria-label="Find"
-      @input=${search} @keydown=${move}>
+      @input=${input => { pending = search(input); }} @keydown=${move}>
     <ol>${places.map((place, i) => html`<li><a href=${place.path} aria-selected=${i === chosen}
       @click=${end}><span>${place.kind}</span>${place.name}</a></li>`)}
       ${places.length < total ? html`<li class="pages">${places.length} of ${total.toLocaleString('en')}
@@ -296,7 +297,8 @@ function find() {
       draw(text);
     }
   };
-  const move = key => {
+  const move = async key => {
+    if (key.key === 'Enter') await pending; // the list may still be for a prefix of the text
     const step = {ArrowDown: 1, ArrowUp: -1}[key.key];
     if (step && places.length) {
       key.preventDefault();
