@@ -1,0 +1,289 @@
+package io.herald.apps;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.typed.ActorRef;
+import io.herald.config.ChannelSettings;
+import io.herald.config.TopicSettings;
+import java.lang.reflect.Field;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Compares the records that nodes exchange or store with {@code frozen-formats.txt}, and permits
+ * only the changes that CONTRIBUTING.md allows. Golden files cover the encodings themselves. Before
+ * a release, {@code -Dherald.freeze=true} adds the permitted changes to the file.
+ */
+@Tag("fast")
+class FrozenFormatsTest {
+  private static final Path FILE = Path.of("src/test/resources/frozen-formats.txt");
+  private static final String HERALD = "io.herald.";
+
+  /** What {@code BrokerSerializer} sends in place of classes that are not records. */
+  private static final String SURROGATES =
+      """
+      broker.shard.BrokerSerializer$Client
+      broker.shard.BrokerSerializer$Refusal
+      """;
+
+  /** These have a layout in {@code StreamLayouts}. */
+  private static final Set<String> STREAMED =
+      Set.of("partition.Appends", "connection.AllAppended", "connection.Deliver", "channel.Settle");
+
+  /** On the Raft port, in files, and between a console and the other nodes. */
+  private static final String JSON =
+      """
+      cluster.membership.RecoveryReport
+      console.AuditTrail$Entry
+      console.MetricsSeries
+      http.response.ClusterResponse
+      http.response.ResponseBodies$ChannelKeys
+      http.response.ResponseBodies$DeadLetterReasons
+      http.response.TopicPublishers
+      persistence.journal.StoreCopy$Progress
+      persistence.replicated.OperatorRequests$Request
+      persistence.replicated.OperatorRequests$Response
+      persistence.replicated.membership.DiskIdentity
+      persistence.replicated.membership.NodeStatus
+      persistence.replicated.raft.RemoteBackupPart$Request
+      persistence.replicated.raft.RemoteReplica$Charged
+      persistence.replicated.raft.RemoteReplica$Fitness
+      persistence.replicated.raft.RemoteReplica$Query
+      persistence.replicated.raft.ReplicaComparison$Lengths
+      persistence.replicated.raft.ReplicaComparison$Piece
+      persistence.replicated.raft.ReplicaStateMachine$Snapshot
+      persistence.replicated.raft.transport.StatusExchange$Poll
+      tools.source.FilePosition
+      """;
+
+  /** Nodes compare digests of these records, and send the positions of these enum constants. */
+  private static final String EXACT =
+      """
+      lookup.registry.RegistryPart
+      persistence.journal.Backup$Step
+      persistence.replicated.membership.ClusterMap
+      persistence.replicated.raft.transport.RaftConnections$Kind
+      """;
+
+  /** The names and numbers by which nodes find each other's actors, serializers and data. */
+  private static final String CONSTANTS =
+      """
+      apps.GossipRelay#PROTOCOL
+      apps.TopicSettingsSync#NAME
+      broker.shard.BrokerSerializer#IDENTIFIER
+      broker.shard.MetricsBroadcaster#NAME
+      broker.stats.MetricsSample#NAME_BYTES
+      broker.stats.MetricsSample#NODE
+      cluster.membership.Peers#NAME
+      cluster.placement.LoadBalancer#NAME
+      cluster.routing.RemoteWatch#NAME
+      cluster.routing.ShardHost#NAME
+      lookup.registry.LookupRegistry#ACCEPTING
+      lookup.registry.PartSerializer#IDENTIFIER
+      lookup.registry.PartitionQueries#NAME
+      lookup.registry.RegistryParts#CHECKSUMS
+      lookup.registry.RegistryParts#COUNT
+      lookup.registry.ReplicatedPart$PartKey#PREFIX
+      persistence.RecordSerializer#IDENTIFIER
+      persistence.replicated.raft.RemoteBackupPart#END
+      persistence.replicated.raft.RemoteBackupPart#FAILED
+      persistence.replicated.raft.transport.RaftConnections#WRONG_NODE
+      """;
+
+  /** How a type's list of components or constants may change. */
+  private enum Rule {
+    /** Components are found by name, and a missing one needs a default. */
+    NAMED(".*:(byte|int|long|double|boolean|Optional<.*)"),
+    /** Components are found by position, and an empty one is not written. */
+    STORED(".*:.*"),
+    /** Values are found by name, and all have a default. */
+    SETTINGS(".*:.*"),
+    EXACT("");
+
+    private final String addition;
+
+    Rule(String addition) {
+      this.addition = addition;
+    }
+
+    boolean allows(String frozen, String current) {
+      List<String> before = Pattern.compile(" ").splitAsStream(frozen).toList();
+      List<String> now = Pattern.compile(" ").splitAsStream(current).toList();
+      boolean isOrdered = this == STORED || this == EXACT;
+      return (frozen.isEmpty()
+              || (isOrdered
+                  ? Collections.indexOfSubList(now, before) == 0
+                  : now.containsAll(before)))
+          && now.stream().allMatch(part -> before.contains(part) || part.matches(addition));
+    }
+  }
+
+  /** The parts of each type, by its rule and name. */
+  private final Map<String, String> current = new TreeMap<>();
+
+  private final Map<String, Class<?>> described = new HashMap<>();
+
+  /** The names that are sent or stored with a record. Older nodes reject a new one. */
+  private final Map<Class<?>, String> manifests = new HashMap<>();
+
+  @Test
+  void everyChangeIsCompatibleWithTheLastRelease() throws Exception {
+    describeAll();
+    Map<String, String> frozen = new TreeMap<>();
+    for (String line : Files.readAllLines(FILE)) {
+      String[] sides = line.split(" = ?", 2);
+      frozen.put(sides[0], sides[1]);
+    }
+    List<String> problems = new ArrayList<>();
+    frozen.forEach(
+        (key, parts) -> {
+          Rule rule = Rule.valueOf(key.substring(0, key.indexOf(' ')));
+          if (!current.containsKey(key) || !rule.allows(parts, current.get(key))) {
+            problems.add(
+                "%n%s%n  was %s%n  is  %s"
+                    .formatted(key, parts, current.getOrDefault(key, "gone")));
+          }
+        });
+    described.forEach(
+        (key, type) -> {
+          if (manifests.containsKey(type) && !frozen.containsKey(key)) {
+            problems.add("%nnew: %s".formatted(line(key)));
+          }
+        });
+    assertThat(problems).as("see \"Change a format\" in CONTRIBUTING.md").isEmpty();
+    if (Boolean.getBoolean("herald.freeze")) {
+      Files.write(FILE, current.keySet().stream().map(this::line).toList());
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "NAMED, a:int b:String, b:String c:long a:int d:Optional<X> e:boolean, true",
+    "NAMED, '', a:int, true",
+    "NAMED, '', a:String, false",
+    "NAMED, a:int, a:int b:List<X>, false",
+    "NAMED, a:int, a:int b:Long, false",
+    "NAMED, a:int, a:long, false",
+    "NAMED, a:int, b:int, false",
+    "NAMED, a:int b:int, a:int, false",
+    "NAMED, ON OFF, ON OFF AUTO, false",
+    "STORED, a:int, a:int b:List<X>, true",
+    "STORED, a:int b:int, b:int a:int, false",
+    "SETTINGS, a:int, b:String a:int, true",
+    "SETTINGS, ON OFF, ON OFF AUTO, false",
+    "EXACT, a:int, a:int b:int, false",
+    "EXACT, ON OFF, OFF ON, false"
+  })
+  void onlyAdditionsWithADefaultAreCompatible(
+      Rule rule, String before, String now, boolean isAllowed) {
+    assertThat(rule.allows(before, now)).isEqualTo(isAllowed);
+  }
+
+  @Test
+  void everyStoredTypeHasAGoldenFile() throws Exception {
+    try (Stream<Path> files = Files.walk(Path.of("../persistence/src/test/resources"))) {
+      assertThat(files.map(file -> file.getFileName().toString()))
+          .containsAll(
+              stored("BY_TYPE").stream().map(type -> type.getSimpleName() + ".hex").toList());
+    }
+  }
+
+  private String line(String key) {
+    return (key + " = " + current.get(key)).strip();
+  }
+
+  private void describeAll() throws Exception {
+    for (var entry : ((Map<?, ?>) constant("broker.shard.Manifests#CLASSES")).entrySet()) {
+      manifests.put(Class.forName((String) entry.getValue()), (String) entry.getKey());
+    }
+    List<Class<?>> messages = List.copyOf(manifests.keySet());
+    stored("BY_TYPE").forEach(type -> manifests.put(type, type.getSimpleName()));
+    for (Class<?> type : messages) {
+      describe(Rule.NAMED, type);
+    }
+    for (Class<?> type : stored("BY_TYPE")) {
+      describe(Rule.STORED, type);
+    }
+    for (String name : (SURROGATES + JSON).lines().toList()) {
+      describe(Rule.NAMED, Class.forName(HERALD + name));
+    }
+    for (String name : EXACT.lines().toList()) {
+      describe(Rule.EXACT, Class.forName(HERALD + name));
+    }
+    describe(Rule.SETTINGS, TopicSettings.class);
+    describe(Rule.SETTINGS, ChannelSettings.class);
+    for (String name : CONSTANTS.lines().toList()) {
+      current.put(Rule.EXACT + " " + withoutPackage(name), constant(name).toString());
+    }
+  }
+
+  /** Adds a type and the types in it to {@link #current}, and returns its name. */
+  private String describe(Rule rule, Type type) throws Exception {
+    if (type instanceof ParameterizedType generic) {
+      Class<?> raw = (Class<?>) generic.getRawType();
+      StringJoiner arguments = new StringJoiner(",", "<", ">").setEmptyValue("");
+      for (Type argument : raw == ActorRef.class ? new Type[0] : generic.getActualTypeArguments()) {
+        arguments.add(describe(rule, argument));
+      }
+      return describe(rule, raw) + arguments;
+    }
+    String name = withoutPackage(type.getTypeName());
+    if (type instanceof Class<?> own
+        && (own.isRecord() || own.isEnum() || manifests.containsKey(own))) {
+      name = manifests.getOrDefault(own, name);
+      String key = rule + " " + name;
+      if (described.putIfAbsent(key, own) == null) {
+        boolean hasLayout =
+            rule == Rule.STORED ? stored("COMPACT").contains(own) : STREAMED.contains(name);
+        current.put(key, hasLayout ? "custom" : parts(rule, own));
+      }
+      assertThat(described.get(key)).as("two types have the same name").isEqualTo(own);
+    }
+    return name;
+  }
+
+  private String parts(Rule rule, Class<?> type) throws Exception {
+    StringJoiner parts = new StringJoiner(" ").setEmptyValue(type.isRecord() ? "" : "custom");
+    if (type.isEnum()) {
+      Stream.of(type.getEnumConstants()).forEach(each -> parts.add(((Enum<?>) each).name()));
+    } else if (type.isRecord()) {
+      for (RecordComponent component : type.getRecordComponents()) {
+        parts.add(component.getName() + ":" + describe(rule, component.getGenericType()));
+      }
+    }
+    return parts.toString();
+  }
+
+  private static String withoutPackage(String name) {
+    return name.substring(name.lastIndexOf('.') + 1);
+  }
+
+  private static List<Class<?>> stored(String table) throws Exception {
+    return ((Map<?, ?>) constant("persistence.RecordSerializer#" + table))
+        .keySet().stream().<Class<?>>map(type -> (Class<?>) type).toList();
+  }
+
+  private static Object constant(String name) throws Exception {
+    String[] parts = name.split("#", 2);
+    Field field = Class.forName(HERALD + parts[0]).getDeclaredField(parts[1]);
+    field.setAccessible(true);
+    return field.get(null);
+  }
+}
