@@ -98,7 +98,8 @@ case ${1:-} in
       echo "Building the load generator (first use only)…" >&2
       maven benchmarks
     fi
-    exec "$java" -Xmx"${HERALD_HEAP:-1g}" -cp "$bench/*" io.herald.benchmarks.Bench "$@"
+    # shellcheck disable=SC2086 # HERALD_JAVA_OPTS may hold several options
+    exec "$java" -Xmx"${HERALD_HEAP:-1g}" ${HERALD_JAVA_OPTS:-} -cp "$bench/*" io.herald.benchmarks.Bench "$@"
     ;;
 esac
 

@@ -17,11 +17,14 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The {@code ./herald} script with the jars of this build. */
 class LauncherIT {
@@ -29,6 +32,7 @@ class LauncherIT {
       Path.of(System.getProperty("herald.launcher", "../herald")).toAbsolutePath().normalize();
 
   private static final Path JAVAS = Path.of("/usr/lib/jvm");
+  private static final String PRINT_FLAGS = "-XX:+PrintCommandLineFlags";
 
   @TempDir private Path directory;
 
@@ -188,6 +192,62 @@ class LauncherIT {
       assertThat(build.exitCode()).isEqualTo(1);
       assertThat(build.errors()).last().asString().contains("needs a checkout of Herald's sources");
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "HERALD_JAVA_OPTS,  -Xmx200m,                                , 200, Serial",
+    "HERALD_JAVA_OPTS,  -XX:MaxHeapSize=209715200,             1g, 200, Serial",
+    "HERALD_JAVA_OPTS,  -XX:+UseZGC,                             , 256, Z",
+    "HERALD_JAVA_OPTS,  -Xms1g,                                  , 1024, Serial",
+    "HERALD_JAVA_OPTS,  -Xms64m,                                 , 256, Serial",
+    "HERALD_JAVA_OPTS,  -XX:MaxRAMPercentage=12.5 -XX:MaxRAM=4g, 1g, 512, Serial",
+    "HERALD_JAVA_OPTS,  @own.options,                            , 128, G1",
+    "JDK_JAVA_OPTIONS,  @own.options,                            , 128, G1",
+    "JAVA_TOOL_OPTIONS, -Xmx200m -XX:+UseG1GC,               300m, 300, G1"
+  })
+  void theUsersJvmOptionsWin(
+      String variable, String options, String heraldHeap, long heapMebibytes, String collector)
+      throws Exception {
+    Files.writeString(directory.resolve("own.options"), "-Xmx128m # -Xmx1g\n\"-XX:+UseG1GC\"\r\n");
+    Map<String, String> environment = new HashMap<>(Map.of(variable, options + " " + PRINT_FLAGS));
+    environment.put("HERALD_HEAP", heraldHeap == null ? "" : heraldHeap);
+    try (Fork java = launch(LAUNCHER, environment, List.of("version"))) {
+      expectHeap(java, heapMebibytes);
+      assertThat(java.lines()).anyMatch(line -> line.contains("+Use" + collector + "GC"));
+    }
+  }
+
+  /** A mount namespace shows the script a cgroup tree as under systemd. */
+  @ParameterizedTest
+  @CsvSource({
+    "0::/a.slice/b.service,       a.slice/b.service/memory.max",
+    "0::/a.slice/b.service,       a.slice/memory.high",
+    "0::/,                        memory.max",
+    "4:memory:/a.slice/b.service, memory/a.slice/memory.limit_in_bytes",
+    "4:memory:/docker/hidden,     memory/memory.limit_in_bytes"
+  })
+  void theHeapFollowsTheLimitOfAnyEnclosingCgroup(String membership, String limit)
+      throws Exception {
+    Files.writeString(directory.resolve("membership"), "5:cpu:/\n" + membership + "\n");
+    Path file = directory.resolve("tree").resolve(limit);
+    Files.createDirectories(file.getParent());
+    Files.writeString(file, (384 << 20) + "\n");
+    String script =
+        "unshare -rm sh -c 'mount --bind tree /sys/fs/cgroup && mount --bind membership"
+            + " /proc/$$/cgroup && echo mounted && exec \"$0\" version' \"$0\"";
+    List<String> command = List.of("sh", "-c", script, LAUNCHER.toString());
+    try (Fork java = Fork.start(directory, Map.of("HERALD_JAVA_OPTS", PRINT_FLAGS), command)) {
+      java.exitCode();
+      assumeThat(java.lines()).as("a mount namespace").contains("mounted");
+      expectHeap(java, 128);
+    }
+  }
+
+  private static void expectHeap(Fork java, long mebibytes) throws IOException {
+    assertThat(java.exitCode()).as("%s %s", java.lines(), java.errors()).isZero();
+    assertThat(java.lines())
+        .anyMatch(line -> line.contains(":MaxHeapSize=" + (mebibytes << 20) + " "));
   }
 
   @Test
