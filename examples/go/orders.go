@@ -34,7 +34,7 @@ var ErrRejected = errors.New("rejected")
 
 // Declare creates the topic and its channel. It is idempotent, so every process calls it at startup.
 func (c Cluster) Declare() error {
-	return c.post("/topic/apply?topic=orders&cluster=true",
+	return c.post("/topic/apply?topic=orders-go&cluster=true",
 		`{"channels": {"billing": {"envelope": "cloudevents", "max-attempts": 8}}}`)
 }
 
@@ -65,7 +65,7 @@ func (p *Publisher) Publish(ctx context.Context, order Order, tenant string) err
 	if err != nil {
 		return err
 	}
-	topic := fmt.Sprintf("orders once=%s key=%s header.tenant=%s",
+	topic := fmt.Sprintf("orders-go once=%s key=%s header.tenant=%s",
 		url.QueryEscape(order.ID), url.QueryEscape(order.Customer), url.QueryEscape(tenant))
 	for {
 		err := p.producers[p.current].Publish(topic, body)
@@ -101,7 +101,7 @@ func (c Cluster) Consume(ctx context.Context, charge func(order Order, tenant st
 	config.MaxAttempts = 0                       // otherwise go-nsq discards a message after five attempts
 	config.LookupdPollInterval = 2 * time.Second // how soon it finds the new leader after a failover
 	config.MaxInFlight = 10
-	consumer, err := nsq.NewConsumer("orders", "billing", config)
+	consumer, err := nsq.NewConsumer("orders-go", "billing", config)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (c Cluster) respond(message *nsq.Message, failure error) {
 // report tells Herald why a message failed. go-nsq cannot send a reason, so this uses HTTP.
 func (c Cluster) report(message *nsq.Message, outcome string, failure error) bool {
 	query := url.Values{
-		"topic":     {"orders"},
+		"topic":     {"orders-go"},
 		"channel":   {"billing"},
 		"id":        {string(message.ID[:])},
 		"timestamp": {strconv.FormatInt(message.Timestamp, 10)},

@@ -70,7 +70,7 @@ func TestOrdersAreChargedOnceOrDeadLettered(t *testing.T) {
 	if want := map[string]int{"shop/good": 1, "shop/flaky": 2, "shop/bad": 1}; !reflect.DeepEqual(calls, want) {
 		t.Errorf("calls = %v, want %v", calls, want)
 	}
-	response, err := client.Get("http://" + cluster.HTTP[0] + "/channel/peek?topic=orders&channel=billing&state=dead")
+	response, err := client.Get("http://" + cluster.HTTP[0] + "/channel/peek?topic=orders-go&channel=billing&state=dead")
 	check(t, err)
 	defer response.Body.Close()
 	var dead struct {

@@ -10,7 +10,7 @@ export class Rejected extends Error {}
 /** Creates the topic and its channel. It is idempotent, so every process calls it at startup. */
 export function declare(cluster) {
   const channels = { billing: { envelope: 'cloudevents', 'max-attempts': 8 } }
-  return post(cluster, '/topic/apply?topic=orders&cluster=true', JSON.stringify({ channels }))
+  return post(cluster, '/topic/apply?topic=orders-node&cluster=true', JSON.stringify({ channels }))
 }
 
 /** Publishes through one node, and switches to the next if that fails. Await each publish. */
@@ -26,7 +26,7 @@ export class Publisher {
   /** Retries for up to a minute. The order is stored at most once. */
   async publish(order, tenant) {
     const encode = encodeURIComponent
-    const topic = `orders once=${encode(order.id)} key=${encode(order.customer)} header.tenant=${encode(tenant)}`
+    const topic = `orders-node once=${encode(order.id)} key=${encode(order.customer)} header.tenant=${encode(tenant)}`
     const deadline = Date.now() + 60_000
     for (;;) {
       try {
@@ -67,7 +67,7 @@ export class Publisher {
  * in progress. Delivery is at least once, so charge must be idempotent.
  */
 export async function consume(cluster, signal, charge) {
-  const reader = new nsq.Reader('orders', 'billing', {
+  const reader = new nsq.Reader('orders-node', 'billing', {
     lookupdHTTPAddresses: cluster.http,
     lookupdPollInterval: 2, // seconds; how soon it finds the new leader after a failover
     maxAttempts: 0, // otherwise nsqjs discards a message after that many attempts
@@ -107,7 +107,7 @@ async function handle(cluster, message, charge) {
 /** Tells Herald why a message failed. nsqjs cannot send a reason, so this uses HTTP. */
 async function report(cluster, message, outcome, failure) {
   const query = new URLSearchParams({
-    topic: 'orders',
+    topic: 'orders-node',
     channel: 'billing',
     id: message.id,
     timestamp: message.timestamp,

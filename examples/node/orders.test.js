@@ -37,7 +37,7 @@ test('orders are charged once or dead-lettered', async (t) => {
   })
 
   assert.deepEqual(calls.sort(), ['shop/bad', 'shop/flaky', 'shop/flaky', 'shop/good'])
-  const dead = await fetch(`http://${cluster.http[0]}/channel/peek?topic=orders&channel=billing&state=dead`)
+  const dead = await fetch(`http://${cluster.http[0]}/channel/peek?topic=orders-node&channel=billing&state=dead`)
   const { messages } = await dead.json()
   assert.deepEqual(messages.map((each) => [each.key, each.reason]), [['José', 'card expired']])
 })

@@ -11,7 +11,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-CHANNEL = {"topic": "orders", "channel": "invoices"}
+CHANNEL = {"topic": "orders-python", "channel": "invoices"}
 
 
 class Rejected(Exception):
@@ -45,12 +45,12 @@ class Cluster:
 def declare(cluster):
     """Creates the topic and its channel. It is idempotent, so every process calls it at startup."""
     declaration = {"channels": {"invoices": {"max-attempts": 8}}}
-    cluster.post("/topic/apply", {"topic": "orders", "cluster": "true"}, json.dumps(declaration).encode())
+    cluster.post("/topic/apply", {"topic": "orders-python", "cluster": "true"}, json.dumps(declaration).encode())
 
 
 def publish(cluster, order, tenant):
     """Publishes an order. It is stored at most once, however often the request is retried."""
-    query = {"topic": "orders", "key": order["customer"], "header.tenant": tenant}
+    query = {"topic": "orders-python", "key": order["customer"], "header.tenant": tenant}
     cluster.post("/pub", query, json.dumps(order).encode(), {"Idempotency-Key": order["id"]})
 
 

@@ -42,7 +42,7 @@ class OrdersTest(unittest.TestCase):
         orders.consume(cluster, stop, charge)
 
         self.assertEqual(sorted(calls), ["shop/bad", "shop/flaky", "shop/flaky", "shop/good"])
-        url = f"http://{self.address}/channel/peek?topic=orders&channel=invoices&state=dead"
+        url = f"http://{self.address}/channel/peek?topic=orders-python&channel=invoices&state=dead"
         with urllib.request.urlopen(url) as response:
             dead = json.load(response)["messages"]
         self.assertEqual([(each["key"], each["reason"]) for each in dead], [("José", "card expired")])

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,8 +30,20 @@ class ExamplesTest {
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final Pattern CODE = Pattern.compile("(?s)```(?:go|js|python)\n(.*?)```");
 
+  /**
+   * The tutorials run one after the other on this node, as they do for a reader who tries several.
+   */
+  private static BrokerProcess broker;
+
   @TempDir private Path directory;
   private final List<String> variables = new ArrayList<>();
+
+  @AfterAll
+  static void stopBroker() throws Exception {
+    if (broker != null) {
+      broker.close();
+    }
+  }
 
   @Tag("long")
   @ParameterizedTest
@@ -55,36 +68,38 @@ class ExamplesTest {
     variables.add("HERALD=" + launcher());
     succeed(test);
 
-    try (BrokerProcess broker = BrokerProcess.start(LaunchOptions.defaults())) {
-      HttpProbe http = new HttpProbe(broker.http());
-      // The first node is down, so every request has to fail over.
-      variables.add("BROKER_TCP=127.0.0.1:1," + text(broker.tcp()));
-      variables.add("BROKER_HTTP=127.0.0.1:1," + text(broker.http()));
-      for (String order : List.of("order-1 alice 1250", "order-1 alice 1250", "order-2 bob 0")) {
-        succeed(run + " place " + order);
-      }
-      ChildProcess consumer = start(run + " bill");
-      try {
-        Await.until(
-            "the dead letter",
-            LIMIT,
-            () -> http.get("/channel/peek?topic=orders&state=dead&channel=" + channel),
-            response -> response.text().contains("the amount must be positive"));
-        consumer.awaitLine(Pattern.compile("charged"), LIMIT);
-        consumer.signalTerminate();
-        assertThat(consumer.awaitEnd(LIMIT)).as(consumer.logTail()).isZero();
-      } finally {
-        consumer.kill9();
-      }
-      assertThat(consumer.output())
-          .containsOnlyOnce("charged alice 1250 cents for order-1 in shop")
-          .doesNotContain("E_FIN_FAILED");
-      Await.until(
-          "both orders are finished",
-          LIMIT,
-          () -> http.channelStats("orders", channel),
-          stats -> stats.path("depth").asInt() + stats.path("in_flight_count").asInt() == 0);
+    if (broker == null) {
+      broker = BrokerProcess.start(LaunchOptions.defaults());
     }
+    String topic = "orders-" + language;
+    HttpProbe http = new HttpProbe(broker.http());
+    // The first node is down, so every request has to fail over.
+    variables.add("BROKER_TCP=127.0.0.1:1," + text(broker.tcp()));
+    variables.add("BROKER_HTTP=127.0.0.1:1," + text(broker.http()));
+    for (String order : List.of("order-1 alice 1250", "order-1 alice 1250", "order-2 bob 0")) {
+      succeed(run + " place " + order);
+    }
+    ChildProcess consumer = start(run + " bill");
+    try {
+      Await.until(
+          "the dead letter",
+          LIMIT,
+          () -> http.get("/channel/peek?topic=" + topic + "&state=dead&channel=" + channel),
+          response -> response.text().contains("the amount must be positive"));
+      consumer.awaitLine(Pattern.compile("charged"), LIMIT);
+      consumer.signalTerminate();
+      assertThat(consumer.awaitEnd(LIMIT)).as(consumer.logTail()).isZero();
+    } finally {
+      consumer.kill9();
+    }
+    assertThat(consumer.output())
+        .containsOnlyOnce("charged alice 1250 cents for order-1 in shop")
+        .doesNotContain("E_FIN_FAILED");
+    Await.until(
+        "both orders are finished",
+        LIMIT,
+        () -> http.channelStats(topic, channel),
+        stats -> stats.path("depth").asInt() + stats.path("in_flight_count").asInt() == 0);
   }
 
   @ParameterizedTest
