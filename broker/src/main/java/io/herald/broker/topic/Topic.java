@@ -666,6 +666,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private void announce() {
     TopicState before = current;
     current = kept.state();
+    if (before.isLive()) {
+      convergence.changed(before, current);
+    }
     if (!before.spec().equals(current.spec())
         || OrderingRules.ordersByKey(before) != OrderingRules.ordersByKey(current)
         || !visibleSettings(before).equals(visibleSettings(current))) {
@@ -698,6 +701,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onConverged(Converged report) {
+    convergence.confirm(current);
     if (convergence.lags(report.partition(), current)) {
       resendLater(0);
     } else if (!report.absent().isEmpty()) {
@@ -767,9 +771,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       events = ask.request().events(kept.state());
       TopicSpec spec = specAfter(events);
       // A partition that is merely cut off from this node would accept messages without the
-      // channel.
+      // channel. That includes the retry of a creation whose outcome was unknown.
       boolean addsChannel =
-          !events.isEmpty() && ask.request().inPartitions() instanceof OpenChannels;
+          ask.request().inPartitions() instanceof OpenChannels open
+              && (!events.isEmpty() || convergence.isAdding(open.channels()));
       requireAvailable(addsChannel ? spec.indexes() : ask.request().requiredPartitions(spec));
       requireRoom(ask.request(), events, spec);
     } catch (BrokerException refusal) {

@@ -621,6 +621,24 @@ class ShardedTopicsTest {
     publish("to any partition");
   }
 
+  @Test
+  void aRetriedChannelCreationDoesNotSkipAnUnavailablePartition() {
+    createInTwoShards();
+    assertThat(leadership.listener.resigned(1)).succeedsWithin(TIMEOUT);
+    var create = new CreateChannel(new ChannelName("new"), List.of());
+    TestProbe<StatusReply<PartitionResults>> waiting = kit.createTestProbe();
+    topics.tell(new TopicsProtocol.Ask(ORDERS, create, waiting.ref()));
+    Await.until("the change is stored", () -> state().channels().contains(create.channel()));
+    leadership.loseQuorum(1);
+    assertThat(waiting.receiveMessage(TIMEOUT).isError()).isTrue();
+
+    expectNoQuorum(answer(create));
+    assertThat(subscribe(ALL)).isInstanceOf(ConnectionMessage.Subscribed.class);
+
+    leadership.elect(1, 0);
+    Await.until("the creation succeeds", () -> answer(create).isSuccess());
+  }
+
   @ParameterizedTest(name = "the other partition keeps running: {0}")
   @ValueSource(booleans = {true, false})
   void aTopicThatARecoveryHasLostIsRebuiltFromItsOtherPartition(boolean keepsRunning) {
