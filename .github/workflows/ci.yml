@@ -5,9 +5,11 @@ permissions:
 jobs:
   verify:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the rolling upgrade builds an earlier commit
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
