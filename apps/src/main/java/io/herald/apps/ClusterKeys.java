@@ -5,6 +5,9 @@ import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.KeyMaterial.Identity;
 import io.herald.broker.tls.SharedSecret;
 import io.herald.broker.tls.TlsFileException;
+import io.herald.cluster.node.Rejections;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.ClusterSettings;
 import io.herald.protocol.retry.LogLimit;
 import java.net.Socket;
@@ -61,6 +64,7 @@ final class ClusterKeys {
   private final Supplier<Keys> newest;
   private final LogLimit outgoing = new LogLimit(QUIET);
   private final LogLimit incoming = new LogLimit(QUIET);
+  private volatile Rejections rejections; // null until the broker exists
 
   private ClusterKeys(String kind, Supplier<Keys> newest) {
     this.kind = kind;
@@ -125,8 +129,20 @@ final class ClusterKeys {
     return new CurrentTrustManager();
   }
 
-  /** Logs why an incoming connection was refused. Rate-limited. */
+  void countIn(Rejections ofNode) {
+    rejections = ofNode;
+  }
+
+  /** Counts an incoming connection that was refused. */
+  void countRefusal() {
+    if (rejections != null) {
+      rejections.count(Port.CLUSTER, Reason.TLS_HANDSHAKE);
+    }
+  }
+
+  /** Counts a refused connection, and logs the reason. The log is rate-limited. */
   void refused(Throwable failure) {
+    countRefusal();
     String ending = incoming.suffix(System.nanoTime());
     if (ending != null) {
       String reason = reason(failure);

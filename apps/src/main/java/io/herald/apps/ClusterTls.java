@@ -230,7 +230,11 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
             engine,
             failure -> {
               unfinished.decrementAndGet();
-              failure.filter(any -> !ownName.hasRefused).ifPresent(keys::refused);
+              if (ownName.hasRefused) {
+                keys.countRefusal();
+              } else {
+                failure.ifPresent(keys::refused);
+              }
             });
     endUnlessFinished(observed);
     return observed;

@@ -186,7 +186,7 @@ final class HttpEndpoints {
     return Node.bound(
         port.flag(),
         address,
-        free -> server.bind(free, scheme, () -> tls.orElseThrow().newEngine(), site));
+        free -> server.bind(port.label(), free, scheme, () -> tls.orElseThrow().newEngine(), site));
   }
 
   /**

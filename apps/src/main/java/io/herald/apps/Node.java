@@ -26,6 +26,7 @@ import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.Rejections;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
@@ -170,6 +171,7 @@ final class Node {
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
       broker = newBroker(lookup);
+      keys.ifPresent(each -> each.countIn(broker.stats().rejections()));
       if (isShared) {
         RemoteWatch.useHeartbeats(system, () -> cluster.others(system.address()));
       }
@@ -186,7 +188,14 @@ final class Node {
       ports.close();
       tcp = listenTcp();
       http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
-      lookupTcp = listenLookup("--lookup-tcp-address", system, settings, lookup, http.lookup());
+      lookupTcp =
+          listenLookup(
+              "--lookup-tcp-address",
+              system,
+              settings,
+              lookup,
+              http.lookup(),
+              broker.stats().rejections());
       AkkaStartupLog.restorePorts();
       cluster.announce(this::profile); // lets other nodes see the catch-up progress
       if (isShared) {
@@ -420,7 +429,12 @@ final class Node {
 
   /** Opens the port where nsqds register; {@code flag} is its setting. */
   static LookupListener.Bound listenLookup(
-      String flag, ActorSystem<?> system, Settings settings, LookupRegistry lookup, int httpPort)
+      String flag,
+      ActorSystem<?> system,
+      Settings settings,
+      LookupRegistry lookup,
+      int httpPort,
+      Rejections rejections)
       throws Exception {
     LookupListener.Identity identity =
         new LookupListener.Identity(
@@ -435,7 +449,8 @@ final class Node {
                 address.port(),
                 lookup,
                 identity,
-                LookupListener.Limits.DEFAULT));
+                LookupListener.Limits.DEFAULT,
+                rejections));
   }
 
   /** The address advertised to clients; broadcast ports may differ from bound ones. */

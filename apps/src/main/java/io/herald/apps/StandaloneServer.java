@@ -9,6 +9,7 @@ import io.herald.broker.tls.ClientTls;
 import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.Rejections;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
@@ -84,7 +85,7 @@ final class StandaloneServer {
             settings.lookup().lookupHttpAddress(),
             runtime -> new LookupRoutes(runtime, open(), lookup, status()));
     LookupListener.Bound tcp =
-        Node.listenLookup("--tcp-address", system, settings, lookup, http.port());
+        Node.listenLookup("--tcp-address", system, settings, lookup, http.port(), new Rejections());
     screen.add(
         StartScreen.line(
             "TCP", settings.lookup().lookupTcpAddress().withPort(tcp.address().getPort())));
@@ -130,7 +131,7 @@ final class StandaloneServer {
   private HttpListener listen(Endpoint address, Function<HttpRuntime, HttpSite> site)
       throws Exception {
     HttpRuntime runtime = HttpRuntime.of(system);
-    HttpServer server = new HttpServer(runtime, settings, new ConnectionCounters());
+    HttpServer server = new HttpServer(runtime, settings, new ConnectionCounters(new Rejections()));
     HttpSite made = site.apply(runtime);
     HttpListener listener = Node.bound("--http-address", address, free -> server.bind(free, made));
     screen.add(StartScreen.line("HTTP", address.withPort(listener.port())));

@@ -58,7 +58,8 @@ class ReferenceTest {
 
   /** A call such as {@code gauge("name", "Help.", …)}; the help may be in a variable. */
   private static final Pattern METRIC_CALL =
-      Pattern.compile("(\\w+)\\(\\s*\"([a-z][a-z0-9_]*)\",\\s*(?:\"([^\"]* [^\"]*)\"|help)\\s*,");
+      Pattern.compile(
+          "(\\w+)\\(\\s*\"([a-z][a-z0-9_]*)\",\\s*(?:\"([^\"]* [^\"]*)\"|help)\\s*[,)]");
 
   private static final Pattern METRIC_BUILDER =
       Pattern.compile(
@@ -275,6 +276,7 @@ class ReferenceTest {
           case "topic" -> "topic";
           case "channel" -> "topic, channel";
           case "raft" -> "group";
+          case "rejected" -> "port, reason, topic";
           default -> label;
         };
     labels += name.startsWith("nsq_") ? ", paused" : "";

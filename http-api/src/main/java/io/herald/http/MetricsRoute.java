@@ -11,6 +11,8 @@ import io.herald.broker.Broker;
 import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.stats.TopicStats;
+import io.herald.cluster.node.Rejections;
+import io.herald.cluster.node.Rejections.Series;
 import io.herald.config.HttpSettings.MetricsDetail;
 import io.herald.http.access.Caller;
 import io.herald.http.metrics.MetricsPage;
@@ -23,6 +25,7 @@ import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.RegexSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -76,6 +79,7 @@ record MetricsRoute(Broker broker, NodeMetrics node, MetricsDetail defaultDetail
             page.discard(); // a sum over some of the topics would look like a drained backlog
           }
           page.addLimits(limited);
+          page.addRejections(rejections(view, detail, isWanted));
           if (exchange.isRestricted()) {
             page.omitNode();
           }
@@ -84,6 +88,20 @@ record MetricsRoute(Broker broker, NodeMetrics node, MetricsDetail defaultDetail
           exchange.cancellation().on(Signal.CLOSED, page::discard);
           return CompletableFuture.completedFuture(response(page));
         });
+  }
+
+  /** The selected series. Those without a topic belong to the node, which a tenant may not see. */
+  private Map<Series, Long> rejections(
+      StatsView view, Detail detail, Predicate<TopicName> isWanted) {
+    Rejections all = broker.stats().rejections();
+    Map<Series, Long> counts = detail == Detail.TOTALS ? all.totals() : all.byTopic();
+    Predicate<String> isShown =
+        topic ->
+            topic.isEmpty()
+                ? !view.caller().isLimited()
+                : view.selects(topic) && isWanted.test(new TopicName(topic));
+    counts.keySet().removeIf(series -> !isShown.test(series.topic()));
+    return counts;
   }
 
   private static HttpResponse response(MetricsPage page) {

@@ -13,7 +13,6 @@ import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.ConnectionCounters;
-import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.LatencyWindow;
@@ -21,6 +20,7 @@ import io.herald.broker.stats.MemoryStats;
 import io.herald.broker.stats.PartitionedCounts;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.stats.Transport;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.HeraldVersion;
 import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;
@@ -123,17 +123,20 @@ record StatsView(
   /** The number of messages that the client has published to each requested topic. */
   List<Map.Entry<TopicName, AtomicLong>> published(ClientStats client) {
     return client.published().entrySet().stream()
-        .filter(entry -> topic.isEmpty() || entry.getKey().value().equals(topic))
-        .filter(entry -> caller.mayUse(entry.getKey().value()))
+        .filter(entry -> selects(entry.getKey().value()))
         .toList();
   }
 
   /** The selected topics that have a publish limit, even if their partitions run elsewhere. */
   List<TopicTraffic> limited() {
     return stats.traffic().withCounts().stream()
-        .filter(each -> topic.isEmpty() || each.name().value().equals(topic))
-        .filter(each -> caller.mayUse(each.name().value()))
+        .filter(each -> selects(each.name().value()))
         .toList();
+  }
+
+  /** Whether the request is for this topic, and the caller may see it. */
+  boolean selects(String name) {
+    return (topic.isEmpty() || name.equals(topic)) && caller.mayUse(name);
   }
 
   private Collection<TopicStats> withChannel(Collection<TopicStats> all) {
@@ -193,10 +196,12 @@ record StatsView(
     private void writeConnections(ConnectionCounters counters) throws IOException {
       json.writeObjectFieldStart("connections");
       json.writeNumberField("open", counters.open());
-      json.writeNumberField("refused_total", counters.refused(Reason.TOTAL));
-      json.writeNumberField("refused_per_address", counters.refused(Reason.PER_ADDRESS));
-      json.writeNumberField("failed_handshakes", counters.refused(Reason.HANDSHAKE));
-      json.writeNumberField("first_command_timeouts", counters.refused(Reason.FIRST_COMMAND));
+      json.writeNumberField("refused_total", counters.rejections().total(Reason.CONNECTION_LIMIT));
+      json.writeNumberField(
+          "refused_per_address", counters.rejections().total(Reason.ADDRESS_LIMIT));
+      json.writeNumberField("failed_handshakes", counters.rejections().total(Reason.TLS_HANDSHAKE));
+      json.writeNumberField(
+          "first_command_timeouts", counters.rejections().total(Reason.SLOW_REQUEST));
       json.writeEndObject();
     }
 

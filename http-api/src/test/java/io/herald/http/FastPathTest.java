@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.stats.ConnectionCounters;
+import io.herald.cluster.node.Rejections;
 import io.herald.config.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.http.server.RequestFramingTest;
@@ -282,12 +282,7 @@ class FastPathTest {
       assertThat(answer(socket).text()).isEqualTo("OK");
       send(socket, PUB + "Content-Length: 100\r\n\r\nabc");
       assertThat(socket.getInputStream().read()).as("closed").isEqualTo(-1);
-      assertThat(
-              impatient
-                  .broker
-                  .stats()
-                  .connectionCounters()
-                  .refused(ConnectionCounters.Reason.FIRST_COMMAND))
+      assertThat(impatient.broker.stats().rejections().total(Rejections.Reason.SLOW_REQUEST))
           .isEqualTo(1);
     }
   }

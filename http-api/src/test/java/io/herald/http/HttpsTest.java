@@ -8,8 +8,8 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.herald.broker.connection.ClientErrorLog;
-import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.cluster.node.Rejections;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyKind;
@@ -168,7 +168,7 @@ class HttpsTest {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     TestCertificates weak = TestCertificates.create("Weak CA", KeyKind.RSA_MD5);
     weak.writeCa(directory.resolve("ca.pem"));
-    Logger logger = (Logger) LoggerFactory.getLogger(ClientErrorLog.class);
+    Logger logger = (Logger) LoggerFactory.getLogger(Rejections.class);
     ListAppender<ILoggingEvent> log = new ListAppender<>();
     log.start();
     logger.addAppender(log);
@@ -279,6 +279,6 @@ class HttpsTest {
   }
 
   private static long refused(TestNode node) {
-    return node.broker.stats().connectionCounters().refused(Reason.HANDSHAKE);
+    return node.broker.stats().rejections().total(Reason.TLS_HANDSHAKE);
   }
 }

@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.herald.cluster.node.Rejections;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Any input gets a status code or a closed connection, and nothing is logged. */
+/** Any input gets a status code or a closed connection, and only rejections are logged. */
 @Isolated("reads the whole log")
 class MalformedRequestsTest {
   private static final long SEED = 20261121;
@@ -53,7 +54,7 @@ class MalformedRequestsTest {
       assertThat(node.probe().get("/ping").text()).isEqualTo("OK");
       assertThat(log.list)
           .filteredOn(event -> event.getLevel().isGreaterOrEqual(Level.WARN))
-          .isEmpty();
+          .allMatch(event -> event.getLoggerName().equals(Rejections.class.getName()));
     } finally {
       clients.shutdownNow();
       root.detachAppender(log);

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.tls.ServerTls;
+import io.herald.cluster.node.Rejections;
+import io.herald.cluster.node.Rejections.Port;
 import io.herald.config.Endpoint;
 import io.herald.config.HttpSettings.Auth;
 import io.herald.config.SettingException;
@@ -212,8 +214,9 @@ class PortMatrixTest {
     HttpSite site =
         demands.scheme() == Scheme.HTTPS_ELSEWHERE ? routes.requiringTls(() -> 4152) : routes;
     HttpListener listener =
-        new HttpServer(runtime, settings, new ConnectionCounters())
+        new HttpServer(runtime, settings, new ConnectionCounters(new Rejections()))
             .bind(
+                Port.LOOKUP_HTTP,
                 new Endpoint("127.0.0.1", 0),
                 demands.scheme(),
                 () -> certificates.newEngine(),

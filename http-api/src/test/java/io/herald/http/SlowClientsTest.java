@@ -10,7 +10,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.herald.broker.request.Published;
-import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.Endpoint;
 import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyKind;
@@ -46,7 +46,7 @@ class SlowClientsTest {
           .as("closed while it sends")
           .isTrue();
       Await.until(
-          "the client is counted", () -> refused(node, Reason.FIRST_COMMAND), count -> count == 1);
+          "the client is counted", () -> refused(node, Reason.SLOW_REQUEST), count -> count == 1);
       assertThat(node.probe().get("/ping").text()).isEqualTo("OK");
     }
   }
@@ -61,7 +61,7 @@ class SlowClientsTest {
       assertThat(node.probe().get("/ping").text()).as("served meanwhile").isEqualTo("OK");
       Await.until(
           "the clients are counted",
-          () -> refused(node, Reason.FIRST_COMMAND),
+          () -> refused(node, Reason.SLOW_REQUEST),
           count -> count == silent.size());
       Await.until("all connections are closed", () -> open(node), open -> open == 0);
       for (Socket socket : silent) {
@@ -82,7 +82,7 @@ class SlowClientsTest {
       assertThat(ping(socket)).isEqualTo("OK");
       Await.pass(Duration.ofMillis(2 * timeoutMillis));
       assertThat(ping(socket)).isEqualTo("OK");
-      assertThat(refused(node, Reason.FIRST_COMMAND)).isZero();
+      assertThat(refused(node, Reason.SLOW_REQUEST)).isZero();
     }
   }
 
@@ -107,11 +107,13 @@ class SlowClientsTest {
       half.getOutputStream().write(new byte[] {22, 3, 1, 2, 0, 1});
 
       Await.until(
-          "both clients are counted", () -> refused(node, Reason.HANDSHAKE), count -> count == 2);
+          "both clients are counted",
+          () -> refused(node, Reason.TLS_HANDSHAKE),
+          count -> count == 2);
       assertThat(silent.getInputStream().read()).isEqualTo(-1);
       assertThat(half.getInputStream().readAllBytes().length).isLessThan(100);
       Await.until("all connections are closed", () -> open(node), open -> open == 0);
-      assertThat(refused(node, Reason.FIRST_COMMAND)).isZero();
+      assertThat(refused(node, Reason.SLOW_REQUEST)).isZero();
       Await.until("a good client is answered", tls.probe(node)::answersPing);
     }
   }
@@ -123,14 +125,14 @@ class SlowClientsTest {
       // The first handshake of a JVM may take longer than this node allows.
       Await.until("a good client is answered", tls.probe(node)::answersPing);
       Await.until("all connections are closed", () -> open(node), open -> open == 0);
-      long silent = refused(node, Reason.FIRST_COMMAND);
-      long handshakes = refused(node, Reason.HANDSHAKE);
+      long silent = refused(node, Reason.SLOW_REQUEST);
+      long handshakes = refused(node, Reason.TLS_HANDSHAKE);
       try (Socket socket = tls.probe(node).connect()) {
         Await.until(
             "the client is counted",
-            () -> refused(node, Reason.FIRST_COMMAND),
+            () -> refused(node, Reason.SLOW_REQUEST),
             count -> count == silent + 1);
-        assertThat(refused(node, Reason.HANDSHAKE)).isEqualTo(handshakes);
+        assertThat(refused(node, Reason.TLS_HANDSHAKE)).isEqualTo(handshakes);
         assertThat(ended(socket)).isTrue();
       }
     }
@@ -145,7 +147,7 @@ class SlowClientsTest {
 
       assertThat(trickle(socket, "x".repeat(10_000))).as("closed while it sends").isTrue();
       Await.until(
-          "the client is counted", () -> refused(node, Reason.FIRST_COMMAND), count -> count == 1);
+          "the client is counted", () -> refused(node, Reason.SLOW_REQUEST), count -> count == 1);
       Await.until("all connections are closed", () -> open(node), open -> open == 0);
       assertThat(node.broker.publishes).isEmpty();
     }
@@ -163,7 +165,7 @@ class SlowClientsTest {
       assertThat(trickle(socket, "x".repeat(length))).isFalse();
       socket.setSoTimeout(Await.limitMillis());
       assertThat(answer(socket)).isEqualTo("OK");
-      assertThat(refused(node, Reason.FIRST_COMMAND)).isZero();
+      assertThat(refused(node, Reason.SLOW_REQUEST)).isZero();
     }
   }
 
@@ -176,7 +178,7 @@ class SlowClientsTest {
           Socket third = node.probe().connect()) {
         assertThat(ping(second)).isEqualTo("OK");
         assertThat(ended(third)).isTrue();
-        assertThat(refused(node, Reason.PER_ADDRESS)).isEqualTo(1);
+        assertThat(refused(node, Reason.ADDRESS_LIMIT)).isEqualTo(1);
         assertThat(open(node)).isEqualTo(2);
       }
       Await.until("there is room again", () -> open(node), open -> open == 1);
@@ -203,7 +205,7 @@ class SlowClientsTest {
       }
       assertThat(node.probe().get("/ping").text()).isEqualTo("OK");
       assertThat(node.probe().post("/pub?topic=t", "x").text()).isEqualTo("OK");
-      assertThat(refused(node, Reason.TOTAL)).isGreaterThanOrEqualTo(30);
+      assertThat(refused(node, Reason.CONNECTION_LIMIT)).isGreaterThanOrEqualTo(30);
     } finally {
       for (Socket socket : sockets) {
         socket.close();
@@ -226,7 +228,7 @@ class SlowClientsTest {
       Await.until("one waits for the memory of the others", node.runtime.memory()::hasWaiters);
       assertThat(node.probe().post("/pub?topic=t", "x").text()).isEqualTo("OK");
       assertThat(node.probe().post("/pub?topic=t", "x".repeat(900_000)).text()).isEqualTo("OK");
-      assertThat(refused(node, Reason.FIRST_COMMAND)).isPositive();
+      assertThat(refused(node, Reason.SLOW_REQUEST)).isPositive();
     }
   }
 
@@ -334,7 +336,7 @@ class SlowClientsTest {
   }
 
   private static long refused(TestNode node, Reason reason) {
-    return node.broker.stats().connectionCounters().refused(reason);
+    return node.broker.stats().rejections().total(reason);
   }
 
   private static long open(TestNode node) {

@@ -9,11 +9,12 @@ import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.stats.Transport;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
 import io.herald.protocol.command.SessionPhase;
@@ -122,10 +123,10 @@ class StatsTest {
 
   @Test
   void refusedConnectionsAreCounted() {
-    node.broker.stats().connectionCounters().refuse(Reason.TOTAL);
-    node.broker.stats().connectionCounters().refuse(Reason.PER_ADDRESS);
-    node.broker.stats().connectionCounters().refuse(Reason.HANDSHAKE);
-    node.broker.stats().connectionCounters().refuse(Reason.FIRST_COMMAND);
+    node.broker.stats().rejections().count(Port.TCP, Reason.CONNECTION_LIMIT);
+    node.broker.stats().rejections().count(Port.TCP, Reason.ADDRESS_LIMIT);
+    node.broker.stats().rejections().count(Port.TCP, Reason.TLS_HANDSHAKE);
+    node.broker.stats().rejections().count(Port.TCP, Reason.SLOW_REQUEST);
 
     assertThat(get("format=json"))
         .endsWith(

@@ -6,6 +6,7 @@ import akka.http.javadsl.model.HttpResponse;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.stats.ConnectionCounters;
+import io.herald.cluster.node.Rejections;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.http.access.CallerFile;
@@ -45,7 +46,7 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
         new LookupRoutes(runtime, gate, lookup, status)
             .withTopics(request -> CompletableFuture.completedFuture(HttpResponse.create()));
     listener =
-        new HttpServer(runtime, settings, new ConnectionCounters())
+        new HttpServer(runtime, settings, new ConnectionCounters(new Rejections()))
             .bind(new Endpoint("127.0.0.1", 0), routes)
             .toCompletableFuture()
             .orTimeout(Await.limitMillis(), TimeUnit.MILLISECONDS)

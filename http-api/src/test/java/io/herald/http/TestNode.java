@@ -5,6 +5,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
+import io.herald.cluster.node.Rejections.Port;
 import io.herald.config.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
@@ -72,7 +73,11 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
         secure =
             bound(
                 server.bind(
-                    new Endpoint("127.0.0.1", 0), HttpPort.Scheme.HTTPS, tls::newEngine, routes));
+                    Port.HTTPS,
+                    new Endpoint("127.0.0.1", 0),
+                    HttpPort.Scheme.HTTPS,
+                    tls::newEngine,
+                    routes));
       }
     } catch (CallerFileException | TlsFileException unusable) {
       system.terminate();

@@ -114,7 +114,10 @@ public final class BrokerProcess implements AutoCloseable {
 
   /** The exceptions, stack traces and out-of-memory errors that the broker logged. */
   public List<String> loggedFailures() {
-    return broker.linesWith("Exception", "\tat ", "OutOfMemoryError", "panic: ");
+    // The error that a client receives during a fault may quote an exception.
+    return broker.linesWith("Exception", "\tat ", "OutOfMemoryError", "panic: ").stream()
+        .filter(line -> !line.matches(".* reason=(unavailable|outcome_unknown).*"))
+        .toList();
   }
 
   /** The first output lines that contain any of these strings. */

@@ -5,7 +5,10 @@ import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.auth.AuthServers;
 import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.stats.ClientStats;
 import io.herald.broker.tls.ServerTls;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.BrokerSettings;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.CommandDecoder;
@@ -44,5 +47,14 @@ public record ConnectionContext(
         settings.maxHeaderSize(),
         settings.maxRdyCount(),
         settings.maxDeferTimeout().toMillis());
+  }
+
+  /**
+   * Records that a client's command was rejected, or its connection closed. The topic may be empty.
+   */
+  void rejected(ClientStats client, Reason reason, String topic, String why) {
+    String agent = client.identity().userAgent();
+    String sender = client.remoteAddress() + (agent.isEmpty() ? "" : " (" + agent + ")");
+    stats.rejections().record(Port.TCP, reason, topic, sender, why);
   }
 }

@@ -1,7 +1,8 @@
 package io.herald.broker.connection;
 
 import io.herald.broker.stats.ConnectionCounters;
-import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.util.Map;
@@ -12,6 +13,7 @@ import java.util.function.BooleanSupplier;
 
 /** Limits the connections to one port, in total and per address. */
 public final class ConnectionLimits {
+  private final Port port;
   private final int connectionsMax;
   private final int perAddressMax;
   private final ConnectionCounters counters;
@@ -28,10 +30,12 @@ public final class ConnectionLimits {
    *     slot
    */
   public ConnectionLimits(
+      Port port,
       int connectionsMax,
       int perAddressMax,
       ConnectionCounters counters,
       BooleanSupplier makesRoom) {
+    this.port = port;
     this.connectionsMax = connectionsMax;
     this.perAddressMax = perAddressMax;
     this.counters = counters;
@@ -47,13 +51,13 @@ public final class ConnectionLimits {
   public Optional<Reason> enter(InetAddress address) {
     if (openByAddress.merge(address, 1, Integer::sum) > perAddressMax && perAddressMax > 0) {
       forget(address);
-      return refused(address, Reason.PER_ADDRESS, perAddressMax);
+      return refused(address, Reason.ADDRESS_LIMIT, perAddressMax);
     }
     boolean isFull = open.incrementAndGet() > connectionsMax && connectionsMax > 0;
     if (isFull && !makesRoom.getAsBoolean()) {
       open.decrementAndGet();
       forget(address);
-      return refused(address, Reason.TOTAL, connectionsMax);
+      return refused(address, Reason.CONNECTION_LIMIT, connectionsMax);
     }
     counters.opened();
     return Optional.empty();
@@ -71,10 +75,16 @@ public final class ConnectionLimits {
   }
 
   private Optional<Reason> refused(InetAddress address, Reason reason, int limit) {
-    counters.refuse(reason);
-    String which = reason == Reason.TOTAL ? "are open" : "from this address are open";
-    ClientErrorLog.log(
-        NetUtil.toAddressString(address), limit + " connections " + which + ", which is the limit");
+
+    String which = reason == Reason.CONNECTION_LIMIT ? "are open" : "from this address are open";
+    counters
+        .rejections()
+        .record(
+            port,
+            reason,
+            "",
+            NetUtil.toAddressString(address),
+            limit + " connections " + which + ", which is the limit");
     return Optional.of(reason);
   }
 }

@@ -25,12 +25,12 @@ import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.auth.AuthGrant;
 import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.NegotiatedSettings.Features;
+import io.herald.broker.connection.OutboundQueue.Ticket;
 import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.tls.CertificateSubject;
 import io.herald.broker.tls.HandshakeFailure;
 import io.herald.broker.tls.ServerTls;
@@ -38,6 +38,7 @@ import io.herald.broker.transport.DeflateLayer;
 import io.herald.broker.transport.SnappyLayer;
 import io.herald.broker.transport.TlsLayer;
 import io.herald.broker.transport.TransportLayer;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.ClientMemory;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
@@ -111,6 +112,7 @@ final class ConnectionSession {
 
   private ClientMemory clientMemory;
   private TopicName chargedTopic; // null until the client publishes or subscribes
+  private String subTopic = ""; // set even if the SUB is rejected
   private NegotiatedSettings client;
   private SessionPhase phase = SessionPhase.CONNECTED;
 
@@ -501,7 +503,7 @@ final class ConnectionSession {
       long delay = req.isDead() ? Settlement.NEVER : req.delayMillis();
       subscription.settle(Settlement.REQUEUE, req.id(), delay, req.why());
     } else if (command instanceof InvalidReq req) {
-      subscription.refuse(Failure.invalidOption(req.id(), req.problem()));
+      subscription.refuse(Reason.INVALID, Failure.invalidOption(req.id(), req.problem()));
     } else if (command instanceof Touch touch) {
       subscription.settle(Settlement.TOUCH, touch.id(), 0, "");
     } else if (command instanceof Sub sub) {
@@ -606,11 +608,11 @@ final class ConnectionSession {
   }
 
   private void notSecured(Throwable cause) {
-    context.stats().connectionCounters().refuse(Reason.HANDSHAKE);
-    ClientErrorLog.log(stats, HandshakeFailure.describe(cause));
+    rejected(Reason.TLS_HANDSHAKE, HandshakeFailure.describe(cause));
   }
 
   private void subscribe(Sub sub) throws ProtocolException {
+    subTopic = sub.topic().value();
     if (client.heartbeatMillis() == 0) {
       throw new ProtocolException(ErrorCode.E_INVALID, "cannot SUB with heartbeats disabled");
     }
@@ -900,7 +902,7 @@ final class ConnectionSession {
 
   private void refuse(ProtocolException violation) {
     if (!violation.isHarmless()) {
-      ClientErrorLog.log(stats, violation.getMessage());
+      rejected(reasonOf(violation), violation.getMessage());
     }
     close(Closing.AFTER_REPLIES);
     if (!violation.isSilent()) {
@@ -909,8 +911,34 @@ final class ConnectionSession {
     sendReplies();
   }
 
+  /** Records a rejection for the topic of the current publish, or else of the subscription. */
+  void rejected(Reason reason, String why) {
+    context.rejected(
+        stats, reason, decoder.publishTopic().map(TopicName::value).orElse(subTopic), why);
+  }
+
+  private static Reason reasonOf(ProtocolException violation) {
+    if (violation.isTooBig()) {
+      return Reason.TOO_LARGE;
+    }
+    return switch (violation.code()) {
+      case E_AUTH_FIRST, E_AUTH_FAILED, E_UNAUTHORIZED -> Reason.UNAUTHORIZED;
+      case E_TOPIC_NOT_EXIST -> Reason.NOT_FOUND;
+      case E_PUB_FAILED,
+              E_MPUB_FAILED,
+              E_DPUB_FAILED,
+              E_FAILED_ON_NOT_WRITABLE,
+              E_SUB_FAILED,
+              E_CREATE_TOPIC_FAILED ->
+          Reason.UNAVAILABLE;
+      default -> Reason.INVALID;
+    };
+  }
+
   private void sendReplies() {
-    if (!outbound.sendReplies()) {
+    Ticket failed = outbound.sendReplies();
+    if (failed != null) {
+      context.rejected(stats, failed.reason, failed.topic.value(), "publish: " + failed.failure);
       close(Closing.NOW);
     }
   }

@@ -20,7 +20,7 @@ import io.herald.broker.connection.SocketFlow.Output;
 import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
-import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.ClientMemory;
 import io.herald.config.NodeClock;
 import io.herald.protocol.name.TopicName;
@@ -218,7 +218,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         return;
       }
       if (key.equals(CLOSE)) {
-        abort("did not read its last replies within %d s".formatted(CLOSE_TIMEOUT.toSeconds()));
+        abort(
+            Reason.UNRESPONSIVE,
+            "did not read its last replies within %d s".formatted(CLOSE_TIMEOUT.toSeconds()));
         return;
       }
       if (key.equals(UNREAD)) {
@@ -277,6 +279,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       boolean isStuck = !session.outbound().isEmpty() && now - lastWriteNanos > intervalNanos;
       if (isSilent || isStuck) {
         abort(
+            Reason.UNRESPONSIVE,
             isSilent
                 ? "sent nothing for two heartbeat intervals of " + beatMillis + " ms"
                 : "read nothing for a heartbeat interval of " + beatMillis + " ms");
@@ -292,10 +295,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
      * Closes the socket immediately without an error frame, like nsqd. This fails the stage,
      * because completing it would wait until the client has read everything.
      */
-    private void abort(String reason) {
-      ClientErrorLog.log(stats, reason);
+    private void abort(Reason reason, String why) {
+      session.rejected(reason, why);
       if (!isClosed(out)) {
-        fail(out, new TimeoutException(reason));
+        fail(out, new TimeoutException(why));
       }
       end();
     }
@@ -336,13 +339,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     private void evict(String behavior) {
-      context.stats().connectionCounters().refuse(Reason.MEMORY);
-      abort(behavior + " while this node was low on memory");
+      abort(Reason.MEMORY, behavior + " while this node was low on memory");
     }
 
     private void onFirstCommandDeadline() {
-      context.stats().connectionCounters().refuse(Reason.FIRST_COMMAND);
-      abort("sent no complete command within --first-command-timeout");
+      abort(Reason.SLOW_REQUEST, "sent no complete command within --first-command-timeout");
     }
 
     private void onFirstCommand() {

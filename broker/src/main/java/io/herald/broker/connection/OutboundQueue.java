@@ -5,10 +5,12 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import io.herald.broker.publish.AppendSender;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.wire.FrameSlice;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.Secrets;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.TopicName;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import java.nio.ByteBuffer;
@@ -54,10 +56,16 @@ public final class OutboundQueue {
 
   /** The outcome of one append. */
   public static final class Ticket implements AppendSender.Outcome {
+    final TopicName topic;
+    String failure; // null unless it has failed
+    Reason reason;
     private boolean settled;
-    private String failure;
     private long firstId;
     private boolean isDuplicate;
+
+    Ticket(TopicName topic) {
+      this.topic = topic;
+    }
 
     @Override
     public void stored(long id, boolean wasStoredBefore) {
@@ -68,8 +76,20 @@ public final class OutboundQueue {
 
     @Override
     public void failed(BrokerException error) {
+      Reason kind =
+          switch (error.reason()) {
+            case OUTCOME_UNKNOWN -> Reason.OUTCOME_UNKNOWN;
+            case TOPIC_NOT_FOUND, PARTITION_NOT_FOUND -> Reason.NOT_FOUND;
+            case INVALID -> Reason.INVALID;
+            default -> Reason.UNAVAILABLE;
+          };
+      failed(kind, error.getMessage());
+    }
+
+    void failed(Reason kind, String why) {
       settled = true;
-      failure = error.getMessage();
+      reason = kind;
+      failure = why;
     }
   }
 
@@ -187,19 +207,20 @@ public final class OutboundQueue {
   /**
    * Sends all replies up to the first pending one.
    *
-   * @return false if a publish has failed. Its error must be the last reply on the connection
+   * @return the publish that has failed, or null. Its error must be the last reply on the
+   *     connection
    */
-  public boolean sendReplies() {
+  public Ticket sendReplies() {
     for (Reply head = owed.peekFirst(); head != null; head = owed.peekFirst()) {
       if (head.frame != null) {
         replyBytes -= head.frame.length + REPLY_BYTES;
         send(head.frame);
       } else if (!head.ticket.settled) {
-        return true;
+        return null;
       } else if (head.ticket.failure != null) {
         owed.clear();
         send(FrameEncoder.error(head.failureCode + " " + disclosed(head.ticket.failure)));
-        return false;
+        return head.ticket;
       } else if (head.answer != null) {
         replyBytes -= REPLY_BYTES;
         send(FrameEncoder.response(head.answer.apply(head.ticket)));
@@ -210,7 +231,7 @@ public final class OutboundQueue {
       }
       owed.pollFirst();
     }
-    return true;
+    return null;
   }
 
   /** Sends a frame that is not a reply, such as a heartbeat. */

@@ -55,11 +55,11 @@ final class PublishReservation {
     if (bytes <= ClientMemory.SMALL_BYTES) {
       end();
     } else if (messages > ClientMemory.PUBLISH_MESSAGES_MAX) {
-      throw refusal(ClientMemory.tooManyMessages(arriving.hasHeaders()));
+      throw tooBig(ClientMemory.tooManyMessages(arriving.hasHeaders()));
     } else if (reservation != null) {
       require(reservation.covers(bytes)); // it is larger than initially announced
     } else if (arriving.bodyBytes() > memory.bytesMax()) {
-      throw refusal(
+      throw tooBig(
           "%s of %s do not fit into the %s of memory for clients; restart the node with a larger HERALD_HEAP"
               .formatted(
                   arriving.command(),
@@ -127,6 +127,12 @@ final class PublishReservation {
     if (!isAvailable) {
       throw refusal(SHORTAGE);
     }
+  }
+
+  private ProtocolException tooBig(String why) {
+    end();
+    return ProtocolException.tooBig(
+        publish.kind().failure(), publish.command() + " failed: " + why);
   }
 
   ProtocolException refusal(String why) {

@@ -19,6 +19,7 @@ import io.herald.broker.publish.PublishAdmission;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.stats.ClientStats;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.ClientMemory;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
@@ -142,7 +143,7 @@ final class Publishing {
     Verdict verdict = sender.hasFailed() ? Verdict.ADMIT : throttle.check(command, wasHeld);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
       send(); // the earlier publishes must get lower tokens than the failure
-      refuse(command, verdict.reason());
+      refuse(command, Reason.RATE_LIMITED, verdict.reason());
       return;
     }
     Collector collector = null;
@@ -172,7 +173,7 @@ final class Publishing {
     if (topic == null || partition < topic.spec().partitions()) {
       return false;
     }
-    Ticket refused = new Ticket();
+    Ticket refused = new Ticket(command.topic());
     refused.failed(BrokerException.noPartition(partition, topic.spec().partitions()));
     outbound.publish(refused, ErrorCode.E_TOPIC_NOT_EXIST);
     return true;
@@ -406,15 +407,15 @@ final class Publishing {
   }
 
   private void refuseHeld(String reason) {
-    refuse(held, reason);
+    refuse(held, Reason.UNAVAILABLE, reason);
     held = null;
     ticksHeld = 0;
     throttle.release();
   }
 
-  private void refuse(Publish command, String reason) {
-    Ticket refused = new Ticket();
-    refused.failed(BrokerException.notStored(reason));
+  private void refuse(Publish command, Reason reason, String why) {
+    Ticket refused = new Ticket(command.topic());
+    refused.failed(reason, why);
     sender.failNext();
     outbound.publish(refused, command.failure());
   }
@@ -463,7 +464,7 @@ final class Publishing {
     final AppendTarget target;
     final PublishMetadata metadata;
     final ActorRef<PartitionProtocol.Command> partition;
-    final Ticket ticket = new Ticket();
+    final Ticket ticket;
     private byte[] array;
     private int[] froms = new int[32];
     private int[] lengths = new int[32];
@@ -482,6 +483,7 @@ final class Publishing {
         PublishMetadata metadata,
         ActorRef<PartitionProtocol.Command> partition) {
       this.destination = destination;
+      this.ticket = new Ticket(destination.topic());
       this.topic = topic;
       this.isPlain = isPlain;
       this.isLow = isLow;

@@ -17,6 +17,7 @@ import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.ClientMemory;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.Sub;
@@ -281,8 +282,14 @@ public final class Subscription {
     return topic != null && topic.spec().isOrdered();
   }
 
-  void refuse(Failure failure) {
-    outbound.reply(FrameEncoder.error(failure.code() + " " + failure.text()));
+  private void refuse(Failure failure) {
+    refuse(Reason.NOT_IN_FLIGHT, failure);
+  }
+
+  void refuse(Reason reason, Failure failure) {
+    String error = failure.code() + " " + failure.text();
+    context.rejected(consumer.stats(), reason, sub.topic().value(), error);
+    outbound.reply(FrameEncoder.error(error));
   }
 
   /**

@@ -9,7 +9,8 @@ import akka.stream.SystemMaterializer;
 import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.RunnableGraph;
 import io.herald.broker.loop.EventLoops;
-import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.HeapBudget;
 import io.herald.config.OpenFileLimit;
 import io.herald.lookup.tcp.PendingConnections;
@@ -66,6 +67,7 @@ public final class TcpListener {
     PendingConnections pending = new PendingConnections();
     ConnectionLimits limits =
         new ConnectionLimits(
+            Port.TCP,
             connectionsMax(context.settings().maxConnections()),
             context.settings().maxConnectionsPerAddress(),
             context.stats().connectionCounters(),
@@ -128,11 +130,15 @@ public final class TcpListener {
     HeapBudget budget = ConnectionMemory.UNASSIGNED;
     if (!budget.tryTake(CONNECTION_BYTES)) {
       if (!pending.closeOldest()) {
-        context.stats().connectionCounters().refuse(Reason.MEMORY);
-        ClientErrorLog.log(
-            NetUtil.toSocketAddressString(Listening.peer(socket)),
-            "refused because the memory budget for connections is exhausted; raise"
-                + " HERALD_HEAP");
+        context
+            .stats()
+            .rejections()
+            .record(
+                Port.TCP,
+                Reason.MEMORY,
+                "",
+                NetUtil.toSocketAddressString(Listening.peer(socket)),
+                "the memory budget for connections is exhausted; raise" + " HERALD_HEAP");
         refuse(socket, Reason.MEMORY);
         return false;
       }
@@ -151,11 +157,16 @@ public final class TcpListener {
 
   /** Evicts a connection that has not sent a command, to free a slot for a new one. */
   private static void evict(Channel socket, ConnectionContext context) {
-    context.stats().connectionCounters().refuse(Reason.TOTAL);
-    ClientErrorLog.log(
-        NetUtil.toSocketAddressString(Listening.peer(socket)),
-        "sent no command yet, and all connections are in use (--max-connections)");
-    refuse(socket, Reason.TOTAL);
+    context
+        .stats()
+        .rejections()
+        .record(
+            Port.TCP,
+            Reason.CONNECTION_LIMIT,
+            "",
+            NetUtil.toSocketAddressString(Listening.peer(socket)),
+            "sent no command yet, and all connections are in use (--max-connections)");
+    refuse(socket, Reason.CONNECTION_LIMIT);
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // closed whether or not the error arrives
@@ -165,7 +176,7 @@ public final class TcpListener {
   }
 
   private static String words(Reason reason) {
-    return reason == Reason.PER_ADDRESS
+    return reason == Reason.ADDRESS_LIMIT
         ? "too many connections from this address"
         : reason == Reason.MEMORY ? ConnectionMemory.SHORTAGE : "too many connections";
   }

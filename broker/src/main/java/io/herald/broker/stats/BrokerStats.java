@@ -2,6 +2,7 @@ package io.herald.broker.stats;
 
 import io.herald.broker.limit.PublishTraffic;
 import io.herald.cluster.lease.LeaseMetrics;
+import io.herald.cluster.node.Rejections;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
@@ -29,7 +30,8 @@ public final class BrokerStats {
   private final ConcurrentNavigableMap<TopicName, TopicStats> topics =
       new ConcurrentSkipListMap<>();
   private final Map<Long, ClientStats> connections = new ConcurrentHashMap<>();
-  private final ConnectionCounters connectionCounters = new ConnectionCounters();
+  private final ConnectionCounters connectionCounters =
+      new ConnectionCounters(new Rejections(this::knows, System::nanoTime));
   private final Set<CompletableFuture<Void>> loading = ConcurrentHashMap.newKeySet();
 
   private final DiskStats disk = new DiskStats();
@@ -167,6 +169,14 @@ public final class BrokerStats {
   /** Counts of open and refused connections across all ports. */
   public ConnectionCounters connectionCounters() {
     return connectionCounters;
+  }
+
+  public Rejections rejections() {
+    return connectionCounters.rejections();
+  }
+
+  private boolean knows(TopicName topic) {
+    return topics.containsKey(topic) || traffic.find(topic) != null;
   }
 
   /** The publishes that this node receives, including those for partitions on other nodes. */

@@ -12,6 +12,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.herald.broker.api.ConnectionMessage.TopicExpanded;
 import io.herald.broker.api.TopicsProtocol;
+import io.herald.cluster.node.Rejections;
 import io.herald.config.HeapBudget;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
@@ -141,7 +142,7 @@ class ConnectionSessionTest {
 
   @Test
   void aPublisherThatEndsWithClsIsNotLogged() {
-    Logger logger = (Logger) LoggerFactory.getLogger(ClientErrorLog.class);
+    Logger logger = (Logger) LoggerFactory.getLogger(Rejections.class);
     ListAppender<ILoggingEvent> log = new ListAppender<>();
     log.start();
     logger.setLevel(Level.DEBUG); // each failure has its own line
@@ -156,14 +157,14 @@ class ConnectionSessionTest {
 
   @Test
   void aDisconnectLogsTheClientAndTheReasonInOneLine() {
-    Logger logger = (Logger) LoggerFactory.getLogger(ClientErrorLog.class);
+    Logger logger = (Logger) LoggerFactory.getLogger(Rejections.class);
     logger.setLevel(Level.DEBUG); // each failure has its own line
     SessionFixture client = beginningWith("  V2");
     client.send(withBody("IDENTIFY", "{\"user_agent\":\"my\\nagent\"}"));
     LoggingTestKit.empty()
-        .withLoggerName(ClientErrorLog.class.getName())
+        .withLoggerName(Rejections.class.getName())
         .withMessageContains(
-            "client 10.1.2.3:4 (my agent) disconnected: E_INVALID invalid command PUBLISH")
+            "client 10.1.2.3:4 (my agent) rejected (port=tcp reason=invalid): E_INVALID invalid command PUBLISH")
         .expect(
             kit.system(),
             () -> {

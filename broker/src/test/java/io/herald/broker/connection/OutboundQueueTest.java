@@ -8,6 +8,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.frame.FrameEncoder;
+import io.herald.protocol.name.TopicName;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
 import java.util.ArrayList;
@@ -19,6 +20,8 @@ import org.junit.jupiter.api.Test;
 @Tag("fast")
 class OutboundQueueTest {
   private static final int WRITE_BYTES_MAX = 256 * 1024;
+
+  private static final TopicName TOPIC = new TopicName("t");
 
   private final OutboundQueue queue = new OutboundQueue();
   private boolean mayContinue;
@@ -39,7 +42,7 @@ class OutboundQueueTest {
 
   /** The replies that can be sent now. */
   private List<String> sent(OutboundQueue from) {
-    mayContinue = from.sendReplies();
+    mayContinue = from.sendReplies() == null;
     List<String> texts = new ArrayList<>();
     while (!from.isEmpty()) {
       ByteBuf write = from.nextWrite(UnpooledByteBufAllocator.DEFAULT);
@@ -55,7 +58,7 @@ class OutboundQueueTest {
 
   @Test
   void repliesWithAnIdCountAsMemoryUntilTheyAreWritten() {
-    OutboundQueue.Ticket ticket = new OutboundQueue.Ticket();
+    OutboundQueue.Ticket ticket = new OutboundQueue.Ticket(TOPIC);
     for (int i = 0; i < 10; i++) {
       queue.publishDetailed(ticket, ErrorCode.E_PUB_FAILED, i, false);
     }
@@ -100,8 +103,8 @@ class OutboundQueueTest {
 
   @Test
   void repliesFollowCommandOrderRegardlessOfWhichTopicRespondsFirst() {
-    Ticket first = new Ticket();
-    Ticket second = new Ticket();
+    Ticket first = new Ticket(TOPIC);
+    Ticket second = new Ticket(TOPIC);
     queue.ok();
     queue.publish(first, ErrorCode.E_PUB_FAILED);
     queue.publish(second, ErrorCode.E_PUB_FAILED);
@@ -115,8 +118,8 @@ class OutboundQueueTest {
 
   @Test
   void aFailureIsReportedInOrderAndEndsTheQueue() {
-    Ticket good = new Ticket();
-    Ticket bad = new Ticket();
+    Ticket good = new Ticket(TOPIC);
+    Ticket bad = new Ticket(TOPIC);
     queue.publish(good, ErrorCode.E_PUB_FAILED);
     queue.publish(good, ErrorCode.E_MPUB_FAILED);
     queue.publish(bad, ErrorCode.E_DPUB_FAILED);
@@ -133,7 +136,7 @@ class OutboundQueueTest {
 
   @Test
   void thousandsOfPublishesInOneAppendAreAcknowledgedIndividually() {
-    Ticket ticket = new Ticket();
+    Ticket ticket = new Ticket(TOPIC);
     for (int n = 0; n < 2500; n++) {
       queue.publish(ticket, ErrorCode.E_PUB_FAILED);
     }
@@ -146,7 +149,8 @@ class OutboundQueueTest {
     for (long seed = 0; seed < 500; seed++) {
       SplittableRandom random = new SplittableRandom(seed);
       OutboundQueue mixed = new OutboundQueue();
-      List<Ticket> open = new ArrayList<>(List.of(new Ticket(), new Ticket(), new Ticket()));
+      List<Ticket> open =
+          new ArrayList<>(List.of(new Ticket(TOPIC), new Ticket(TOPIC), new Ticket(TOPIC)));
       List<String> expected = new ArrayList<>();
       for (int n = 0; n < 20; n++) {
         if (random.nextInt(4) == 0) {

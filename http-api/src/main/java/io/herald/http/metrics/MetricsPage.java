@@ -10,6 +10,7 @@ import io.herald.broker.stats.Count;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.PartitionedCounts;
 import io.herald.broker.stats.TopicStats;
+import io.herald.cluster.node.Rejections.Series;
 import io.herald.config.NodeClock;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
@@ -20,6 +21,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.DoubleStream;
@@ -92,6 +94,11 @@ public final class MetricsPage implements Iterator<byte[]> {
               "herald_topic_limit_overflowed_messages",
               "Messages sent to the overflow because they exceeded the publish limit.",
               TopicTraffic.Counts::overflowedCount));
+
+  private static final Metric REJECTIONS =
+      counter(
+          "herald_rejected_requests",
+          "Requests rejected in whole or in part, and connections refused or closed by the node.");
 
   private static final Metric[] OF_CHANNELS_FIRST = {
     gauge(
@@ -287,6 +294,11 @@ public final class MetricsPage implements Iterator<byte[]> {
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Section(Metric metric, List<byte[]> labels, double[] values) {}
 
+  /** A counter whose values do not come from a {@link Line}. */
+  private static Metric counter(String name, String help) {
+    return new Metric(name, Kind.COUNTER, help, line -> 0);
+  }
+
   private static Metric counter(String name, String help, Count count) {
     return new Metric(name, Kind.COUNTER, help, line -> line.counts().value(count));
   }
@@ -379,9 +391,25 @@ public final class MetricsPage implements Iterator<byte[]> {
         topics.stream().map(it -> ("{topic=\"" + it.name() + "\"} ").getBytes(ISO_8859_1)).toList();
     for (LimitMetric each : OF_LIMITS) {
       double[] values = topics.stream().map(TopicTraffic::counts).mapToDouble(each.value).toArray();
-      Metric metric = new Metric(each.name, Kind.COUNTER, each.help, line -> 0);
+      Metric metric = counter(each.name, each.help);
       sections.add(new Section(metric, labels, values));
     }
+  }
+
+  /** Adds the counters of rejections, which have a port and a reason at every level of detail. */
+  public void addRejections(Map<Series, Long> counts) {
+    if (counts.isEmpty() || detail == Detail.NSQ_EXPORTER) {
+      return;
+    }
+    List<byte[]> labels = counts.keySet().stream().map(MetricsPage::rejectionLabels).toList();
+    double[] values = counts.values().stream().mapToDouble(Long::doubleValue).toArray();
+    sections.add(new Section(REJECTIONS, labels, values));
+  }
+
+  private static byte[] rejectionLabels(Series series) {
+    return "{port=\"%s\",reason=\"%s\",topic=\"%s\"} "
+        .formatted(series.port().label(), series.reason().label(), series.topic())
+        .getBytes(ISO_8859_1);
   }
 
   /** The maximum heap, in bytes, that a page retains for these topics until it has been written. */
@@ -476,7 +504,7 @@ public final class MetricsPage implements Iterator<byte[]> {
       if (written == 0) {
         appendHead(section.metric);
       }
-      if (detail == Detail.TOTALS) {
+      if (detail == Detail.TOTALS && !section.metric.equals(REJECTIONS)) {
         appendTotal(section);
       } else {
         appendLines(section);

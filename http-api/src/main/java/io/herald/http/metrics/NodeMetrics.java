@@ -7,7 +7,6 @@ import io.herald.broker.Broker;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
-import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.MessageTimes.DurationBuckets;
@@ -38,7 +37,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -134,18 +132,6 @@ public final class NodeMetrics {
           stats.connectionCounters().open());
       gauge("herald_clients", "NSQ client connections over TCP.", stats.connections().size());
       budgets();
-      CounterSnapshot.Builder refused =
-          CounterSnapshot.builder()
-              .name("herald_refused_connections")
-              .help("Connections refused or closed by the node because of a limit.");
-      for (Reason reason : Reason.values()) {
-        refused.dataPoint(
-            CounterDataPointSnapshot.builder()
-                .labels(Labels.of("reason", reason.name().toLowerCase(Locale.ROOT)))
-                .value((double) stats.connectionCounters().refused(reason))
-                .build());
-      }
-      all.add(refused.build());
     }
 
     private void budgets() {

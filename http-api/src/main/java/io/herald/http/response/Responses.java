@@ -1,5 +1,6 @@
 package io.herald.http.response;
 
+import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.ContentType;
 import akka.http.javadsl.model.HttpCharset;
 import akka.http.javadsl.model.HttpCharsets;
@@ -25,6 +26,16 @@ import java.util.Map;
  * requires in a lookup response, and with no content type for an empty body.
  */
 public final class Responses {
+  /**
+   * Why the request was rejected, for the metrics and the log. A successful response has it if a
+   * part of the request was rejected.
+   */
+  public static final AttributeKey<HttpError> REJECTION =
+      AttributeKey.create("rejection", HttpError.class);
+
+  /** The topic of a rejected request, if its query does not name it. */
+  public static final AttributeKey<String> TOPIC = AttributeKey.create("topic", String.class);
+
   private static final HttpHeader NSQ = RawHeader.create("X-NSQ-Content-Type", "nsq; version=1.0");
   private static final HttpHeader ENCODINGS = RawHeader.create("Accept-Encoding", "gzip, zstd");
   private static final HttpCharset UTF_8 = HttpCharsets.custom("utf-8");
@@ -94,7 +105,8 @@ public final class Responses {
   private record Problem(String code, String message, @JsonUnwrapped Object details) {}
 
   private static HttpResponse refusal(HttpError error, Object record) {
-    HttpResponse response = json(record).withStatus(status(error.status()));
+    HttpResponse response =
+        json(record).withStatus(status(error.status())).addAttribute(REJECTION, error);
     if (error.status() == 415) {
       return response.addHeader(ENCODINGS);
     }
@@ -107,7 +119,9 @@ public final class Responses {
   /** 403 for plain HTTP, byte for byte as in nsqd, so that nsqadmin retries on the given port. */
   public static HttpResponse tlsRequired(int httpsPort) {
     String body = "{\"message\": \"TLS_REQUIRED\", \"https_port\": " + httpsPort + "}";
-    return json(body.getBytes(StandardCharsets.UTF_8)).withStatus(status(403));
+    return json(body.getBytes(StandardCharsets.UTF_8))
+        .withStatus(status(403))
+        .addAttribute(REJECTION, new HttpError(403, "TLS_REQUIRED"));
   }
 
   /** A text response without the NSQ header, for /ping and /debug. */

@@ -26,7 +26,7 @@ import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import akka.util.ByteString;
 import io.herald.broker.request.Cancellation;
-import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.cluster.node.Rejections.Reason;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.function.UnaryOperator;
@@ -48,6 +48,7 @@ final class ConnectionGuard
   private final Inlet<HttpResponse> responseIn = Inlet.create("responseIn");
   private final Outlet<HttpResponse> responseOut = Outlet.create("responseOut");
   private final HttpConnection connection;
+  private final RejectedRequests rejected;
   private final Duration firstRequestTimeout;
 
   private final RemoteAddress peer;
@@ -58,7 +59,9 @@ final class ConnectionGuard
    * @param firstRequestTimeout time after which the connection is closed if the head of its first
    *     request is not complete, or if a body arrives more slowly than the minimum rate
    */
-  ConnectionGuard(HttpConnection connection, Duration firstRequestTimeout) {
+  ConnectionGuard(
+      HttpConnection connection, RejectedRequests rejected, Duration firstRequestTimeout) {
+    this.rejected = rejected;
     this.connection = connection;
     this.firstRequestTimeout = firstRequestTimeout;
 
@@ -174,7 +177,7 @@ final class ConnectionGuard
     @Override
     public void onTimer(Object timer) {
       if (timer.equals(FIRST_REQUEST)) {
-        connection.evict(Reason.FIRST_COMMAND);
+        connection.evict(Reason.SLOW_REQUEST);
       } else if (isStalled() && connection.isLowOnMemory()) {
         connection.evict(Reason.MEMORY);
       } else {
@@ -206,6 +209,7 @@ final class ConnectionGuard
 
     private HttpRequest begin(HttpRequest request) {
       connection.served();
+      rejected.received(request);
       cancelTimer(FIRST_REQUEST);
       answering = true;
       cancellation = connection.watch().begin(request.entity().isStrict());
@@ -213,6 +217,7 @@ final class ConnectionGuard
     }
 
     private HttpResponse end(HttpResponse made) {
+      rejected.responded(made);
       answering = false;
       HttpResponse response = watched(made, cancellation);
       isStreaming = !made.entity().isStrict();
@@ -320,7 +325,7 @@ final class ConnectionGuard
       public void onTimer(Object check) {
         if (connection.isTooSlow(waitedNanos(), bytes, grace.toNanos())) {
           cancelTimer(check);
-          connection.evict(Reason.FIRST_COMMAND);
+          connection.evict(Reason.SLOW_REQUEST);
         }
       }
 

@@ -11,7 +11,7 @@ import akka.util.ByteString;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
-import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.ClientMemory;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -272,6 +272,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
           metadata.publisher(),
           HttpError.rootOf(failure));
     }
+    connection.rejected(run.topic().value(), "", "publish", error);
     return Responses.error(error);
   }
 
@@ -312,11 +313,11 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     } else if (isIncomplete) {
       long waited = now - incompleteNanos;
       if (connection.isTooSlow(waited, unread.readableBytes(), timeouts.firstRequest())) {
-        connection.evict(Reason.FIRST_COMMAND);
+        connection.evict(Reason.SLOW_REQUEST);
       }
     } else if (!connection.hasAsked()) {
       if (stillNanos > timeouts.firstRequest) {
-        connection.evict(Reason.FIRST_COMMAND);
+        connection.evict(Reason.SLOW_REQUEST);
       }
     } else if (stillNanos > timeouts.idle) {
       connection.abort(); // immediately, because the client may not be reading its responses
@@ -325,7 +326,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
   }
 
   private void answerLate() {
-    byte[] late = FastPathResponse.bytes(Responses.error(HttpError.timedOut(false)), "");
+    byte[] late = FastPathResponse.bytes(refusal(HttpError.timedOut(false)), "");
     connection.watch().responding();
     write(Unpooled.wrappedBuffer(late));
     close();

@@ -4,19 +4,20 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import akka.Done;
 import akka.http.javadsl.model.AttributeKey;
-import io.herald.broker.connection.ClientErrorLog;
 import io.herald.broker.connection.Listening;
 import io.herald.broker.request.Cancellation;
-import io.herald.broker.stats.ConnectionCounters;
-import io.herald.broker.stats.ConnectionCounters.Reason;
 import io.herald.broker.tls.HandshakeFailure;
+import io.herald.cluster.node.Rejections;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.ClientMemory;
+import io.herald.http.response.HttpError;
+import io.herald.lookup.tcp.SocketName;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundBuffer;
-import io.netty.util.NetUtil;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
@@ -56,7 +57,8 @@ public final class HttpConnection {
 
   private final Channel socket;
   private final InetSocketAddress peer;
-  private final ConnectionCounters counters;
+  private final Port port;
+  private final Rejections rejections;
   private final int bodyRateMin;
   private final String commonOwner;
   private volatile ClientMemory memory; // the view of the latest request
@@ -92,10 +94,11 @@ public final class HttpConnection {
    * @param bodyRateMin bytes per second that a client must send to avoid eviction
    */
   HttpConnection(
-      Channel socket, ConnectionCounters counters, int bodyRateMin, ClientMemory memory) {
+      Channel socket, Port port, Rejections rejections, int bodyRateMin, ClientMemory memory) {
     this.bodyRateMin = bodyRateMin;
     this.socket = socket;
-    this.counters = counters;
+    this.port = port;
+    this.rejections = rejections;
     this.memory = memory;
     this.commonOwner = memory.budget().owner();
     this.watch = new RequestWatch(socket, memory);
@@ -315,15 +318,38 @@ public final class HttpConnection {
   /** Closes the connection of a client that is too slow. */
   void evict(Reason reason) {
     if (!ended.isDone()) {
-      counters.refuse(reason);
+      String why =
+          switch (reason) {
+            case SLOW_REQUEST -> "sent no request, or sent it too slowly (--first-command-timeout)";
+            case CONNECTION_LIMIT -> "was idle while all connections were in use";
+            default -> "held a large request or response while this node was low on memory";
+          };
+      rejections.record(port, reason, "", SocketName.of(peer), why);
       abort();
     }
   }
 
   /** Records a failed TLS handshake, which closes the connection automatically. */
   void handshakeFailed(Throwable failure) {
-    counters.refuse(Reason.HANDSHAKE);
-    ClientErrorLog.log(NetUtil.toSocketAddressString(peer), HandshakeFailure.describe(failure));
+    rejections.record(
+        port, Reason.TLS_HANDSHAKE, "", SocketName.of(peer), HandshakeFailure.describe(failure));
+  }
+
+  /** Records a rejected request. The topic and the user agent may be empty. */
+  void rejected(String topic, String agent, String request, HttpError error) {
+    Reason reason =
+        switch (error.status()) {
+          case 401, 403 -> Reason.UNAUTHORIZED;
+          case 404 -> Reason.NOT_FOUND;
+          case 413, 414, 431 -> Reason.TOO_LARGE;
+          case 429 -> Reason.RATE_LIMITED;
+          case 500 -> Reason.INTERNAL_ERROR;
+          case 502, 503 -> Reason.UNAVAILABLE;
+          case 504 -> Reason.OUTCOME_UNKNOWN;
+          default -> Reason.INVALID;
+        };
+    String client = SocketName.of(peer) + (agent.isEmpty() ? "" : " (" + agent + ")");
+    rejections.record(port, reason, topic, client, request + ": " + error.getMessage());
   }
 
   /** Closes the connection after all written data has been sent. */

@@ -5,7 +5,8 @@ import akka.actor.typed.ActorSystem;
 import io.herald.broker.connection.ConnectionLimits;
 import io.herald.broker.connection.Listening;
 import io.herald.broker.stats.ConnectionCounters;
-import io.herald.broker.stats.ConnectionCounters.Reason;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.netty.channel.Channel;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -35,9 +36,9 @@ public final class HttpListener {
   private volatile Channel listening; // null while it is being bound
   private volatile boolean stopping;
 
-  HttpListener(ActorSystem<?> system, int perAddressMax, ConnectionCounters counters) {
+  HttpListener(ActorSystem<?> system, Port port, int perAddressMax, ConnectionCounters counters) {
     this.system = system;
-    this.limits = new ConnectionLimits(0, perAddressMax, counters, () -> false);
+    this.limits = new ConnectionLimits(port, 0, perAddressMax, counters, () -> false);
   }
 
   HttpListener listeningAt(Channel bound) {
@@ -83,7 +84,7 @@ public final class HttpListener {
     }
     HttpConnection closed = longest > LONG_NANOS ? idlest : oldestOfDominantTopic().orElse(idlest);
     if (closed != null) {
-      closed.evict(Reason.TOTAL);
+      closed.evict(Reason.CONNECTION_LIMIT);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.herald.http.server;
 
+import io.herald.cluster.node.Rejections.Port;
 import io.herald.config.HttpSettings.Auth;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings.ClientAuthPolicy;
@@ -16,13 +17,13 @@ import io.herald.config.TlsSettings.Required;
  */
 public enum HttpPort {
   /** The nsqd API. */
-  NSQD("--http-address"),
+  NSQD("--http-address", Port.HTTP),
   /** The nsqd API over TLS. */
-  NSQD_TLS("--https-address"),
+  NSQD_TLS("--https-address", Port.HTTPS),
   /** The nsqlookupd API. */
-  LOOKUP("--lookup-http-address"),
+  LOOKUP("--lookup-http-address", Port.LOOKUP_HTTP),
   /** The console and the nsqadmin API. */
-  CONSOLE("--console-address");
+  CONSOLE("--console-address", Port.CONSOLE);
 
   private static final String NO_CERTIFICATE = "--tls-cert is not set";
   private static final String NO_CONSOLE_AUTH =
@@ -30,8 +31,10 @@ public enum HttpPort {
           + " unauthenticated access; add --http-auth=token";
 
   private final String flag;
+  private final Port label;
 
-  HttpPort(String flag) {
+  HttpPort(String flag, Port label) {
+    this.label = label;
     this.flag = flag;
   }
 
@@ -65,6 +68,11 @@ public enum HttpPort {
   /** The setting with the port's address. */
   public String flag() {
     return flag;
+  }
+
+  /** The label of the port's rejections. */
+  public Port label() {
+    return label;
   }
 
   /** The port's requirements under these settings. */

@@ -17,6 +17,7 @@ import com.typesafe.config.Config;
 import io.herald.broker.connection.Listening;
 import io.herald.broker.loop.LoopWatchdog;
 import io.herald.broker.stats.ConnectionCounters;
+import io.herald.cluster.node.Rejections.Port;
 import io.herald.config.BrokerSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.HeapBudget;
@@ -119,20 +120,21 @@ public final class HttpServer {
    * @return a stage that fails if the address cannot be bound
    */
   public CompletionStage<HttpListener> bind(Endpoint address, HttpSite site) {
-    return bind(address, Scheme.HTTP, () -> null, site);
+    return bind(Port.HTTP, address, Scheme.HTTP, () -> null, site);
   }
 
   /**
    * Binds an address and serves it with the given scheme.
    *
+   * @param port the label of its rejections
    * @param engines creates the server-side TLS engine for each connection
    */
   public CompletionStage<HttpListener> bind(
-      Endpoint address, Scheme scheme, Supplier<SSLEngine> engines, HttpSite site) {
+      Port port, Endpoint address, Scheme scheme, Supplier<SSLEngine> engines, HttpSite site) {
     if (scheme == Scheme.CLOSED) {
       throw new IllegalArgumentException(address + " must stay closed");
     }
-    Acceptor acceptor = new Acceptor(scheme, engines, site);
+    Acceptor acceptor = new Acceptor(port, scheme, engines, site);
     SocketAddress listening = address.listenAddress();
     ServerBootstrap server =
         new ServerBootstrap()
@@ -174,9 +176,15 @@ public final class HttpServer {
    * for this would load the JVM trust store, which takes a tenth of a node's startup time.
    */
   private static BidiFlow<SslTlsOutbound, ByteString, ByteString, SslTlsInbound, NotUsed> security(
-      Optional<SSLEngine> tls) {
+      Optional<SSLEngine> tls, RejectedRequests rejected) {
     return BidiFlow.fromFlows(
-        Flow.<SslTlsOutbound>create().collectType(SendBytes.class).map(SendBytes::bytes),
+        Flow.<SslTlsOutbound>create()
+            .collectType(SendBytes.class)
+            .map(
+                output -> {
+                  rejected.written(output.bytes());
+                  return output.bytes();
+                }),
         Flow.<ByteString>create()
             .map(bytes -> new SessionBytes(tls.map(SSLEngine::getSession).orElse(null), bytes)));
   }
@@ -200,8 +208,8 @@ public final class HttpServer {
   }
 
   private final class Acceptor {
-    final HttpListener open =
-        new HttpListener(runtime.system(), limits.maxConnectionsPerAddress(), counters);
+    final HttpListener open;
+    private final Port port;
     private final Lazy<BidiFlow<HttpResponse, SslTlsOutbound, SslTlsInbound, HttpRequest, NotUsed>>
         layer = new Lazy<>(() -> Http.get(runtime.system()).serverLayer(settings.get()));
     private final Scheme scheme;
@@ -211,7 +219,10 @@ public final class HttpServer {
     private final Queue<Runnable> waiting = new ArrayDeque<>();
     private int served; // connections served by Akka HTTP, some of which may be closed
 
-    Acceptor(Scheme scheme, Supplier<SSLEngine> engines, HttpSite site) {
+    Acceptor(Port port, Scheme scheme, Supplier<SSLEngine> engines, HttpSite site) {
+      this.open =
+          new HttpListener(runtime.system(), port, limits.maxConnectionsPerAddress(), counters);
+      this.port = port;
       this.scheme = scheme;
       this.engines = engines;
       this.site = site;
@@ -221,7 +232,7 @@ public final class HttpServer {
     /** Sets up a newly accepted connection. Runs on the event loop of the socket. */
     void accept(Channel socket) {
       HttpConnection connection =
-          new HttpConnection(socket, counters, bodyRateMin, runtime.memory());
+          new HttpConnection(socket, port, counters.rejections(), bodyRateMin, runtime.memory());
       if (!open.admit(connection)) {
         return;
       }
@@ -271,13 +282,15 @@ public final class HttpServer {
     private void run(
         HttpConnection connection, Optional<SSLEngine> tls, Supplier<ByteString> received) {
       try {
-        ConnectionGuard guard = new ConnectionGuard(connection, limits.firstCommandTimeout());
+        RejectedRequests rejected = new RejectedRequests(connection);
+        ConnectionGuard guard =
+            new ConnectionGuard(connection, rejected, limits.firstCommandTimeout());
         oneByOne()
             .join(
                 BidiFlow.fromGraph(guard)
                     .atop(layer.get())
                     .atop(framed(connection))
-                    .atop(security(tls)))
+                    .atop(security(tls, rejected)))
             .join(
                 stream(connection, received)
                     .watchTermination(

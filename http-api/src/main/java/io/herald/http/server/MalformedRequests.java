@@ -12,8 +12,7 @@ import io.herald.http.response.Responses;
 /**
  * Responds to malformed HTTP with its status and {@code INVALID_REQUEST}, without echoing any
  * input. The path is unknown here, and nsqd has no JSON form for these errors, so they have
- * Herald's format on all paths. Does not log, because any client could flood the log. Configured in
- * reference.conf.
+ * Herald's format on all paths. {@link RejectedRequests} counts them. Configured in reference.conf.
  */
 public final class MalformedRequests extends ParsingErrorHandler {
   /** The status that Akka HTTP returns for a nonstandard method; nsqd returns 405. */
@@ -26,8 +25,12 @@ public final class MalformedRequests extends ParsingErrorHandler {
       return Responses.json(new InBothFormats("METHOD_NOT_ALLOWED", "METHOD_NOT_ALLOWED"))
           .withStatus(405);
     }
-    String message = "the request is not valid HTTP, or its head is too large";
-    return Responses.problem(new HttpError(status.intValue(), "INVALID_REQUEST", message));
+    return Responses.problem(error(status.intValue()));
+  }
+
+  static HttpError error(int status) {
+    return new HttpError(
+        status, "INVALID_REQUEST", "the request is not valid HTTP, or its head is too large");
   }
 
   /** An error that has Herald's code, and nsqd's word as its message. */

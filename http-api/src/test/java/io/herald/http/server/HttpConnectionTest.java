@@ -2,7 +2,8 @@ package io.herald.http.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.stats.ConnectionCounters;
+import io.herald.cluster.node.Rejections;
+import io.herald.cluster.node.Rejections.Port;
 import io.herald.config.ClientMemory;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
@@ -14,12 +15,12 @@ import org.junit.jupiter.api.Test;
 class HttpConnectionTest {
   private final EmbeddedChannel socket = new EmbeddedChannel();
   private final HttpConnection connection =
-      new HttpConnection(socket, new ConnectionCounters(), 500, new ClientMemory(1 << 20));
+      new HttpConnection(socket, Port.HTTP, new Rejections(), 500, new ClientMemory(1 << 20));
 
   @Test
   void aStreamsMemoryIsChargedUntilItEnds() {
     ClientMemory memory = new ClientMemory(8 << 20);
-    var streaming = new HttpConnection(socket, new ConnectionCounters(), 500, memory);
+    var streaming = new HttpConnection(socket, Port.HTTP, new Rejections(), 500, memory);
     streaming.chargeStream(1 << 20);
     streaming.streams(true);
     assertThat(memory.bytes()).isGreaterThan(1 << 20);
@@ -32,7 +33,7 @@ class HttpConnectionTest {
     ClientMemory memory = new ClientMemory(1 << 20);
     List<EmbeddedChannel> sockets = Stream.generate(EmbeddedChannel::new).limit(30).toList();
     for (EmbeddedChannel each : sockets) {
-      new HttpConnection(each, new ConnectionCounters(), 500, memory).headParsed(64 << 10);
+      new HttpConnection(each, Port.HTTP, new Rejections(), 500, memory).headParsed(64 << 10);
     }
     assertThat(sockets).filteredOn(EmbeddedChannel::isOpen).hasSize(4);
     assertThat(memory.bytes()).isEqualTo(memory.bytesMax() / 4);

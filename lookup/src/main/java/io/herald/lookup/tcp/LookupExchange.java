@@ -7,13 +7,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 
 /** Translates a connection's commands into registry changes, and results into reply bytes. */
 record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) {
-  /**
-   * The replies to a chunk of commands. If {@code isLast} is set, the connection is then closed.
-   */
-  record Answer(byte[] bytes, boolean isLast) {}
+  /** The replies to a chunk of commands. If they end with an error, the connection is closed. */
+  record Answer(byte[] bytes, Optional<String> error) {}
 
   /** The registry changes that these commands request, in order. */
   List<RegistryChange> changes(List<LookupCommand> commands) {
@@ -39,19 +38,20 @@ record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) 
     for (LookupCommand command : commands) {
       if (command instanceof LookupCommand.Refused refused) {
         reply(refused.error(), replies);
-        return new Answer(replies.toByteArray(), true);
+        return new Answer(replies.toByteArray(), Optional.of(refused.error()));
       } else if (command instanceof LookupCommand.Ping) {
         reply("OK", replies);
       } else if (!made.next()) {
-        reply("E_INVALID too many topics and channels", replies); // nsqlookupd has no limit
-        return new Answer(replies.toByteArray(), true);
+        String error = "E_INVALID too many topics and channels"; // nsqlookupd has no limit
+        reply(error, replies);
+        return new Answer(replies.toByteArray(), Optional.of(error));
       } else if (command instanceof LookupCommand.Identify) {
         reply(identifyAnswer, replies);
       } else {
         reply("OK", replies);
       }
     }
-    return new Answer(replies.toByteArray(), false);
+    return new Answer(replies.toByteArray(), Optional.empty());
   }
 
   private static void reply(String text, ByteArrayOutputStream replies) {

@@ -15,9 +15,11 @@ import akka.stream.javadsl.Source;
 import akka.stream.javadsl.Tcp;
 import akka.util.ByteString;
 import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.node.Rejections;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.ClientMemory;
 import io.herald.lookup.registry.LookupRegistry;
-import io.herald.protocol.retry.LogLimit;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -25,18 +27,17 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Port 4160, where nsqds register with this node. */
 public final class LookupListener {
-  private static final Logger LOG = LoggerFactory.getLogger(LookupListener.class);
+
   private static final int BACKLOG = 128;
   private static final int CHUNK_BYTES = 128 << 10; // akka.io.tcp.direct-buffer-size
   private static final int PIECE_BYTES = 4 << 10;
   private static final Duration WARM_UP_MAX = Duration.ofSeconds(5);
-  private static final Duration WARNING_INTERVAL = Duration.ofMinutes(1);
+
   private static final Attributes DISPATCHER = ActorAttributes.dispatcher(NodeActors.DISPATCHER);
 
   private final ActorSystem<?> system;
@@ -46,11 +47,17 @@ public final class LookupListener {
   private final SharedKillSwitch connections = KillSwitches.shared("lookup-connections");
   private final AtomicInteger open = new AtomicInteger();
   private final PendingConnections pending = new PendingConnections();
-  private final LogLimit refusalLog = new LogLimit(WARNING_INTERVAL);
+  private final Rejections rejections;
+  private volatile boolean isWarm;
 
   private LookupListener(
-      ActorSystem<?> system, LookupRegistry lookup, Identity identity, Limits limits) {
+      ActorSystem<?> system,
+      LookupRegistry lookup,
+      Identity identity,
+      Limits limits,
+      Rejections rejections) {
     this.system = system;
+    this.rejections = rejections;
     this.lookup = lookup;
     this.identity = identity;
     this.limits = limits;
@@ -78,8 +85,9 @@ public final class LookupListener {
       int port,
       LookupRegistry lookup,
       Identity identity,
-      Limits limits) {
-    return new LookupListener(system, lookup, identity, limits).bind(host, port);
+      Limits limits,
+      Rejections rejections) {
+    return new LookupListener(system, lookup, identity, limits, rejections).bind(host, port);
   }
 
   private CompletionStage<Bound> bind(String host, int port) {
@@ -92,6 +100,7 @@ public final class LookupListener {
         .thenCompose(
             binding ->
                 warmUp(binding.localAddress())
+                    .thenRun(() -> isWarm = true)
                     .thenApply(warm -> new Bound(binding.localAddress(), binding, connections)));
   }
 
@@ -118,8 +127,14 @@ public final class LookupListener {
 
   private void accept(Tcp.IncomingConnection connection) {
     String remote = SocketName.of(connection.remoteAddress());
+    BiConsumer<Reason, String> rejected =
+        isWarm
+            ? (reason, why) -> rejections.record(Port.LOOKUP_TCP, reason, "", remote, why)
+            : (reason, why) -> {}; // the warm-up ends with an invalid command
     if (open.incrementAndGet() > limits.connectionsMax() && !pending.closeOldest()) {
-      warnOfRefusal(remote);
+      rejected.accept(
+          Reason.CONNECTION_LIMIT,
+          limits.connectionsMax() + " connections are open, which is the limit");
       open.decrementAndGet();
       run(connection, Flow.fromSinkAndSource(Sink.cancelled(), Source.empty()));
       return;
@@ -130,18 +145,8 @@ public final class LookupListener {
         connection,
         Flow.fromGraph(
                 new LookupSession(
-                    lookup, exchange, limits.idleMax(), pending, open::decrementAndGet))
+                    lookup, exchange, limits.idleMax(), pending, rejected, open::decrementAndGet))
             .via(connections.flow()));
-  }
-
-  private void warnOfRefusal(String remote) {
-    if (refusalLog.allows(System.nanoTime())) {
-      LOG.warn(
-          "Lookup port: refused a connection from {} because the limit of {}"
-              + " connections is reached; suppressing this warning for a minute",
-          remote,
-          limits.connectionsMax());
-    }
   }
 
   private void run(

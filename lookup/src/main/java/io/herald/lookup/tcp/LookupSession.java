@@ -12,6 +12,7 @@ import akka.stream.stage.InHandler;
 import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import akka.util.ByteString;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryChange;
 import java.nio.ByteBuffer;
@@ -19,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,6 +50,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
   private final LookupExchange exchange;
   private final Duration idleMax;
   private final PendingConnections pending;
+  private final BiConsumer<Reason, String> rejected;
   private final Runnable ended;
 
   /** {@code pending} tracks the connection until it has sent IDENTIFY. {@code ended} runs once. */
@@ -56,7 +59,9 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
       LookupExchange exchange,
       Duration idleMax,
       PendingConnections pending,
+      BiConsumer<Reason, String> rejected,
       Runnable ended) {
+    this.rejected = rejected;
     this.lookup = lookup;
     this.exchange = exchange;
     this.idleMax = idleMax;
@@ -84,7 +89,11 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
     Logic() {
       super(shape());
-      AsyncCallback<Done> close = createAsyncCallback(any -> completeStage());
+      AsyncCallback<Done> close =
+          createAsyncCallback(
+              any ->
+                  abort(
+                      Reason.CONNECTION_LIMIT, "sent no IDENTIFY, and all connections are in use"));
       this.closer = () -> close.invoke(Done.getInstance());
       setHandler(in, this);
       setHandler(out, this);
@@ -152,11 +161,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
       if (key.equals(LINGER)) {
         completeStage();
       } else if (!heard) {
-        LOG.info(
-            "Lookup port: closed the connection from nsqd {}, which sent nothing for {} s",
-            exchange.remoteAddress(),
-            idleMax.toSeconds());
-        completeStage();
+        abort(Reason.UNRESPONSIVE, "sent nothing for " + idleMax.toSeconds() + " s");
       }
       heard = false;
     }
@@ -187,11 +192,9 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
     private void onApplied(List<LookupCommand> commands, Optional<List<Boolean>> found) {
       if (found.isEmpty()) {
-        LOG.warn(
-            "Lookup port: closed the connection from nsqd {} because the registry did"
-                + " not respond in time; the nsqd will reconnect and register again",
-            exchange.remoteAddress());
-        completeStage();
+        abort(
+            Reason.UNAVAILABLE,
+            "the registry did not respond in time; the nsqd will reconnect and register again");
         return;
       }
       phase = Phase.READING;
@@ -201,11 +204,17 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
       }
     }
 
+    private void abort(Reason reason, String why) {
+      rejected.accept(reason, why);
+      completeStage();
+    }
+
     private void write(LookupExchange.Answer answer) {
+      answer.error().ifPresent(error -> rejected.accept(Reason.INVALID, error));
       if (answer.bytes().length > 0) {
         emit(out, ByteString.fromArray(answer.bytes()));
       }
-      if (answer.isLast()) {
+      if (answer.error().isPresent()) {
         close();
       } else if (inputEnded) {
         completeStage();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import com.sun.net.httpserver.HttpServer;
+import io.herald.cluster.node.Rejections;
 import io.herald.config.Endpoint;
 import io.herald.lookup.LookupNode;
 import io.herald.lookup.registry.LookupRegistry;
@@ -78,7 +79,13 @@ class NsqlookupdsTest {
         new LookupListener.Identity(broadcastAddress, "box", http.getAddress().getPort(), "1.3.0");
     return outcome(
         LookupListener.bind(
-            lookupd.system(), "127.0.0.1", port, lookup, identity, LookupListener.Limits.DEFAULT));
+            lookupd.system(),
+            "127.0.0.1",
+            port,
+            lookup,
+            identity,
+            LookupListener.Limits.DEFAULT,
+            new Rejections()));
   }
 
   @Test

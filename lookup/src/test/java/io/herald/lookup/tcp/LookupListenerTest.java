@@ -3,6 +3,7 @@ package io.herald.lookup.tcp;
 import static io.herald.lookup.LookupNode.outcome;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.node.Rejections;
 import io.herald.lookup.LookupNode;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
@@ -267,6 +268,8 @@ class LookupListenerTest {
   }
 
   private static LookupListener.Bound bind(LookupListener.Limits limits) {
-    return outcome(LookupListener.bind(node.system(), "127.0.0.1", 0, lookup, IDENTITY, limits));
+    return outcome(
+        LookupListener.bind(
+            node.system(), "127.0.0.1", 0, lookup, IDENTITY, limits, new Rejections()));
   }
 }

@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
+import io.herald.cluster.node.Rejections;
 import io.herald.lookup.LookupNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
@@ -77,7 +78,8 @@ class LookupMalformedInputTest {
                 0,
                 node.lookup(),
                 new LookupListener.Identity("b", "h", 4161, "1.3.0"),
-                LookupListener.Limits.DEFAULT));
+                LookupListener.Limits.DEFAULT,
+                new Rejections()));
     WATCH.start();
     ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).addAppender(WATCH);
   }
@@ -90,7 +92,7 @@ class LookupMalformedInputTest {
   }
 
   @Test
-  void everyConnectionGetsRepliesAndIsClosedWithoutLogging() throws IOException {
+  void everyConnectionGetsRepliesAndIsClosed() throws IOException {
     Random random = new Random(SEED);
     int refusedCount = 0;
     int okCount = 0;
@@ -108,7 +110,8 @@ class LookupMalformedInputTest {
     assertThat(okCount).as("and some of it is not").isGreaterThan(CONNECTIONS / 10);
     Await.until("no node is registered", () -> node.lookup().nodes(), Collection::isEmpty);
     assertThat(node.lookup().debug()).isEmpty();
-    assertThat(COMPLAINTS).isEmpty();
+    assertThat(COMPLAINTS)
+        .allMatch(line -> line.getLoggerName().equals(Rejections.class.getName()));
   }
 
   /** The replies, which must be complete; only the last may be an error. */

@@ -286,13 +286,13 @@ public sealed interface ClientCommand {
             ErrorCode.E_BAD_BODY, command + " has no body after its " + what);
       }
       if (this == HEADERS && bytes > bytesMax(limits)) {
-        throw new ProtocolException(
+        throw ProtocolException.tooBig(
             ErrorCode.E_INVALID_JSON_HEADER,
             "%s headers too big %d > %d"
                 .formatted(command, bytes - Short.BYTES, limits.headerBytesMax()));
       }
       if (size - bytes > limits.messageBytesMax()) {
-        throw new ProtocolException(
+        throw ProtocolException.tooBig(
             ErrorCode.E_BAD_MESSAGE,
             "%s message too big %d > %d"
                 .formatted(command, size - bytes, limits.messageBytesMax()));

@@ -146,6 +146,11 @@ public final class CommandDecoder {
     return publishes.unfinished();
   }
 
+  /** The topic of the publish that {@link #next} has just returned, rejected or begun to read. */
+  public Optional<TopicName> publishTopic() {
+    return publishes.currentTopic();
+  }
+
   /** The number of unparsed bytes. */
   public int bufferedBytes() {
     return input.end() - input.at();

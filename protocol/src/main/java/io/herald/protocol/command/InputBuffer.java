@@ -126,7 +126,7 @@ final class InputBuffer {
     }
     int size = int32(from);
     if (size > bytesMax) {
-      throw new ProtocolException(
+      throw ProtocolException.tooBig(
           ErrorCode.E_BAD_BODY, word + " body too big " + size + " > " + bytesMax);
     }
     if (size <= 0) {

@@ -19,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 
@@ -53,6 +54,7 @@ final class PublishDecoder {
   private Unfinished unfinished;
   private AwaitedBody awaited; // null if there is none
   private TopicName lastTopic; // null before the first
+  private boolean isAtLastTopic; // whether the current command publishes to it
   private byte[] lastPubLine; // a PUB of lastTopic without options, LF included
 
   PublishDecoder(Limits limits, InputBuffer input) {
@@ -63,6 +65,11 @@ final class PublishDecoder {
   /** See {@link CommandDecoder#unfinished}. */
   Unfinished unfinished() {
     return unfinished;
+  }
+
+  /** See {@link CommandDecoder#publishTopic}. */
+  Optional<TopicName> currentTopic() {
+    return isAtLastTopic ? Optional.of(lastTopic) : Optional.empty();
   }
 
   /** Whether the input starts with a publish that was incomplete before, and still is. */
@@ -87,9 +94,10 @@ final class PublishDecoder {
       return null;
     }
     int bodyAt = input.at() + lastPubLine.length;
-    if (!input.has(input.at(), lastPubLine.length)
-        || !Arrays.equals(input.array(), input.at(), bodyAt, lastPubLine, 0, lastPubLine.length)
-        || !hasMessage(Word.PUB, bodyAt)) {
+    isAtLastTopic =
+        input.has(input.at(), lastPubLine.length)
+            && Arrays.equals(input.array(), input.at(), bodyAt, lastPubLine, 0, lastPubLine.length);
+    if (!isAtLastTopic || !hasMessage(Word.PUB, bodyAt)) {
       return null;
     }
     int bytes = input.int32(bodyAt);
@@ -171,6 +179,7 @@ final class PublishDecoder {
       lastTopic = line.topic(word);
       lastPubLine = (PUB + line.text(1) + "\n").getBytes(StandardCharsets.US_ASCII);
     }
+    isAtLastTopic = true;
     return lastTopic;
   }
 
@@ -236,7 +245,7 @@ final class PublishDecoder {
     }
     int bytesMax = limits.messageBytesMax(word.prefix);
     if (size > bytesMax) {
-      throw new ProtocolException(
+      throw ProtocolException.tooBig(
           ErrorCode.E_BAD_MESSAGE, word + " message too big " + size + " > " + bytesMax);
     }
     boolean isWhole = input.has(bodyAt + 4, size);
@@ -260,7 +269,7 @@ final class PublishDecoder {
       long headerBytes = (long) mpubScan.count * sharedBytes;
       bytes = Math.max(bytes, mpubScan.bodyBytes) + headerBytes;
       if (bytes > limits.bodyBytesMax()) {
-        throw new ProtocolException(
+        throw ProtocolException.tooBig(
             ErrorCode.E_BAD_BODY,
             "%s body too big %d > %d, counting the headers of each message"
                 .formatted(word, bytes, limits.bodyBytesMax()));
@@ -347,7 +356,7 @@ final class PublishDecoder {
         bodyBytes += size;
         seen++;
         if (bodyBytes > limits.bodyBytesMax()) {
-          throw new ProtocolException(
+          throw ProtocolException.tooBig(
               ErrorCode.E_BAD_BODY, "MPUB body too big, more than " + limits.bodyBytesMax());
         }
       }
@@ -368,7 +377,7 @@ final class PublishDecoder {
             ErrorCode.E_BAD_MESSAGE, "MPUB invalid message(" + seen + ") body size " + size);
       }
       if (size > bytesMax) {
-        throw new ProtocolException(
+        throw ProtocolException.tooBig(
             ErrorCode.E_BAD_MESSAGE, "MPUB message too big " + size + " > " + bytesMax);
       }
       return size;

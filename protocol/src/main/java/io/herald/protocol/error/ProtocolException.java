@@ -4,8 +4,15 @@ package io.herald.protocol.error;
 public final class ProtocolException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  private final boolean isSilent;
-  private final boolean isHarmless;
+  private enum Kind {
+    PLAIN,
+    SILENT,
+    HARMLESS,
+    TOO_BIG
+  }
+
+  private final ErrorCode code;
+  private final Kind kind;
 
   /**
    * An error that the client receives as a frame.
@@ -13,32 +20,45 @@ public final class ProtocolException extends Exception {
    * @param text a human-readable description; empty if the code is sufficient
    */
   public ProtocolException(ErrorCode code, String text) {
-    this(text.isEmpty() ? code.name() : code.name() + " " + text, false, false);
+    this(code, text.isEmpty() ? code.name() : code.name() + " " + text, Kind.PLAIN);
   }
 
-  private ProtocolException(String reason, boolean isSilent, boolean isHarmless) {
+  private ProtocolException(ErrorCode code, String reason, Kind kind) {
     super(reason, null, false, false);
-    this.isSilent = isSilent;
-    this.isHarmless = isHarmless;
+    this.code = code;
+    this.kind = kind;
   }
 
   /** An error after which the connection is closed without a frame, as nsqd does. */
   public static ProtocolException silent(String reason) {
-    return new ProtocolException(reason, true, false);
+    return new ProtocolException(ErrorCode.E_INVALID, reason, Kind.SILENT);
   }
 
   /** An error that the client receives as a frame, but that stock clients cause in normal use. */
   public static ProtocolException harmless(ErrorCode code, String text) {
-    return new ProtocolException(code.name() + " " + text, false, true);
+    return new ProtocolException(code, code.name() + " " + text, Kind.HARMLESS);
+  }
+
+  /** An error for input above a size limit. NSQ uses the same codes for malformed input. */
+  public static ProtocolException tooBig(ErrorCode code, String text) {
+    return new ProtocolException(code, code.name() + " " + text, Kind.TOO_BIG);
+  }
+
+  public ErrorCode code() {
+    return code;
+  }
+
+  public boolean isTooBig() {
+    return kind == Kind.TOO_BIG;
   }
 
   /** Whether the error needs no attention from an operator. */
   public boolean isHarmless() {
-    return isHarmless;
+    return kind == Kind.HARMLESS;
   }
 
   /** Whether the connection is closed without an error frame. */
   public boolean isSilent() {
-    return isSilent;
+    return kind == Kind.SILENT;
   }
 }
