@@ -1,6 +1,8 @@
 package io.herald.config;
 
 import static io.herald.config.ValueType.SERVER;
+import static io.herald.config.ValueType.SIZE;
+import static io.herald.config.ValueType.SWITCH;
 import static io.herald.config.ValueType.TEXT;
 
 import java.net.URI;
@@ -10,8 +12,19 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Where sealed segments are archived. Both values are empty by default. */
-public record ArchiveSettings(String archive, String archiveEndpoint) {
+/**
+ * Where and how sealed segments are archived.
+ *
+ * @param archiveUploadRate in bytes per second; 0 for no limit
+ */
+public record ArchiveSettings(
+    String archive,
+    String archiveEndpoint,
+    boolean archiveVirtualHost,
+    boolean archiveChunkedEncoding,
+    Encryption archiveSse,
+    String archiveSseKmsKey,
+    long archiveUploadRate) {
   private static final Pattern S3 =
       Pattern.compile("s3://([A-Za-z0-9][A-Za-z0-9._-]{1,254})((?:/[A-Za-z0-9._=-]+){0,20})/?");
 
@@ -35,12 +48,62 @@ public record ArchiveSettings(String archive, String archiveEndpoint) {
               "URL of an S3-compatible server, such as http://minio:9000. If it is not set,"
                   + " AWS_ENDPOINT_URL applies, or else Amazon S3.");
 
+  static final Setting<Boolean> ARCHIVE_VIRTUAL_HOST =
+      Setting.of("archive-virtual-host", SWITCH, false)
+          .describedAs(
+              "Use virtual-host addressing (BUCKET.HOST/KEY) with a custom S3 endpoint, instead of"
+                  + " path-style addressing (HOST/BUCKET/KEY).");
+
+  static final Setting<Boolean> ARCHIVE_CHUNKED_ENCODING =
+      Setting.of("archive-chunked-encoding", SWITCH, true)
+          .describedAs(
+              "Allow the aws-chunked encoding in S3 uploads. Turn it off for a server that does not"
+                  + " support streaming signatures.");
+
+  static final Setting<Encryption> ARCHIVE_SSE =
+      Setting.of("archive-sse", ValueType.words(Encryption.class), Encryption.NONE)
+          .describedAs(
+              "Server-side encryption that each S3 upload requests: none = the bucket's default;"
+                  + " s3 = SSE-S3 (AES256); kms = SSE-KMS (aws:kms).");
+
+  static final Setting<String> ARCHIVE_SSE_KMS_KEY =
+      Setting.of("archive-sse-kms-key", TEXT, "")
+          .matching(text -> text.matches("[!-~]{0,2048}"), "a key ID, alias or ARN without spaces")
+          .describedAs(
+              "ID, alias or ARN of the key for --archive-sse=kms. If it is not set, the server"
+                  + " uses its default key.");
+
+  /** At a lower rate, servers may close the connections as idle. */
+  private static final long UPLOAD_RATE_MIN = 64 << 10;
+
+  static final Setting<Long> ARCHIVE_UPLOAD_RATE =
+      Setting.of("archive-upload-rate", SIZE, 0L)
+          .matching(rate -> rate == 0 || rate >= UPLOAD_RATE_MIN, "0, or a size of at least 64KiB")
+          .describedAs(
+              "Bytes per second that this node writes to the archive, after compression; at least"
+                  + " 64KiB, or 0 = no limit. The disk fills up if segments are sealed faster.");
+
+  /** The server-side encryption that uploads request. */
+  public enum Encryption {
+    /** No header is sent, so the bucket's default applies. */
+    NONE,
+    /** SSE-S3, with keys that the object store manages. */
+    S3,
+    /** SSE-KMS, with a key in a key management service. */
+    KMS
+  }
+
   /**
    * A location in S3.
    *
    * @param prefix empty, or ends with a slash
    */
   public record Bucket(String name, String prefix) {}
+
+  /** The settings that locate an archive, which are all that a reader needs. */
+  public static ArchiveSettings forReading(String archive, String endpoint, boolean virtualHost) {
+    return new ArchiveSettings(archive, endpoint, virtualHost, true, Encryption.NONE, "", 0);
+  }
 
   private static boolean isHttp(String text) {
     try {

@@ -80,14 +80,25 @@ final class SettingRules {
           "needs the embedded or replicated store, because Cassandra has no segment files to"
               + " upload");
     }
-    if (!archive.archiveEndpoint().isEmpty() && archive.bucket().isEmpty()) {
-      throw reject(ArchiveSettings.ARCHIVE_ENDPOINT, "also needs --archive=s3://bucket/prefix");
+    requireBucket(ArchiveSettings.ARCHIVE_ENDPOINT, archive.archiveEndpoint());
+    requireBucket(ArchiveSettings.ARCHIVE_VIRTUAL_HOST, archive.archiveVirtualHost());
+    requireBucket(ArchiveSettings.ARCHIVE_CHUNKED_ENCODING, archive.archiveChunkedEncoding());
+    requireBucket(ArchiveSettings.ARCHIVE_SSE, archive.archiveSse());
+    if (!archive.archiveSseKmsKey().isEmpty()
+        && archive.archiveSse() != ArchiveSettings.Encryption.KMS) {
+      throw reject(ArchiveSettings.ARCHIVE_SSE_KMS_KEY, "also needs --archive-sse=kms");
     }
     Path data = settings.node().dataPath().toAbsolutePath().normalize();
     if (archive.directory().filter(at -> at.startsWith(data) || data.startsWith(at)).isPresent()) {
       throw reject(
           ArchiveSettings.ARCHIVE,
           "must be outside the data directory and not contain it: " + data);
+    }
+  }
+
+  private <T> void requireBucket(Setting<T> setting, T value) {
+    if (!value.equals(setting.defaultValue()) && settings.archive().bucket().isEmpty()) {
+      throw reject(setting, "also needs --archive=s3://bucket/prefix");
     }
   }
 

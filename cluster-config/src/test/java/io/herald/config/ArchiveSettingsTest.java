@@ -32,6 +32,13 @@ class ArchiveSettingsTest {
         "--archive=s3:/logs | must be a directory, or s3://",
         "--archive=s3://logs --archive-endpoint=minio:9000 | http:// or https://",
         "--archive=/mnt --archive-endpoint=http://minio | also needs --archive=s3://",
+        "--archive=/mnt --archive-virtual-host | also needs --archive=s3://",
+        "--archive=/mnt --archive-chunked-encoding=false | also needs --archive=s3://",
+        "--archive=/mnt --archive-sse=s3 | also needs --archive=s3://",
+        "--archive=s3://logs --archive-sse=yes | one of none, s3, kms",
+        "--archive=s3://logs --archive-sse=s3 --archive-sse-kms-key=k | needs --archive-sse=kms",
+        "--archive=s3://logs --archive-sse=kms --archive-sse-kms-key=a\tb | without spaces",
+        "--archive=/mnt --archive-upload-rate=100 | at least 64KiB",
         "--archive=/mnt --store=cassandra | Cassandra has no segment files",
         "--archive=/data/../data/old --data-path=/data | outside the data directory",
         "--archive=/mnt --data-path=/mnt/data | outside the data directory"

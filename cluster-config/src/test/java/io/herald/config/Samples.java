@@ -88,6 +88,11 @@ final class Samples {
       catch-up-rate 20MiB
       archive             s3://logs/herald
       archive-endpoint    http://minio.example:9000
+      archive-virtual-host true
+      archive-chunked-encoding false
+      archive-sse         kms
+      archive-sse-kms-key alias/herald
+      archive-upload-rate 30MiB
       http-address        127.0.0.1:5153
       console-address     127.0.0.1:5154
       console-idle-timeout 20m

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.herald.testkit.Await;
+import io.herald.testkit.Programs;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -44,10 +45,7 @@ public final class ChildProcess {
 
   /** The first of these programs that is on the PATH. */
   public static Optional<Path> find(String... names) {
-    return Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
-        .flatMap(folder -> Stream.of(names).map(name -> Path.of(folder, name)))
-        .filter(Files::isExecutable)
-        .findFirst();
+    return Programs.find(names);
   }
 
   public long pid() {

@@ -9,6 +9,8 @@ import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import io.herald.testkit.S3Server;
+import io.herald.testkit.S3Server.Vendor;
+import io.herald.testkit.tls.TestCertificates;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -144,12 +146,11 @@ class TieredStorageTest {
 
   @Test
   void aBacklogLargerThanTheDiskSurvivesACrashAndOutages() throws Exception {
-    assumeTrue(S3Server.isInstalled(), S3Server.MISSING);
+    assumeTrue(Vendor.MINIO.isInstalled(), Vendor.MINIO.missing());
     Path mount = Files.createDirectory(files.resolve("disk"));
-    List<String> wrapper = new ArrayList<>(List.of("env"));
-    S3Server.CREDENTIALS.forEach((name, value) -> wrapper.add(name + "=" + value));
+    List<String> wrapper = withCredentials();
     wrapper.addAll(smallDisk(mount));
-    S3Server s3 = new S3Server(files.resolve("s3"));
+    S3Server s3 = new S3Server(Vendor.MINIO, files.resolve("s3"));
     running.add(s3);
     LaunchOptions options =
         LaunchOptions.defaults()
@@ -201,6 +202,63 @@ class TieredStorageTest {
       consume(consumer, seen, published);
     }
     assertThat(seen.nextClearBit(0)).isEqualTo(published);
+  }
+
+  private static List<String> withCredentials() {
+    List<String> wrapper = new ArrayList<>(List.of("env"));
+    S3Server.CREDENTIALS.forEach((name, value) -> wrapper.add(name + "=" + value));
+    return wrapper;
+  }
+
+  @Test
+  void aNodeAndVerifyReachAnEncryptedBucketAtItsVirtualHostOverHttps() throws Exception {
+    assumeTrue(Vendor.MINIO.isInstalled(), Vendor.MINIO.missing());
+    TestCertificates authority = TestCertificates.create("private CA");
+    S3Server s3 = S3Server.withTls(files.resolve("s3"), authority);
+    running.add(s3);
+    // The domain itself does not resolve, so a path-style request fails.
+    String hosts = "127.0.0.1 localhost " + S3Server.BUCKET + "." + S3Server.DOMAIN + "\n";
+    List<String> jvm = new ArrayList<>(authority.writeTrustStore(files.resolve("trust.p12")));
+    jvm.add("-Djdk.net.hosts.file=" + Files.writeString(files.resolve("hosts"), hosts));
+    String endpoint = s3.endpoint().replace("127.0.0.1", S3Server.DOMAIN);
+    LaunchOptions options =
+        archiving("node")
+            .withWrapper(withCredentials())
+            .withHerald("--archive", "s3://" + S3Server.BUCKET)
+            .withHerald("--archive-endpoint", endpoint)
+            .with("--archive-virtual-host")
+            .with("--archive-chunked-encoding=false")
+            .withHerald("--archive-sse", "kms")
+            .withHerald("--archive-sse-kms-key", S3Server.KMS_KEY)
+            .withHerald("--archive-upload-rate", "1MiB");
+    for (String option : jvm) {
+      options = options.withJavaOption(option);
+    }
+
+    BrokerProcess node = start(options);
+    createChannel(node);
+    publish(node, 4);
+    awaitEvicted(node);
+    assertDeliversAll(node);
+    assertThat(node.loggedFailures()).isEmpty();
+    node.signalTerminate();
+    assertThat(node.awaitEnd(LIMIT)).isZero();
+
+    assertThat(verify(node, jvm, endpoint, true)).contains("the archive has intact objects");
+    assertThat(verify(node, jvm, endpoint, false)).contains("cannot resolve the host s3.test");
+  }
+
+  private static String verify(
+      BrokerProcess node, List<String> jvm, String endpoint, boolean virtualHost) throws Exception {
+    return HeraldTool.result(
+            withCredentials(),
+            jvm,
+            "verify",
+            "--data-path=" + node.dataPath(),
+            "--archive=s3://" + S3Server.BUCKET,
+            "--archive-endpoint=" + endpoint,
+            "--archive-virtual-host=" + virtualHost)
+        .output();
   }
 
   private LaunchOptions archiving(String name) {

@@ -27,6 +27,11 @@ final class ArchiveOptions {
       description = "URL of an S3-compatible server.")
   private String endpoint = "";
 
+  @Option(
+      names = "--archive-virtual-host",
+      description = "Use virtual-host addressing (BUCKET.HOST/KEY) with that server.")
+  private boolean virtualHost;
+
   private record Evicted(PartitionId partition, Segment segment) {}
 
   /**
@@ -56,7 +61,8 @@ final class ArchiveOptions {
       return true;
     }
     int bad = 0;
-    try (var objects = new OfflineArchive(new ArchiveSettings(archive, endpoint))) {
+    try (var objects =
+        new OfflineArchive(ArchiveSettings.forReading(archive, endpoint, virtualHost))) {
       for (Evicted each : all) {
         bad += isIntact(objects, each.partition(), each.segment(), out) ? 0 : 1;
       }

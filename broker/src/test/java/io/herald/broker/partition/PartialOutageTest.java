@@ -16,7 +16,7 @@ import io.herald.broker.request.Settlement;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
-import io.herald.config.ArchiveSettings;
+import io.herald.config.Settings;
 import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -55,7 +55,7 @@ class PartialOutageTest {
   @BeforeEach
   void start() {
     world = PartitionWorld.embedded(data, "orders", SMALL);
-    var settings = new ArchiveSettings(bucket.toString(), "");
+    var settings = Settings.ofFlags("--archive=" + bucket).archive();
     archive = new FaultyArchive(ObjectArchive.open(world.kit.system(), settings).orElseThrow());
     Materializer streams = Materializer.matFromSystem(world.kit.system());
     world.archiveIn(new NodeArchive(archive, () -> 1, streams, new ArchiveStats()));

@@ -30,10 +30,10 @@ import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.Count;
-import io.herald.config.ArchiveSettings;
 import io.herald.config.ChannelSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.NodeClock;
+import io.herald.config.Settings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ObjectArchive;
@@ -90,7 +90,7 @@ class TieringTest {
 
   private void open(long owner) {
     world = PartitionWorld.embedded(data, "orders", limits);
-    var settings = new ArchiveSettings(bucket.toString(), "");
+    var settings = Settings.ofFlags("--archive=" + bucket).archive();
     archive = new FaultyArchive(ObjectArchive.open(world.kit.system(), settings).orElseThrow());
     stats = new ArchiveStats();
     Materializer streams = Materializer.matFromSystem(world.kit.system());

@@ -31,7 +31,7 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
-import io.herald.config.ArchiveSettings;
+import io.herald.config.Settings;
 import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicSpec;
@@ -76,7 +76,7 @@ class InterruptedRedriveTest {
     world =
         PartitionWorld.embedded(directory, "unused", new Limits(4_000, 1, Duration.ofDays(1), 0));
     var system = world.kit.system();
-    var archive = ObjectArchive.open(system, new ArchiveSettings(bucket.toString(), ""));
+    var archive = ObjectArchive.open(system, Settings.ofFlags("--archive=" + bucket).archive());
     world.archiveIn(
         new NodeArchive(
             archive.orElseThrow(),

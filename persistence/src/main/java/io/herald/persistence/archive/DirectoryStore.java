@@ -107,7 +107,7 @@ final class DirectoryStore implements ObjectStore {
           out.force(false);
           unsynced = 0;
         }
-        Workers.progress();
+        Workers.throttle(count);
       }
       out.force(true);
     }

@@ -13,6 +13,7 @@ import io.herald.config.HeapBudget;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ObjectStore.Digest;
 import io.herald.persistence.archive.ObjectStore.Page;
+import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.FileErrors;
@@ -35,13 +36,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongUnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
  * Archives the segments of the {@link EmbeddedStore} in an {@link ObjectStore}, each as one {@link
  * LogBundle}. Uploads, reads and other requests have separate threads, so that a backlog of one
- * kind does not delay the others.
+ * kind does not delay the others. Only uploads and copies have a rate limit.
  */
 public final class ObjectArchive implements SegmentArchive {
   /** How long an operation may make no progress. */
@@ -58,6 +60,7 @@ public final class ObjectArchive implements SegmentArchive {
   private final String location;
   private final ObjectStore store;
   private final Workers uploads;
+  private final Workers localChecks;
   private final Workers reads;
   private final Workers checks;
   private final Workers requests;
@@ -83,11 +86,13 @@ public final class ObjectArchive implements SegmentArchive {
       String location,
       ObjectStore store,
       Duration timeout,
-      HeapBudget budget) {
+      HeapBudget budget,
+      long uploadRate) {
     this.system = system;
     this.location = location;
     this.store = store;
-    this.uploads = new Workers("herald-archive-upload", 4, timeout);
+    this.uploads = new Workers("herald-archive-upload", 4, timeout, pauses(uploadRate));
+    this.localChecks = new Workers("herald-archive-local", 2, timeout);
     this.reads = new Workers("herald-archive-read", 8, timeout);
     this.checks = new Workers("herald-archive-check", 4, timeout);
     this.requests = new Workers("herald-archive", 4, timeout);
@@ -97,6 +102,14 @@ public final class ObjectArchive implements SegmentArchive {
             store, requests, location, UUID.nameUUIDFromBytes(node.getBytes(UTF_8)).toString());
     this.shared = RangeReader.Shared.of(store, timeout, budget);
     system.classicSystem().registerOnTermination(this::close);
+  }
+
+  private static LongUnaryOperator pauses(long bytesPerSecond) {
+    if (bytesPerSecond == 0) {
+      return bytes -> 0;
+    }
+    var throttle = new ByteThrottle(bytesPerSecond, System.nanoTime());
+    return bytes -> throttle.charge(bytes, System.nanoTime());
   }
 
   /**
@@ -117,12 +130,18 @@ public final class ObjectArchive implements SegmentArchive {
             ? new DirectoryStore(settings.directory().orElseThrow(), seen)
             : s3(settings, timeout);
     return Optional.of(
-        new ObjectArchive(system, settings.location(), store, timeout, HeapBudget.READS));
+        new ObjectArchive(
+            system,
+            settings.location(),
+            store,
+            timeout,
+            HeapBudget.READS,
+            settings.archiveUploadRate()));
   }
 
   static ObjectStore s3(ArchiveSettings settings, Duration timeout) {
     try {
-      return S3Store.of(settings.bucket().orElseThrow(), settings.archiveEndpoint(), timeout);
+      return S3Store.of(settings, timeout);
     } catch (NoClassDefFoundError e) {
       throw new IllegalStateException(
           "an archive in S3 needs s3 and url-connection-client from software.amazon.awssdk on the"
@@ -219,7 +238,7 @@ public final class ObjectArchive implements SegmentArchive {
   @Override
   public CompletionStage<Done> verifyLocal(String persistenceId, Segment segment) {
     return bundle(persistenceId)
-        .thenCompose(bundle -> uploads.submit(() -> verifyLocal(bundle, segment)));
+        .thenCompose(bundle -> localChecks.submit(() -> verifyLocal(bundle, segment)));
   }
 
   private static Done verifyLocal(LogBundle bundle, Segment segment) throws IOException {
@@ -383,8 +402,9 @@ public final class ObjectArchive implements SegmentArchive {
         : failure;
   }
 
-  private void close() {
-    Stream.of(uploads, reads, checks, requests, shared.ahead()).forEach(Workers::close);
+  void close() {
+    Stream.of(uploads, localChecks, reads, checks, requests, shared.ahead())
+        .forEach(Workers::close);
     store.close();
     shared.indexes().clear();
   }

@@ -1,5 +1,6 @@
 package io.herald.persistence.archive;
 
+import io.herald.config.ArchiveSettings;
 import io.herald.config.ArchiveSettings.Bucket;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive.Listed;
@@ -10,6 +11,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.URI;
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -20,6 +22,9 @@ import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.http.ExecutableHttpRequest;
+import software.amazon.awssdk.http.HttpExecuteRequest;
+import software.amazon.awssdk.http.SdkHttpClient;
 import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.regions.providers.AwsProfileRegionProvider;
@@ -34,6 +39,7 @@ import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
+import software.amazon.awssdk.services.s3.model.ServerSideEncryption;
 
 /**
  * Objects in an S3 bucket. This is the only class that uses the AWS SDK, so a node without a bucket
@@ -43,39 +49,48 @@ final class S3Store implements ObjectStore {
   private static final int FORBIDDEN = 403;
   private static final int RANGE_NOT_SATISFIABLE = 416;
 
+  private final ArchiveSettings settings;
   private final Bucket bucket;
   private final Optional<String> endpoint;
   private final Duration timeout;
   private volatile S3Client client;
 
-  private S3Store(Bucket bucket, String endpoint, Duration timeout) {
-    this.bucket = bucket;
+  private S3Store(ArchiveSettings settings, Duration timeout) {
+    this.settings = settings;
+    this.bucket = settings.bucket().orElseThrow();
     this.endpoint =
-        Stream.of(endpoint, System.getenv("AWS_ENDPOINT_URL_S3"), System.getenv("AWS_ENDPOINT_URL"))
+        Stream.of(
+                settings.archiveEndpoint(),
+                System.getenv("AWS_ENDPOINT_URL_S3"),
+                System.getenv("AWS_ENDPOINT_URL"))
             .filter(url -> url != null && !url.isEmpty())
             .findFirst();
     this.timeout = timeout;
   }
 
-  /**
-   * Creates the store without contacting it.
-   *
-   * @param endpoint the URL of another vendor's server, or empty
-   */
-  static ObjectStore of(Bucket bucket, String endpoint, Duration timeout) {
-    return new S3Store(bucket, endpoint, timeout);
+  /** Creates the store without contacting it; the settings must name a bucket. */
+  static ObjectStore of(ArchiveSettings settings, Duration timeout) {
+    return new S3Store(settings, timeout);
   }
 
   /** Built on first use, because finding the region can block or fail. */
   private synchronized S3Client client() throws IOException {
     if (client == null) {
+      SdkHttpClient http = UrlConnectionHttpClient.create(new AbortableConnections(timeout)::open);
       S3ClientBuilder builder =
           S3Client.builder()
-              .httpClient(UrlConnectionHttpClient.create(new AbortableConnections(timeout)::open))
+              .httpClient(new Throttled(http))
+              .serviceConfiguration(
+                  s3 -> s3.chunkedEncodingEnabled(settings.archiveChunkedEncoding()))
+              // Otherwise, the SDK adds a trailing checksum, which needs chunked encoding.
               .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
               .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED);
       endpoint.ifPresent(
-          url -> builder.endpointOverride(URI.create(url)).forcePathStyle(true).region(region()));
+          url ->
+              builder
+                  .endpointOverride(URI.create(url))
+                  .forcePathStyle(!settings.archiveVirtualHost())
+                  .region(region()));
       client = builder.build();
       Workers.progress();
     }
@@ -95,7 +110,12 @@ final class S3Store implements ObjectStore {
   public void put(String key, Content content, Digest digest) throws IOException {
     String name = bucket.prefix() + key;
     PutObjectRequest request =
-        PutObjectRequest.builder().bucket(bucket.name()).key(name).contentMD5(digest.md5()).build();
+        PutObjectRequest.builder()
+            .bucket(bucket.name())
+            .key(name)
+            .contentMD5(digest.md5())
+            .applyMutation(this::encrypt)
+            .build();
     RequestBody body =
         RequestBody.fromContentProvider(
             () -> open(content), digest.bytes(), "application/octet-stream");
@@ -108,6 +128,18 @@ final class S3Store implements ObjectStore {
       ObjectStore.checkSize(stored, digest.bytes());
     } catch (DeniedException e) { // HEAD needs the permission for GET
       throw new DeniedException(e.getMessage(), e, true);
+    }
+  }
+
+  private void encrypt(PutObjectRequest.Builder request) {
+    request.serverSideEncryption(
+        switch (settings.archiveSse()) {
+          case NONE -> null;
+          case S3 -> ServerSideEncryption.AES256;
+          case KMS -> ServerSideEncryption.AWS_KMS;
+        });
+    if (!settings.archiveSseKmsKey().isEmpty()) {
+      request.ssekmsKeyId(settings.archiveSseKmsKey());
     }
   }
 
@@ -242,6 +274,8 @@ final class S3Store implements ObjectStore {
     for (Throwable cause = error; cause != null; cause = cause.getCause()) {
       if (cause instanceof ArchiveException local) {
         return local;
+      } else if (cause instanceof UnknownHostException) { // the SDK's message omits the host
+        return new IOException("cannot resolve the host " + cause.getMessage(), error);
       }
     }
     String message = String.valueOf(error.getMessage());
@@ -258,6 +292,37 @@ final class S3Store implements ObjectStore {
     S3Client built = client;
     if (built != null) {
       built.close();
+    }
+  }
+
+  /**
+   * Charges request bodies as they are sent. Charging the content would halve the rate whenever the
+   * SDK reads it twice, first for the signature.
+   */
+  private record Throttled(SdkHttpClient http) implements SdkHttpClient {
+    @Override
+    public ExecutableHttpRequest prepareRequest(HttpExecuteRequest request) {
+      HttpExecuteRequest.Builder copy = HttpExecuteRequest.builder().request(request.httpRequest());
+      request
+          .contentStreamProvider()
+          .ifPresent(body -> copy.contentStreamProvider(() -> throttled(body.newStream())));
+      return http.prepareRequest(copy.build());
+    }
+
+    private static InputStream throttled(InputStream body) {
+      return new FilterInputStream(body) {
+        @Override
+        public int read(byte[] target, int offset, int length) throws IOException {
+          int count = in.read(target, offset, length);
+          Workers.throttle(Math.max(0, count));
+          return count;
+        }
+      };
+    }
+
+    @Override
+    public void close() {
+      http.close();
     }
   }
 }

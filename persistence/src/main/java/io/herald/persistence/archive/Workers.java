@@ -18,6 +18,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Threads for blocking calls to an object store. A running call fails when it has made no {@link
@@ -34,13 +36,23 @@ final class Workers {
   /** Closing a connection can block, so the timer does not do it. */
   private static final Executor ABORTS = new DaemonThread("herald-archive-abort").pool(4);
 
+  /** How often a paused call reports progress, and so notices that it has been canceled. */
+  private static final long PAUSE_STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   private final ThreadPoolExecutor pool;
+  private final LongUnaryOperator pauseNanos;
   private final Duration timeout;
   private final Set<Call<?>> running = ConcurrentHashMap.newKeySet();
   private volatile long progressNanos = System.nanoTime();
   private volatile boolean isClosed;
 
   Workers(String name, int threads, Duration timeout) {
+    this(name, threads, timeout, bytes -> 0);
+  }
+
+  /** Creates threads that pause in {@link #throttle}, for a time that depends on the bytes. */
+  Workers(String name, int threads, Duration timeout, LongUnaryOperator pauseNanos) {
+    this.pauseNanos = pauseNanos;
     this.timeout = timeout;
     this.pool =
         new ThreadPoolExecutor(
@@ -108,6 +120,19 @@ final class Workers {
   }
 
   /**
+   * Charges bytes that this thread's call writes to the store, and pauses if its threads have a
+   * rate limit. The pause counts as progress.
+   *
+   * @throws IOException if the call has timed out or been canceled
+   */
+  static void throttle(int bytes) throws IOException {
+    Call<?> call = CURRENT.get();
+    if (call != null) {
+      call.pauseFor(bytes);
+    }
+  }
+
+  /**
    * Sets the action that unblocks this thread if its call times out.
    *
    * @throws IOException if the call has timed out or been canceled
@@ -156,6 +181,15 @@ final class Workers {
       checkIsWanted();
       ownProgressNanos = System.nanoTime();
       progressNanos = ownProgressNanos;
+    }
+
+    void pauseFor(int bytes) throws IOException {
+      advance();
+      long left = pauseNanos.applyAsLong(bytes);
+      for (long end = System.nanoTime() + left; left > 0; left = end - System.nanoTime()) {
+        LockSupport.parkNanos(Math.min(left, PAUSE_STEP_NANOS));
+        advance();
+      }
     }
 
     void checkIsWanted() throws IOException {

@@ -87,7 +87,7 @@ abstract class ArchiveContract {
     system =
         ActorSystem.create(
             "archive", ConfigFactory.parseMap(settings).withFallback(ConfigFactory.load()));
-    archive = new ObjectArchive(system, "archive", new Counting(), TIMEOUT, budget);
+    archive = new ObjectArchive(system, "archive", new Counting(), TIMEOUT, budget, 0);
     write(ID, EVENTS);
   }
 
@@ -198,7 +198,7 @@ abstract class ArchiveContract {
 
   @Test
   void aFullBudgetOnlyStopsTheReadAhead() throws Exception {
-    var full = new ObjectArchive(system, "archive", store, TIMEOUT, new HeapBudget("full", 1));
+    var full = new ObjectArchive(system, "archive", store, TIMEOUT, new HeapBudget("full", 1), 0);
 
     assertEvents(await(all(full.read("full", upload("full"), ID, 1, ALL))), 1, EVENTS);
   }
@@ -285,6 +285,22 @@ abstract class ArchiveContract {
 
     await(archive.verify("copy/2", bytes, ID));
     failure(archive.copy("copy/3", bytes, "copy/4"), Kind.MISSING);
+  }
+
+  @Test
+  void uploadsAndCopiesShareTheRateLimit() throws Exception {
+    long bytes = upload("rate/1");
+    var limited = new ObjectArchive(system, "archive", store, TIMEOUT, budget, bytes);
+    long start = System.nanoTime();
+
+    var copied = limited.copy("rate/1", bytes, "rate/2");
+    await(limited.upload(ID, segment(EVENTS), "rate/3"));
+    await(copied);
+
+    // Two seconds, less the burst. A slow machine cannot fail a lower bound.
+    assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(1700));
+    await(archive.verify("rate/2", bytes, ID));
+    await(archive.verify("rate/3", bytes, ID));
   }
 
   @Test

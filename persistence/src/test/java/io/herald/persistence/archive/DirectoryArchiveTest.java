@@ -44,6 +44,30 @@ class DirectoryArchiveTest extends ArchiveContract {
   }
 
   @Test
+  void throttledUploadsDelayNeitherOtherRequestsNorShutdown() throws Exception {
+    long bytes = upload("before-throttled");
+    var limited = new ObjectArchive(system, "archive", store, TIMEOUT, budget, 1);
+    var uploads =
+        Stream.of(1, 2, 3, 4, 5)
+            .map(n -> limited.upload(ID, segment(EVENTS), "throttled/" + n))
+            .toList();
+    var files = root.resolve("throttled").toFile();
+    Await.until("all threads are uploading", () -> files.exists() && files.list().length == 4);
+
+    assertThat(await(limited.probe()).problem()).isEmpty();
+    assertEvents(await(all(limited.read("before-throttled", bytes, ID, 1, ALL))), 1, EVENTS);
+    await(limited.verify("before-throttled", bytes, ID));
+    await(limited.verifyLocal(ID, segment(EVENTS)));
+    await(limited.delete("before-throttled"));
+    limited.close();
+
+    for (var upload : uploads) {
+      assertThat(failure(upload, Kind.UNAVAILABLE)).hasMessageContaining("canceled");
+    }
+    assertThat(files).isEmptyDirectory();
+  }
+
+  @Test
   void aRestartedNodeDoesNotWriteToAnEmptyMountPoint() throws Exception {
     put("before", new byte[1]);
     var restarted = new DirectoryStore(root, directory.resolve("seen"));

@@ -4,7 +4,7 @@ import static io.herald.persistence.archive.ArchiveContract.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.config.ArchiveSettings.Bucket;
+import io.herald.config.Settings;
 import io.herald.persistence.archive.ObjectStore.Content;
 import io.herald.persistence.archive.ObjectStore.Digest;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
@@ -65,7 +65,10 @@ class StalledServerTest {
     S3Server.setCredentialProperties();
     try (var server = new ServerSocket(0, 50, LOOPBACK)) {
       String endpoint = "http://127.0.0.1:" + server.getLocalPort();
-      ObjectStore store = S3Store.of(new Bucket("bucket", ""), endpoint, SOCKET_TIMEOUT);
+      ObjectStore store =
+          S3Store.of(
+              Settings.ofFlags("--archive=s3://bucket", "--archive-endpoint=" + endpoint).archive(),
+              SOCKET_TIMEOUT);
       var large = new byte[32 << 20];
       Content content = () -> new ByteArrayInputStream(large);
       Digest digest = Digest.of(content);
@@ -128,6 +131,22 @@ class StalledServerTest {
     SSLContext context = SSLContext.getInstance("TLS");
     context.init(managers.getKeyManagers(), null, null);
     return context;
+  }
+
+  @Test
+  void aThrottledCallIsNotMistakenForAStalledOne() throws Exception {
+    Duration timeout = Await.shortTimeout().plusSeconds(10);
+    var throttled = new Workers("throttled", 1, timeout, bytes -> timeout.plusSeconds(1).toNanos());
+    CompletableFuture<String> paused =
+        throttled.submit(
+            () -> {
+              Workers.throttle(1);
+              return "sent";
+            });
+    CompletableFuture<String> queued = throttled.submit(() -> "started");
+
+    assertThat(await(paused)).isEqualTo("sent");
+    assertThat(await(queued)).isEqualTo("started");
   }
 
   @Test

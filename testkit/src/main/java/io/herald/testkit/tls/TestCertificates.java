@@ -1,8 +1,10 @@
 package io.herald.testkit.tls;
 
 import java.io.IOException;
+import java.io.OutputStream;
 import java.math.BigInteger;
 import java.net.Socket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
@@ -28,7 +30,7 @@ import org.bouncycastle.asn1.x509.BasicConstraints;
 import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.GeneralName;
-import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.asn1.x509.GeneralNamesBuilder;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.asn1.x509.KeyUsage;
 import org.bouncycastle.cert.X509v3CertificateBuilder;
@@ -68,14 +70,17 @@ public final class TestCertificates {
     return new TestCertificates(commonName, kind);
   }
 
-  /** A new key with a certificate for 127.0.0.1 and localhost, valid from yesterday for 30 days. */
-  public TestIdentity issue(String commonName, KeyKind leafKind) {
-    return issue(commonName, leafKind, Instant.now().minus(Duration.ofDays(1)));
+  /**
+   * A new key with a certificate for 127.0.0.1, localhost and any other hosts, valid from yesterday
+   * for 30 days.
+   */
+  public TestIdentity issue(String commonName, KeyKind leafKind, String... hosts) {
+    return issueFrom(Instant.now().minus(Duration.ofDays(1)), commonName, leafKind, hosts);
   }
 
   /** A new key with a certificate that expired yesterday. */
   public TestIdentity issueExpired(String commonName, KeyKind leafKind) {
-    return issue(commonName, leafKind, Instant.now().minus(VALIDITY).minus(Duration.ofDays(1)));
+    return issueFrom(Instant.now().minus(VALIDITY).minus(Duration.ofDays(1)), commonName, leafKind);
   }
 
   public X509Certificate certificate() {
@@ -85,6 +90,24 @@ public final class TestCertificates {
   /** Writes the CA's certificate as a PEM file. */
   public void writeCa(Path file) {
     TestIdentity.writeCertificates(file, List.of(certificate));
+  }
+
+  /** Writes a trust store with this CA, and returns the options with which a JVM uses it. */
+  public List<String> writeTrustStore(Path file) throws IOException {
+    try (OutputStream out = Files.newOutputStream(file)) {
+      trustStore().store(out, "changeit".toCharArray());
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+    return List.of(
+        "-Djavax.net.ssl.trustStore=" + file, "-Djavax.net.ssl.trustStorePassword=changeit");
+  }
+
+  private KeyStore trustStore() throws GeneralSecurityException, IOException {
+    KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
+    trusted.load(null, null);
+    trusted.setCertificateEntry("ca", certificate);
+    return trusted;
   }
 
   /** A TLS context for a client that trusts this CA and has no certificate. */
@@ -98,12 +121,10 @@ public final class TestCertificates {
    */
   public SSLContext clientContext(TestIdentity client) {
     try {
-      KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
-      trusted.load(null, null);
-      trusted.setCertificateEntry("ca", certificate);
+
       TrustManagerFactory trust =
           TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-      trust.init(trusted);
+      trust.init(trustStore());
       KeyManager[] keys = client == null ? null : new KeyManager[] {new FixedCertificate(client)};
       SSLContext context = SSLContext.getInstance("TLS");
       context.init(keys, trust.getTrustManagers(), null);
@@ -113,7 +134,15 @@ public final class TestCertificates {
     }
   }
 
-  private TestIdentity issue(String commonName, KeyKind leafKind, Instant from) {
+  private TestIdentity issueFrom(
+      Instant from, String commonName, KeyKind leafKind, String... hosts) {
+    var names =
+        new GeneralNamesBuilder()
+            .addName(new GeneralName(GeneralName.iPAddress, "127.0.0.1"))
+            .addName(new GeneralName(GeneralName.dNSName, "localhost"));
+    for (String host : hosts) {
+      names.addName(new GeneralName(GeneralName.dNSName, host));
+    }
     KeyPair leaf = leafKind.generate();
     X509v3CertificateBuilder builder = builder(name(commonName), leaf, from, VALIDITY);
     try {
@@ -127,14 +156,7 @@ public final class TestCertificates {
           false,
           new ExtendedKeyUsage(
               new KeyPurposeId[] {KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth}));
-      builder.addExtension(
-          Extension.subjectAlternativeName,
-          false,
-          new GeneralNames(
-              new GeneralName[] {
-                new GeneralName(GeneralName.iPAddress, "127.0.0.1"),
-                new GeneralName(GeneralName.dNSName, "localhost")
-              }));
+      builder.addExtension(Extension.subjectAlternativeName, false, names.build());
     } catch (IOException e) {
       throw new IllegalStateException(e);
     }

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.util.List;
 import java.util.stream.Stream;
@@ -22,20 +23,20 @@ public final class RaftBudget {
   private static final long SEGMENT_BYTES_MAX = 32L << 20;
 
   private final ReplicaSettings settings;
-  private final CatchUpThrottle received;
-  private final CatchUpThrottle served;
+  private final ByteThrottle received;
+  private final ByteThrottle served;
 
   RaftBudget(ReplicaSettings settings) {
     this.settings = settings;
-    this.received = new CatchUpThrottle(settings.catchUpRate(), System.nanoTime());
-    this.served = new CatchUpThrottle(settings.catchUpRate(), System.nanoTime());
+    this.received = new ByteThrottle(settings.catchUpRate(), System.nanoTime());
+    this.served = new ByteThrottle(settings.catchUpRate(), System.nanoTime());
   }
 
-  CatchUpThrottle received() {
+  ByteThrottle received() {
     return received;
   }
 
-  CatchUpThrottle served() {
+  ByteThrottle served() {
     return served;
   }
 

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.StoreCopy.FileOffer;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
@@ -20,8 +21,8 @@ final class RemoteSource implements CatchUp.Source {
   private final RemoteReplica remote;
   private final long index;
   private final Check isOpen;
-  private final Optional<CatchUpThrottle> throttle;
-  private final CatchUpThrottle.Exemption exemption = new CatchUpThrottle.Exemption();
+  private final Optional<ByteThrottle> throttle;
+  private final CatchUpExemption exemption = new CatchUpExemption();
   private long unchargedBytes;
 
   /** Fails once the local replica has stopped, after which nothing may be written. */
@@ -35,7 +36,7 @@ final class RemoteSource implements CatchUp.Source {
    * @param index the Raft log index that the other replica must have applied
    * @param throttle this node's; if it is empty, the other node's does not apply either
    */
-  RemoteSource(RemoteReplica remote, long index, Check isOpen, Optional<CatchUpThrottle> throttle) {
+  RemoteSource(RemoteReplica remote, long index, Check isOpen, Optional<ByteThrottle> throttle) {
     this.remote = remote;
     this.index = index;
     this.isOpen = isOpen;

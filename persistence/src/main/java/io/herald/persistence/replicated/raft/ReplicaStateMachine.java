@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import io.herald.config.DaemonThread;
 import io.herald.persistence.LocalBackupPart;
+import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.LogChecksum;
@@ -681,7 +682,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
   }
 
-  private CatchUp catchUp(RemoteReplica remote, long index, Optional<CatchUpThrottle> throttle) {
+  private CatchUp catchUp(RemoteReplica remote, long index, Optional<ByteThrottle> throttle) {
     return new CatchUp(store, new RemoteSource(remote, index, this::checkIsOpen, throttle));
   }
 

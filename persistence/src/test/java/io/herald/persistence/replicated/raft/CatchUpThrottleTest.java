@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.journal.ByteThrottle;
 import java.util.List;
 import java.util.PriorityQueue;
 import org.junit.jupiter.api.Tag;
@@ -14,7 +15,7 @@ class CatchUpThrottleTest {
 
   @Test
   void concurrentCatchUpsShareTheRateEvenAfterAnIdleHour() {
-    var throttle = new CatchUpThrottle(100 * MIB, -3600 * SECOND);
+    var throttle = new ByteThrottle(100 * MIB, -3600 * SECOND);
     var due = new PriorityQueue<>(List.of(0L, 0L, 0L));
     long mebibytes = 0;
     for (long now = due.remove(); now < 10 * SECOND; now = due.remove()) {
@@ -26,8 +27,8 @@ class CatchUpThrottleTest {
 
   @Test
   void aCatchUpGainsOnAGroupThatIsWrittenFasterThanTheLimit() {
-    var throttle = new CatchUpThrottle(MIB, 0);
-    var exemption = new CatchUpThrottle.Exemption();
+    var throttle = new ByteThrottle(MIB, 0);
+    var exemption = new CatchUpExemption();
     long backlog = 1000 * MIB;
     long ingested = 0;
     long now = 0;
@@ -42,7 +43,7 @@ class CatchUpThrottleTest {
 
   @Test
   void onlyWritesDuringTheCatchUpAreExempt() {
-    var exemption = new CatchUpThrottle.Exemption();
+    var exemption = new CatchUpExemption();
     exemption.ingested(1000);
     exemption.ingested(5); // the leader has restarted
     exemption.ingested(15);
