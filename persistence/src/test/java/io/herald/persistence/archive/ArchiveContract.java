@@ -175,7 +175,7 @@ abstract class ArchiveContract {
     long bytes = upload("one");
     downloaded.set(0);
 
-    assertEvents(await(all(archive.read("one", bytes, ID, 20, ALL).take(1))), 20, 1);
+    assertEvents(await(all(archive.read("one", bytes, ID, 20, 20))), 20, 1);
 
     assertThat(downloaded.get()).isLessThan(1 << 20);
     long requestsBefore = tailRequests.get();
