@@ -101,6 +101,8 @@
     <kafka.version>4.4.0</kafka.version>
     <lz4.version>1.14.1</lz4.version>
     <opentelemetry.version>1.66.0</opentelemetry.version>
+    <!-- The Java artifact always has this suffix; the definitions for logs are stable. -->
+    <opentelemetry-proto.version>1.11.0-alpha</opentelemetry-proto.version>
     <!-- The latest Spring Boot 3, and the Micrometer version that it uses. -->
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring.version>6.2.19</spring.version>
@@ -158,6 +160,11 @@
         <version>${opentelemetry.version}</version>
         <type>pom</type>
         <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.opentelemetry.proto</groupId>
+        <artifactId>opentelemetry-proto</artifactId>
+        <version>${opentelemetry-proto.version}</version>
       </dependency>
       <dependency>
         <groupId>org.springframework.boot</groupId>

@@ -30,6 +30,12 @@
       <artifactId>re2j</artifactId>
       <optional>true</optional>
     </dependency>
+    <!-- Only for the otlp package, which clients do not use. -->
+    <dependency>
+      <groupId>io.opentelemetry.proto</groupId>
+      <artifactId>opentelemetry-proto</artifactId>
+      <optional>true</optional>
+    </dependency>
   </dependencies>
   <build>
     <plugins>

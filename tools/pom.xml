@@ -71,6 +71,10 @@
       <groupId>com.google.re2j</groupId>
       <artifactId>re2j</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.opentelemetry.proto</groupId>
+      <artifactId>opentelemetry-proto</artifactId>
+    </dependency>
     <!-- For "decode" and "encode"; each is loaded only when a pipe uses it. -->
     <dependency>
       <groupId>com.github.luben</groupId>

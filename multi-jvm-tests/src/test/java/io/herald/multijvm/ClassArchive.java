@@ -28,7 +28,8 @@ final class ClassArchive {
   private static final Duration LIMIT = Duration.ofMinutes(15);
 
   /** Libraries that change a program's behavior merely by being on the class path. */
-  private static final Pattern FOREIGN = Pattern.compile("spring-|opentelemetry-|micrometer-");
+  private static final Pattern FOREIGN =
+      Pattern.compile("spring-|opentelemetry-(?!proto)|micrometer-");
 
   private static List<String> options; // null until first requested
   private static volatile List<String> optionsOnCassandra; // null until there is a Cassandra

@@ -29,7 +29,7 @@ import picocli.CommandLine.Spec;
       "",
       "INPUT   topic, files, stdin, syslog",
       "STEP    filter, keep, drop, sample, limit, topic, add, decode, encode",
-      "OUTPUT  stdout, file, http, topic, tar, kafka, elasticsearch, syslog,",
+      "OUTPUT  stdout, file, http, topic, tar, kafka, elasticsearch, otlp, syslog,",
       "        metrics, null",
       "",
       "Each has its own options; run for example \"herald pipe to kafka --help\"."

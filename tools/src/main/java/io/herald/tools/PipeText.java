@@ -12,6 +12,7 @@ import io.herald.tools.sink.HttpOutput;
 import io.herald.tools.sink.KafkaOutput;
 import io.herald.tools.sink.MetricsOutput;
 import io.herald.tools.sink.NullOutput;
+import io.herald.tools.sink.OtlpOutput;
 import io.herald.tools.sink.StdoutOutput;
 import io.herald.tools.sink.SyslogOutput;
 import io.herald.tools.sink.TarOutput;
@@ -80,6 +81,7 @@ record PipeText(Input input, List<Step> steps, Output output) {
           TarOutput::new,
           KafkaOutput::new,
           ElasticsearchOutput::new,
+          OtlpOutput::new,
           SyslogOutput::new,
           MetricsOutput::new,
           NullOutput::new);

@@ -228,6 +228,7 @@ class HostileMessagesTest {
         "to file --output-dir=DIR",
         "to tar --output-dir=DIR",
         "to http --post=URL -n 4",
+        "to otlp --url=URL",
         "to elasticsearch --url=URL",
         "to elasticsearch --url=URL --wrap",
         "to syslog --udp=UDP --severity-field=n",

@@ -1,6 +1,7 @@
 package io.herald.tools.pipe;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 
@@ -23,6 +24,36 @@ public interface Output {
 
     public GoneException(String message) {
       super(message);
+    }
+  }
+
+  /**
+   * The destination has rejected a whole write because of its size or one of its items. The pipe
+   * writes smaller batches, and rejects a single item with this message.
+   */
+  final class RejectedException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    public RejectedException(String message) {
+      super(message);
+    }
+  }
+
+  /** The destination cannot accept a write now, and may have said for how long. */
+  final class RetryLaterException extends IOException {
+    private static final long serialVersionUID = 1L;
+    private static final Duration DELAY_MAX = Duration.ofMinutes(5);
+
+    private final Duration delay;
+
+    /** The pipe waits for the delay, up to five minutes, if it exceeds the usual backoff. */
+    public RetryLaterException(String message, Duration delay) {
+      super(message);
+      this.delay = delay.compareTo(DELAY_MAX) > 0 ? DELAY_MAX : delay;
+    }
+
+    Duration delay() {
+      return delay;
     }
   }
 

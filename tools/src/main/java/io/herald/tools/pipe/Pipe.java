@@ -348,7 +348,10 @@ public final class Pipe implements AutoCloseable {
   /** Bisects a failed batch to find the items that cause the failure, and rejects only those. */
   private CompletionStage<Done> isolate(List<Item> items, Throwable failure, int retries) {
     if (items.size() == 1) {
-      String reason = MessageFault.reason(output, failure);
+      String reason =
+          failure instanceof Output.RejectedException
+              ? failure.getMessage()
+              : MessageFault.reason(output, failure);
       return settled(items, List.of(new Output.Failure(items.get(0), reason, true)), null, retries);
     }
     int middle = items.size() / 2;
@@ -382,7 +385,10 @@ public final class Pipe implements AutoCloseable {
       if (warn(explained(reason) + "; retrying")) {
         isUnreachable.set(true);
       }
-      return again(items, retries);
+      return again(
+          items,
+          retries,
+          reason instanceof Output.RetryLaterException later ? later.delay() : Duration.ZERO);
     }
     List<Item> held = new ArrayList<>();
     for (Output.Failure refusal : refusals) {
@@ -404,7 +410,7 @@ public final class Pipe implements AutoCloseable {
     }
     confirm(items, refusals);
     if (!held.isEmpty()) {
-      return again(held, retries);
+      return again(held, retries, Duration.ZERO);
     }
     boolean isTaking =
         refusals.size() < items.size() || refusals.stream().anyMatch(Output.Failure::isFinal);
@@ -431,7 +437,9 @@ public final class Pipe implements AutoCloseable {
    * informative.
    */
   private static String explained(Throwable failure) {
-    return failure.getClass() == IOException.class ? failure.getMessage() : failure.toString();
+    return failure.getClass() == IOException.class || failure instanceof Output.RetryLaterException
+        ? failure.getMessage()
+        : failure.toString();
   }
 
   /** Logs a problem, subject to rate limiting; returns whether it was logged. */
@@ -446,8 +454,8 @@ public final class Pipe implements AutoCloseable {
     return isDue;
   }
 
-  private CompletionStage<Done> again(List<Item> items, int retries) {
-    Duration pause = BACKOFF.delay(retries);
+  private CompletionStage<Done> again(List<Item> items, int retries, Duration delayMin) {
+    Duration pause = Collections.max(List.of(BACKOFF.delay(retries), delayMin));
     boolean wasStopping = isStopping;
     return pause(System.nanoTime() + pause.toNanos(), () -> isClosing || isStopping != wasStopping)
         .thenCompose(

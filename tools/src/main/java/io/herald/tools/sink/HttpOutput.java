@@ -49,7 +49,7 @@ public final class HttpOutput implements Output {
    * Status codes that indicate a bad message (malformed, too large or of the wrong type), so a
    * retry cannot succeed.
    */
-  private static final Set<Integer> PERMANENT_FAILURES = Set.of(400, 413, 414, 415, 422);
+  static final Set<Integer> PERMANENT_FAILURES = Set.of(400, 413, 414, 415, 422);
 
   /** The prefix that maps a message header to an HTTP header, as in POST /pub. */
   private static final String HEADER_PREFIX = "X-Nsqext-";
@@ -216,7 +216,8 @@ public final class HttpOutput implements Output {
             .build();
   }
 
-  private static Map.Entry<String, String> header(String line) {
+  /** Parses the value of a {@code --header} option. */
+  static Map.Entry<String, String> header(String line) {
     String[] words = secret(line).split(":", 2);
     require(
         words.length == 2 && !words[0].isBlank() && !words[1].isBlank(),

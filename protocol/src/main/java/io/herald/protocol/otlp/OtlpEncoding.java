@@ -1,0 +1,96 @@
+package io.herald.protocol.otlp;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.UnsafeByteOperations;
+import io.opentelemetry.proto.collector.logs.v1.ExportLogsPartialSuccess;
+import io.opentelemetry.proto.collector.logs.v1.ExportLogsServiceResponse;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** The two encodings of OTLP/HTTP, and the response bodies in each. */
+public enum OtlpEncoding {
+  PROTOBUF("application/x-protobuf"),
+  JSON("application/json");
+
+  /** The field {@code message} of google.rpc.Status. OTLP does not require the others. */
+  private static final int STATUS_MESSAGE = 2;
+
+  private final String mediaType;
+
+  OtlpEncoding(String mediaType) {
+    this.mediaType = mediaType;
+  }
+
+  /** The encoding for a {@code Content-Type}, which may have parameters. */
+  public static Optional<OtlpEncoding> of(String contentType) {
+    String type = contentType.split(";", 2)[0].strip();
+    return Stream.of(values()).filter(each -> each.mediaType.equalsIgnoreCase(type)).findFirst();
+  }
+
+  public String mediaType() {
+    return mediaType;
+  }
+
+  /** The body of an error response, which is a google.rpc.Status. */
+  public byte[] status(String message) {
+    return this == JSON
+        ? JsonNodeFactory.instance.objectNode().put("message", message).toString().getBytes(UTF_8)
+        : Protobuf.field(STATUS_MESSAGE, List.of(ByteString.copyFromUtf8(message))).toByteArray();
+  }
+
+  /** The body of a successful response; a partial success unless {@code rejected} is 0. */
+  public byte[] response(long rejected, String reason) {
+    if (this == JSON) {
+      ObjectNode response = JsonNodeFactory.instance.objectNode();
+      if (rejected > 0) {
+        response
+            .putObject("partialSuccess")
+            .put("rejectedLogRecords", Long.toString(rejected))
+            .put("errorMessage", reason);
+      }
+      return response.toString().getBytes(UTF_8);
+    }
+    ExportLogsServiceResponse.Builder response = ExportLogsServiceResponse.newBuilder();
+    if (rejected > 0) {
+      response.getPartialSuccessBuilder().setRejectedLogRecords(rejected).setErrorMessage(reason);
+    }
+    return response.build().toByteArray();
+  }
+
+  /**
+   * Reads the body of a successful response, in either encoding.
+   *
+   * @throws IOException if it is not an OTLP response
+   */
+  public static ExportLogsPartialSuccess readResponse(byte[] body) throws IOException {
+    OtlpEncoding encoding = body.length > 0 && body[0] == '{' ? JSON : PROTOBUF;
+    MemoryMeter unlimited = new MemoryMeter(bytes -> {});
+    return ExportLogsServiceResponse.parseFrom(
+            encoding.toProtobuf(body, ExportLogsServiceResponse.getDescriptor(), unlimited))
+        .getPartialSuccess();
+  }
+
+  /** The message in an error response, or else its whole text, which may come from a proxy. */
+  public static String readStatus(byte[] body) {
+    ByteString all = ByteString.copyFrom(body);
+    try {
+      ByteString message = Protobuf.last(all, STATUS_MESSAGE);
+      return (message.isEmpty() ? all : message).toStringUtf8();
+    } catch (IOException notProtobuf) {
+      return all.toStringUtf8();
+    }
+  }
+
+  ByteString toProtobuf(byte[] body, Descriptor type, MemoryMeter memory) throws IOException {
+    return this == JSON
+        ? JsonToProtobuf.convert(body, type, memory)
+        : UnsafeByteOperations.unsafeWrap(body);
+  }
+}
