@@ -63,6 +63,7 @@ nav:
       - docs/guide/pipe-outputs.md
       - docs/guide/between-sites.md
       - docs/guide/log-shippers.md
+      - docs/guide/opentelemetry.md
       - docs/guide/flume.md
       - docs/guide/spark.md
       - docs/guide/console.md

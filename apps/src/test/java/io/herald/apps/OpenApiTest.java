@@ -92,6 +92,7 @@ class OpenApiTest {
     nsqd.call(200, "POST /pub?topic=t&once=o&key=k", "duplicate");
     nsqd.call(200, "POST /mpub?topic=t", "a\nb\nc");
     nsqd.call(200, "POST /pub_ext?topic=t&ext=%7B%22a%22:%22b%22%7D", "d");
+    nsqd.call(400, "POST /v1/logs", "{}");
     nsqd.call(400, "POST /pub?topic=t", "");
     cluster.call(400, "POST /pub?topic=t", "");
     String receipt =

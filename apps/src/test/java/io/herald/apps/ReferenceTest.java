@@ -381,7 +381,15 @@ class ReferenceTest {
             .formatted(
                 operation.get("operationId").asText(),
                 operation.get("x-role").asText(),
-                Map.of("herald", "Herald", "nsq", "NSQ", "youzan", "Youzan's NSQ")
+                Map.of(
+                        "herald",
+                        "Herald",
+                        "nsq",
+                        "NSQ",
+                        "youzan",
+                        "Youzan's NSQ",
+                        "otlp",
+                        "OpenTelemetry")
                     .get(operation.get("x-origin").asText()),
                 operation.get("x-cluster").asBoolean() ? " Accepts `cluster=true`." : "");
     String about =

@@ -150,6 +150,8 @@ public final class NsqdRoutes implements HttpSite {
             .addReading("POST", "/pub", PUBLISH, publish::pub)
             .addReading("POST", "/pub_ext", PUBLISH, publish::pub)
             .addReading("POST", "/mpub", PUBLISH, publish::mpub)
+            .addReading(
+                "POST", "/v1/logs", PUBLISH, new OtlpRoute(runtime, broker, this.settings)::logs)
             .add("POST", "/topic/create", ADMIN_TOPIC, this::createTopic)
             .add("POST", "/topic/partition/expand", ADMIN_TOPIC, this::expandTopic)
             .add("POST", "/topic/delete", ADMIN_TOPIC, onTopic(this::deleteTopic))

@@ -126,7 +126,8 @@ class AccessMatrixTest {
           .as(sign)
           .isEqualTo(expected.equals("403"));
     }
-    assertThat(method.equals("GET") || target.matches("/m?pub.*") || expected.equals("403"))
+    assertThat(
+            method.equals("GET") || target.matches("/(m?pub|v1/logs).*") || expected.equals("403"))
         .isTrue();
   }
 

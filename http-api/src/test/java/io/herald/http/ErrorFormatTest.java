@@ -73,8 +73,9 @@ class ErrorFormatTest {
     nsqlookupd.close();
   }
 
+  /** {@link OtlpRouteTest} covers the format of OTLP. */
   static List<Case> cases() {
-    return CASES;
+    return CASES.stream().filter(each -> !each.path.equals("/v1/logs")).toList();
   }
 
   @ParameterizedTest

@@ -57,6 +57,10 @@ abstract class ClientSuite {
   class Overflow extends OverflowScenario {}
 
   @Nested
+  @HeraldOnly("has no OTLP endpoint")
+  class Otlp extends OtlpScenario {}
+
+  @Nested
   @HeraldOnly("has no partitions")
   class Youzan extends YouzanScenario {}
 

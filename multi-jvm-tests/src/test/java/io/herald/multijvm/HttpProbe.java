@@ -108,6 +108,16 @@ public final class HttpProbe {
     return send(request.header("Idempotency-Key", key), "POST", body);
   }
 
+  public Response postJson(String path, String body) throws IOException, InterruptedException {
+    HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));
+    return send(request.header("Content-Type", "application/json"), "POST", body.getBytes(UTF_8));
+  }
+
+  /** The URL of a path. */
+  String url(String path) {
+    return base + path;
+  }
+
   /** Posts a body that is already compressed with gzip. */
   public Response postGzip(String path, byte[] body) throws IOException, InterruptedException {
     HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));

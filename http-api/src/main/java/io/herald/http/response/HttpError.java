@@ -120,6 +120,13 @@ public final class HttpError extends RuntimeException {
     return new HttpError(status, code, getMessage(), record);
   }
 
+  /** Returns this error with another human-readable message. */
+  public HttpError withMessage(String message) {
+    HttpError error = new HttpError(status, code, message, details);
+    error.retryAfterSeconds = retryAfterSeconds;
+    return error;
+  }
+
   public int status() {
     return status;
   }
@@ -155,7 +162,7 @@ public final class HttpError extends RuntimeException {
   }
 
   /** The value of the Retry-After header; 0 = none. */
-  long retryAfterSeconds() {
+  public long retryAfterSeconds() {
     return retryAfterSeconds;
   }
 

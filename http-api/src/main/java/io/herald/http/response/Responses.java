@@ -17,6 +17,7 @@ import akka.stream.javadsl.Source;
 import akka.stream.javadsl.StreamConverters;
 import akka.util.ByteString;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.herald.protocol.otlp.OtlpEncoding;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
@@ -87,12 +88,27 @@ public final class Responses {
 
   /** An error in nsqd's format. */
   public static HttpResponse error(HttpError error) {
-    return refusal(error, new Refusal(error.getMessage()));
+    return refusal(error, json(new Refusal(error.getMessage())));
   }
 
   /** An error in the format of Herald's own endpoints. */
   public static HttpResponse problem(HttpError error) {
-    return own(refusal(error, new Problem(error.bareCode(), error.sentence(), error.details())));
+    return own(
+        refusal(error, json(new Problem(error.bareCode(), error.sentence(), error.details()))));
+  }
+
+  /** 200 with an OTLP body. */
+  public static HttpResponse otlp(OtlpEncoding encoding, byte[] body) {
+    ContentType type =
+        MediaTypes.applicationBinary(encoding.mediaType().substring("application/".length()), true)
+            .toContentType();
+    return HttpResponse.create().withEntity(HttpEntities.create(type, body));
+  }
+
+  /** An error in the format of OTLP. */
+  public static HttpResponse otlp(OtlpEncoding encoding, HttpError error) {
+    return refusal(
+        error, otlp(encoding, encoding.status(error.bareCode() + ": " + error.sentence())));
   }
 
   /** Removes nsqd's header from a response of one of Herald's own endpoints. */
@@ -104,9 +120,9 @@ public final class Responses {
 
   private record Problem(String code, String message, @JsonUnwrapped Object details) {}
 
-  private static HttpResponse refusal(HttpError error, Object record) {
+  private static HttpResponse refusal(HttpError error, HttpResponse content) {
     HttpResponse response =
-        json(record).withStatus(status(error.status())).addAttribute(REJECTION, error);
+        content.withStatus(status(error.status())).addAttribute(REJECTION, error);
     if (error.status() == 415) {
       return response.addHeader(ENCODINGS);
     }

@@ -8,8 +8,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 /**
- * The threads that decompress request bodies, so that those cannot delay other requests. Their
- * number also bounds the native memory for zstd windows.
+ * The threads that decompress or convert request bodies, so that those cannot delay other requests.
+ * Their number also bounds the native memory for zstd windows.
  */
 final class Decoders {
   private static final List<Decoders> ALL =

@@ -27,6 +27,9 @@ import io.herald.http.server.QueryTime;
 import io.herald.lookup.tcp.SocketName;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.otlp.OtlpEncoding;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -34,6 +37,7 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
@@ -99,6 +103,11 @@ public final class Exchange {
     return runtime.queryTime().of(caller == null ? "" : caller.name(), request);
   }
 
+  /** A thread for decoding the body, with the time charged to the request's topic. */
+  public Executor decoder() {
+    return Decoders.forTopic(queryOrEmpty("topic"));
+  }
+
   public HttpRequest request() {
     return request;
   }
@@ -120,14 +129,32 @@ public final class Exchange {
     return isOwn;
   }
 
+  /** Whether the path is one of OTLP's, which determines the error format. */
+  boolean isOtlp() {
+    return path().startsWith("/v1/");
+  }
+
+  /** The OTLP encoding that the {@code Content-Type} names, if any. */
+  public Optional<OtlpEncoding> otlpEncoding() {
+    return OtlpEncoding.of(request.entity().getContentType().toString());
+  }
+
   public HttpResponse refusal(HttpError error) {
+    if (isOtlp()) {
+      HttpError shown =
+          isRestricted && error.status() >= 500
+              ? error.withMessage(Secrets.maskPaths(error.sentence()))
+              : error;
+      return Responses.otlp(otlpEncoding().orElse(OtlpEncoding.JSON), shown)
+          .addAttribute(Responses.TOPIC, queryOrEmpty("topic"));
+    }
     return isOwn ? Responses.problem(error) : Responses.error(error);
   }
 
   /** The 403 response to a request that must be repeated over HTTPS, on the given port. */
   HttpResponse tlsRequired(int httpsPort) {
     String message = "this request requires HTTPS";
-    return isOwn
+    return isOwn || isOtlp()
         ? refusal(new HttpError(403, "TLS_REQUIRED", message).with(new Redirection(httpsPort)))
         : Responses.tlsRequired(httpsPort);
   }
@@ -192,10 +219,19 @@ public final class Exchange {
     return parameter;
   }
 
-  /** The query, or 400 INVALID_REQUEST. */
+  /**
+   * The query, or 400 INVALID_REQUEST. For OTLP, the header {@code Herald-Topic} counts as a last
+   * {@code topic} parameter, so that authorization and memory budgets apply to it.
+   */
   public QueryParameters query() {
     if (query == null) {
-      query = QueryParameters.parse(request.getUri().rawQueryString().orElse(""));
+      String ofHeader =
+          request
+              .getHeader("herald-topic")
+              .filter(header -> isOtlp())
+              .map(header -> "&topic=" + URLEncoder.encode(header.value(), StandardCharsets.UTF_8))
+              .orElse("");
+      query = QueryParameters.parse(request.getUri().rawQueryString().orElse("") + ofHeader);
     }
     return query;
   }
@@ -338,9 +374,7 @@ public final class Exchange {
           }
         };
     return bodyAsSent(sentMax, overLimit)
-        .thenApplyAsync(
-            sent -> ContentCoding.of(request).decode(sent, onGrowth),
-            Decoders.forTopic(queryOrEmpty("topic")))
+        .thenApplyAsync(sent -> ContentCoding.of(request).decode(sent, onGrowth), decoder())
         .whenCompleteAsync((chunks, failure) -> {}, runtime.executor()); // frees the decoder
   }
 

@@ -140,8 +140,10 @@ final class OpenApiDocument {
     } else {
       responses.set("200", withHeaders(success, declared.path("returnsHeaders")));
     }
-    ObjectNode error =
-        object().put(JSON, declared.has("origin") && !isForCluster ? "NsqError" : "Error");
+    JsonNode error =
+        declared.has("errorBody")
+            ? declared.get("errorBody")
+            : object().put(JSON, declared.has("origin") && !isForCluster ? "NsqError" : "Error");
     for (Map.Entry<String, JsonNode> each : declared.path("errors").properties()) {
       JsonNode codes = each.getValue();
       responses.set(

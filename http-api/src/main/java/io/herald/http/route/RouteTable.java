@@ -310,6 +310,7 @@ public class RouteTable implements HttpSite {
   /** Masks the paths in the errors for a caller that is limited to some topics. */
   private static HttpResponse disclosed(Exchange exchange, HttpResponse answer) {
     if (exchange.isRestricted()
+        && !exchange.isOtlp() // masked before it is encoded
         && (answer.status().intValue() >= CONFLICT || REPORTS.contains(exchange.path()))
         && answer.entity() instanceof HttpEntity.Strict body) {
       return answer.withEntity(

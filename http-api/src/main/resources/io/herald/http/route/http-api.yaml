@@ -13,18 +13,19 @@
 #
 #   id, tag, summary, description
 #   role       none, any (authenticated), read, publish, consume or admin
-#   origin     nsq or youzan; absent for Herald's own endpoints
+#   origin     nsq, youzan or otlp; absent for Herald's own endpoints
 #   cluster    true if it accepts cluster=true
 #   relayed    true for an operation of the lookup port that port 4151 passes on
 #   guarded    for an endpoint that ignores unknown parameters: names whose misspellings it rejects
 #   path, query, headers, body (by media type)
 #   returns    a type for JSON, or types by media type; absent for an empty response
 #   returnsHeaders, errors (codes by status, in addition to the common ones)
+#   errorBody  types by media type, if errors have neither Herald's nor NSQ's form
 
 description: |
   Each HTTP port serves its own description at `/openapi.json`, because some paths exist on both ports with different meanings. The console port is not described: it serves nsqadmin's API, and endpoints that are private to the console's pages.
 
-  **Errors.** Herald's own endpoints return `{"code":…,"message":…}`, and their headers start with `Herald-`. Endpoints that come from NSQ or Youzan's NSQ keep the form `{"message":CODE}`. Any endpoint may return 400 for an invalid request, 401 or 403 if authentication is enabled, 503 if nothing was changed and the request can be retried, or 504 if the outcome is unknown.
+  **Errors.** Herald's own endpoints return `{"code":…,"message":…}`, and their headers start with `Herald-`. Endpoints that come from NSQ or Youzan's NSQ keep the form `{"message":CODE}`, and `/v1/logs` has the errors of OTLP. Any endpoint may return 400 for an invalid request, 401 or 403 if authentication is enabled, 503 if nothing was changed and the request can be retried, or 504 if the outcome is unknown.
 
   **Compressed requests.** Every endpoint that takes a body accepts `Content-Encoding: gzip` or `zstd`. Size limits apply to the decompressed body. A truncated or corrupt body gets 400 `BAD_ENCODING`, and any other encoding gets 415 `UNSUPPORTED_ENCODING` with an `Accept-Encoding` header.
 
@@ -193,6 +194,34 @@ nsqd:
     origin: youzan
     cluster: false
     summary: Publish a message (Youzan's name for /pub)
+  POST /v1/logs:
+    id: exportLogs
+    tag: Publishing
+    role: publish
+    origin: otlp
+    summary: Publish OpenTelemetry logs
+    description: Implements OTLP/HTTP. Each log record becomes a JSON message, whose publisher and partition key are its `service.name`. The response has the encoding of the request. After 429, 503 or 504, some records may be stored; send the same request again. Unknown parameters are rejected.
+    query:
+      topic?: TopicName The topic. Required unless the header names it.
+    headers:
+      Herald-Topic?: TopicName The topic, if the query has none.
+      Content-Encoding?: *encoding
+    body:
+      application/x-protobuf: binary An `ExportLogsServiceRequest`, up to `--max-body-size`.
+      application/json: any{}
+    returns:
+      application/x-protobuf: binary An `ExportLogsServiceResponse`. Its partial success counts the records that are too large or nested too deeply.
+      application/json: any{}
+    returnsHeaders:
+      Herald-Message-Id?: MessageId The ID of the first message, unless an earlier attempt stored it.
+    errorBody: {application/x-protobuf: binary, application/json: OtlpStatus}
+    errorHeaders:
+      Retry-After?: integer With status 429, the seconds until the publish limit may allow a retry.
+    errors:
+      400: MISSING_ARG_TOPIC INVALID_ARG_TOPIC INVALID_ARG BAD_BODY BAD_ENCODING
+      413: BODY_TOO_BIG
+      415: UNSUPPORTED_MEDIA_TYPE UNSUPPORTED_ENCODING
+      429: RATE_LIMITED
 
   POST /channel/receive:
     id: receive
@@ -874,6 +903,10 @@ schemas:
       message: string A code, which may be followed by an explanation, or only an explanation if NSQ has no code for the error.
       code?: string Present only for errors that are detected outside the endpoint, such as `FOREIGN_ORIGIN`.
       https_port?: integer With `TLS_REQUIRED`, the port that accepts HTTPS.
+  OtlpStatus:
+    description: An error of `/v1/logs`, as a `google.rpc.Status`.
+    fields:
+      message: string A code, a colon and an explanation.
   NodeError:
     description: The error of one node, with `cluster=true`.
     fields:

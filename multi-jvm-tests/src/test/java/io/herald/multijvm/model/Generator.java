@@ -69,6 +69,7 @@ final class Generator {
               SUB + " poison={FIN|hold|TOUCH|REQ|REQ delay={200|2500}}",
               SUB + " poison={hold|REQ}",
               "{CLS T/C|inspect T/C|probe T/C|wait millis={300|1200}|{settle|wait millis=100}}"),
+          feature("otlp", 20, "", "/v1/logs T count={1|5|40} " + POISON),
           feature(
               "consumers",
               25,

@@ -45,7 +45,8 @@ final class Publisher {
           "MPUB_TRACE",
           "/pub",
           "/mpub",
-          "/pub_ext");
+          "/pub_ext",
+          "/v1/logs");
 
   private static final Duration RETRY_LIMIT = Duration.ofSeconds(10);
 
@@ -131,7 +132,7 @@ final class Publisher {
   }
 
   private static boolean isBatch(Step step) {
-    return step.verb().toLowerCase(Locale.ROOT).contains("mpub");
+    return step.verb().toLowerCase(Locale.ROOT).matches(".*mpub.*|/v1/logs");
   }
 
   private static int delay(Step step) {
@@ -157,6 +158,9 @@ final class Publisher {
 
   private Result send(Batch batch) throws Exception {
     Step step = batch.step();
+    if (step.verb().equals("/v1/logs")) {
+      return overOtlp(batch);
+    }
     List<String> options = new ArrayList<>();
     if (!step.text("key").isEmpty()) { // the same key for every value of order-by
       Stream.of("key=", "header.k=", "header.herald-publisher=")
@@ -184,6 +188,20 @@ final class Publisher {
         run.request(
             path + " from m" + batch.first().number,
             () -> step.is("gzip") ? http.postGzip(path, gzip(lines)) : http.post(path, lines));
+    return new Result(reply.outcome(), reply.id());
+  }
+
+  /** Supports no key, because a record cannot have the same one for every value of order-by. */
+  private Result overOtlp(Batch batch) throws Exception {
+    String path = batch.step().verb() + Run.query(batch.topic());
+    String request =
+        batch.messages().stream()
+            .map(each -> "{\"body\":{\"stringValue\":\"" + each.payload() + "\"}}")
+            .collect(
+                joining(",", "{\"resourceLogs\":[{\"scopeLogs\":[{\"logRecords\":[", "]}]}]}"));
+    HttpProbe http = run.node(batch.step()).http();
+    Run.Reply reply =
+        run.request(path + " from m" + batch.first().number, () -> http.postJson(path, request));
     return new Result(reply.outcome(), reply.id());
   }
 

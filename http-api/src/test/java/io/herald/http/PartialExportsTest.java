@@ -1,0 +1,34 @@
+package io.herald.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.BitSet;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class PartialExportsTest {
+  private static final BitSet STORED = BitSet.valueOf(new long[] {5});
+
+  private final PartialExports exports = new PartialExports();
+
+  @Test
+  void anEntryExpires() {
+    long end = 7 + PartialExports.RETENTION.toNanos();
+    exports.put("a", STORED, 7);
+    exports.put("b", STORED, 7);
+
+    assertThat(exports.take(() -> "a", end)).isEqualTo(STORED);
+    assertThat(exports.take(() -> "b", end + 1)).isEqualTo(new BitSet());
+  }
+
+  @Test
+  void theOldestEntryIsEvicted() {
+    for (int n = 0; n <= PartialExports.ENTRIES_MAX; n++) {
+      exports.put("r" + n, STORED, 0);
+    }
+
+    assertThat(exports.take(() -> "r0", 0)).isEqualTo(new BitSet());
+    assertThat(exports.take(() -> "r1", 0)).isEqualTo(STORED);
+  }
+}

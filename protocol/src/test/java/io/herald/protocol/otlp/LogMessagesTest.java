@@ -1,0 +1,309 @@
+package io.herald.protocol.otlp;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import io.opentelemetry.proto.collector.logs.v1.ExportLogsServiceRequest;
+import io.opentelemetry.proto.common.v1.AnyValue;
+import io.opentelemetry.proto.common.v1.ArrayValue;
+import io.opentelemetry.proto.common.v1.KeyValue;
+import io.opentelemetry.proto.logs.v1.LogRecord;
+import io.opentelemetry.proto.resource.v1.Resource;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@Tag("fast")
+class LogMessagesTest {
+  private static final List<String> TEXTS =
+      List.of("", "a", "a.b", "$bytes", "$$bytes", "$double", "$x", "é😀\0\n\"\\", "x".repeat(300));
+  private static final List<Double> DOUBLES =
+      List.of(1.0, -0.0, 0.1, 1e20, Double.MIN_VALUE, Double.NaN, Double.NEGATIVE_INFINITY);
+
+  private long memory;
+
+  private LogMessages convert(byte[] body, OtlpEncoding encoding) throws IOException {
+    return LogMessages.of(body, encoding, 1 << 20, 80 << 20, bytes -> memory = bytes);
+  }
+
+  private LogMessages ofRecords(Resource resource, List<LogRecord> records) throws IOException {
+    return convert(request(resource, records), OtlpEncoding.PROTOBUF);
+  }
+
+  private static byte[] request(Resource resource, List<LogRecord> records) {
+    ExportLogsServiceRequest.Builder request = ExportLogsServiceRequest.newBuilder();
+    request
+        .addResourceLogsBuilder()
+        .setResource(resource)
+        .addScopeLogsBuilder()
+        .addAllLogRecords(records);
+    return request.build().toByteArray();
+  }
+
+  private LogMessages ofJson(String json) throws IOException {
+    return convert(json.replace('\'', '"').getBytes(UTF_8), OtlpEncoding.JSON);
+  }
+
+  private static List<String> texts(LogMessages messages) {
+    return messages.byService().values().stream()
+        .flatMap(List::stream)
+        .flatMap(List::stream)
+        .map(each -> new String(each, UTF_8))
+        .toList();
+  }
+
+  private static ExportLogsServiceRequest restored(List<String> messages) throws IOException {
+    return ExportLogsServiceRequest.parseFrom(
+        LogEntry.request(
+            messages.stream()
+                .map(each -> LogEntry.of(each.getBytes(UTF_8), "", 1, Map.of()))
+                .toList()));
+  }
+
+  private static LogRecord record(AnyValue body) {
+    return LogRecord.newBuilder().setBody(body).build();
+  }
+
+  private static AnyValue text(String text) {
+    return AnyValue.newBuilder().setStringValue(text).build();
+  }
+
+  private static AnyValue array(List<AnyValue> values) {
+    return AnyValue.newBuilder()
+        .setArrayValue(ArrayValue.newBuilder().addAllValues(values))
+        .build();
+  }
+
+  /** Fills in the official descriptors, so a field that a later version adds fails this test. */
+  private static Message random(Message.Builder message, Random random, int depth) {
+    for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
+      boolean isSkipped =
+          field.getName().endsWith("strindex")
+              || (field.getContainingOneof() != null && (depth > 8 || random.nextInt(4) > 0));
+      if (field.isRepeated()) {
+        int count =
+            depth < 2 && field.getName().endsWith("_logs")
+                ? 1
+                : field.getName().equals("log_records") ? 3 : random.nextInt(3);
+        for (int n = 0; n < count; n++) {
+          message.addRepeatedField(field, value(message, field, random, depth));
+        }
+      } else if (!isSkipped) {
+        message.setField(field, value(message, field, random, depth));
+      }
+    }
+    return message.build();
+  }
+
+  private static Object value(
+      Message.Builder parent, FieldDescriptor field, Random random, int depth) {
+    byte[] bytes = new byte[field.getName().equals("trace_id") ? 16 : 8];
+    random.nextBytes(bytes);
+    return switch (field.getJavaType()) {
+      case MESSAGE -> random(parent.newBuilderForField(field), random, depth + 1);
+      case STRING -> TEXTS.get(random.nextInt(TEXTS.size()));
+      case BYTE_STRING -> ByteString.copyFrom(bytes);
+      case BOOLEAN -> random.nextBoolean();
+      case INT -> random.nextInt();
+      case LONG -> random.nextLong();
+      case FLOAT, DOUBLE -> DOUBLES.get(random.nextInt(DOUBLES.size()));
+      case ENUM -> field.getEnumType().findValueByNumber(random.nextInt(25));
+    };
+  }
+
+  @Test
+  void everyFieldSurvivesTheRoundTripAndDamageIsNeverACrash() throws IOException {
+    for (int seed = 0; seed < 500; seed++) {
+      Random random = new Random(seed);
+      Message request = random(ExportLogsServiceRequest.newBuilder(), random, 0);
+      byte[] bytes = request.toByteArray();
+      assertThat(restored(texts(convert(bytes, OtlpEncoding.PROTOBUF))))
+          .as("seed %d", seed)
+          .isEqualTo(request);
+
+      bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
+      Throwable failure = catchThrowable(() -> convert(bytes, OtlpEncoding.PROTOBUF));
+      assertThat(failure == null || failure instanceof IOException)
+          .as("seed %d: %s", seed, failure)
+          .isTrue();
+    }
+  }
+
+  @Test
+  void jsonFollowsTheSpecificationInAnyFieldOrder() throws IOException {
+    LogMessages messages =
+        ofJson(
+            """
+        {'future':[{'resourceLogs':1}],'resourceLogs':[{'scopeLogs':[{'logRecords':[{
+          'timeUnixNano':'18446744073709551615','observedTimeUnixNano':1700000000000000001,
+          'severityNumber':99,'severityText':null,'flags':'1','future':{'body':1},
+          'traceId':'0AF7651916CD43DD8448eb211c80319c','spanId':'','body':{'stringValue':'é😀'},
+          'attributes':[{'key':'i','value':{'intValue':'-1e3'}},{'key':'d','value':{'doubleValue':2}},
+            {'key':'n','value':{'doubleValue':'NaN'}},{'key':'b','value':{'bytesValue':'-_8'}},
+            {'key':'a','value':{'arrayValue':{'values':[{'boolValue':false},{}]}}}]}],
+          'scope':{'name':'s'}}],
+          'resource':{'attributes':[{'value':{'stringValue':'shop'},'key':'service.name'}]}}]}
+        """);
+
+    assertThat(messages.byService()).containsOnlyKeys("shop");
+    assertThat(texts(messages))
+        .containsExactly(
+            """
+        {"timeUnixNano":"18446744073709551615","observedTimeUnixNano":"1700000000000000001",\
+        "severityNumber":99,"body":"é😀","attributes":{"i":-1000,"d":2.0,"n":{"$double":"NaN"},\
+        "b":{"$bytes":"+/8="},"a":[false,null]},"traceId":"0af7651916cd43dd8448eb211c80319c",\
+        "flags":1,"scope":{"name":"s","attributes":{}},\
+        "resource":{"attributes":{"service.name":"shop"}}}""");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "null",
+        "{",
+        "{'traceId':'secret=='}",
+        "{'timeUnixNano':-1}",
+        "{'flags':4294967296}",
+        "{'flags':1.5}",
+        "{'flags':1e999999999}",
+        "{'flags':{}}",
+        "{'body':'secret'}",
+        "{'body':secret}",
+        "{'body':{'boolValue':1}}",
+        "{'attributes':{}}",
+        "{'severityText':1}",
+        "]}]}]}{"
+      })
+  void invalidJsonIsRejectedWithoutQuotingIt(String record) {
+    assertThatThrownBy(
+            () -> ofJson("{'resourceLogs':[{'scopeLogs':[{'logRecords':[" + record + "]}]}]}"))
+        .isInstanceOf(IOException.class)
+        .hasMessageNotContaining("secret");
+  }
+
+  @Test
+  void aPartialSuccessInJsonHasItsCountAsAString() {
+    assertThat(new String(OtlpEncoding.JSON.response(2, "why"), UTF_8))
+        .isEqualTo("{\"partialSuccess\":{\"rejectedLogRecords\":\"2\",\"errorMessage\":\"why\"}}");
+  }
+
+  @Test
+  void invalidUtf8IsReplaced() throws IOException {
+    byte[] request = request(Resource.getDefaultInstance(), List.of(record(text("😀 cafe"))));
+    request[request.length - 1] = (byte) 0xe9;
+
+    assertThat(texts(convert(request, OtlpEncoding.PROTOBUF)).get(0)).contains("\"😀 caf?\"");
+  }
+
+  @Test
+  void onlyTheRecordsThatAreTooDeepOrTooLargeAsJsonAreRejected() throws IOException {
+    List<LogRecord> records = new ArrayList<>(List.of(record(text("\0".repeat(200_000)))));
+    for (AnyValue value = text("x"); records.size() <= 60; value = array(List.of(value))) {
+      records.add(record(value));
+    }
+
+    LogMessages messages = ofRecords(Resource.getDefaultInstance(), records);
+
+    assertThat(messages.rejected()).isEqualTo(11);
+    assertThat(texts(messages)).hasSize(50).allMatch(each -> each.startsWith("{\"body\":"));
+    assertThatThrownBy(() -> ofJson("{'x':" + "[".repeat(100_000))).isInstanceOf(IOException.class);
+  }
+
+  @Test
+  void aLargeResourceIsHeldOnceAndItsRepetitionIsLimited() throws IOException {
+    Resource large =
+        Resource.newBuilder()
+            .addAttributes(KeyValue.newBuilder().setValue(text("x".repeat(100_000))))
+            .build();
+    List<LogRecord> records = Collections.nCopies(1000, LogRecord.getDefaultInstance());
+
+    assertThat(ofRecords(large, records.subList(0, 550)).byService().get("")).hasSize(50);
+    assertThat(memory).isBetween(1L << 20, 2L << 20);
+    assertThatThrownBy(() -> ofRecords(large, records))
+        .isInstanceOf(LogMessages.TooLargeException.class);
+  }
+
+  @Test
+  void parsedObjectsAreCharged() throws IOException {
+    ofRecords(
+        Resource.getDefaultInstance(),
+        List.of(record(array(Collections.nCopies(100_000, AnyValue.getDefaultInstance())))));
+
+    assertThat(memory).isGreaterThan(100_000 * 40);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "text",
+        "{'resource':'x'}",
+        "{'resource':{'attributes':{},'x':1}}",
+        "{'resource':{'attributes':{}}} more",
+        "{'resource':{'attributes':{}},'traceId':'ab'}",
+        "{'resource':{'attributes':{'n':99999999999999999999}}}",
+        "{'resource':{'attributes':{'a':["
+      })
+  void anyOtherMessageBecomesABody(String quoted) throws IOException {
+    String message = quoted.replace('\'', '"');
+
+    assertThat(
+            restored(List.of(message))
+                .getResourceLogs(0)
+                .getScopeLogs(0)
+                .getLogRecords(0)
+                .getBody())
+        .isEqualTo(text(message));
+  }
+
+  @Test
+  void aBinaryMessageKeepsItsBytesHeadersAndTraceContext() throws IOException {
+    String trace = "00-" + "a".repeat(32) + "-" + "b".repeat(16) + "-01";
+    LogEntry entry = LogEntry.of(new byte[] {-1}, "shop", 7, Map.of("traceparent", trace));
+
+    assertThat(
+            texts(convert(LogEntry.request(List.of(entry)), OtlpEncoding.PROTOBUF))
+                .get(0)
+                .replace('"', '\''))
+        .contains(
+            "'observedTimeUnixNano':'7'",
+            "'$bytes':'/w=='",
+            trace,
+            "'traceId':'aaa",
+            "'spanId':'bbb",
+            "'flags':1",
+            "'service.name':'shop'");
+  }
+
+  @Test
+  void recordsAreRegroupedInOrderAndAddedFieldsBecomeAttributes() throws IOException {
+    String form =
+        "{'host':'h','scope':{'name':'%c'},'resource':{'attributes':{'r':'%c'}}}"
+            .replace('\'', '"');
+    ExportLogsServiceRequest request =
+        restored(
+            Stream.of("a1", "a2", "a1", "b1", "a1")
+                .map(each -> form.formatted(each.charAt(0), each.charAt(1)))
+                .toList());
+
+    assertThat(request.getResourceLogsList()).hasSize(2);
+    assertThat(request.getResourceLogs(0).getScopeLogsList())
+        .map(each -> each.getScope().getName() + each.getLogRecordsCount())
+        .containsExactly("a2", "b1", "a1");
+    assertThat(
+            request.getResourceLogs(1).getScopeLogs(0).getLogRecords(0).getAttributes(0).getKey())
+        .isEqualTo("host");
+  }
+}
