@@ -205,11 +205,12 @@ class AccessMatrixTest {
     return code == 401 || code == 403 ? Integer.toString(code) : "ok";
   }
 
-  /** Accepts both nsqd's error format and Herald's. */
+  /** Accepts the error formats of OTLP, nsqd and Herald. */
   private static void assertRefused(Reply reply, String code, String sentence) {
     String own = "{\"code\":\"" + code + "\",\"message\":\"" + sentence;
     assertThat(reply.text())
         .satisfiesAnyOf(
+            otlp -> assertThat(otlp).startsWith("{\"message\":\"" + code + ": " + sentence),
             text -> assertThat(text).isEqualTo("{\"message\":\"" + code + "\"}"),
             text -> assertThat(text).startsWith(own));
   }
