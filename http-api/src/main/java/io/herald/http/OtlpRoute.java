@@ -156,7 +156,7 @@ final class OtlpRoute {
       this.topic = topic;
       this.messages = messages;
       this.key = new Lazy<>(() -> PartialExports.key(topic, body));
-      this.stored = partial.take(key::get, System.nanoTime());
+      this.stored = partial.take(key, System.nanoTime());
     }
 
     CompletionStage<HttpResponse> publish(OtlpEncoding encoding) {
