@@ -100,6 +100,7 @@
     <prometheus.version>1.10.0</prometheus.version>
     <kafka.version>4.4.0</kafka.version>
     <lz4.version>1.14.1</lz4.version>
+    <cloudevents.version>4.0.1</cloudevents.version>
     <opentelemetry.version>1.66.0</opentelemetry.version>
     <!-- The Java artifact always has this suffix; the definitions for logs are stable. -->
     <opentelemetry-proto.version>1.11.0-alpha</opentelemetry-proto.version>
@@ -286,6 +287,16 @@
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-api</artifactId>
         <version>${slf4j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.cloudevents</groupId>
+        <artifactId>cloudevents-http-basic</artifactId>
+        <version>${cloudevents.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.cloudevents</groupId>
+        <artifactId>cloudevents-json-jackson</artifactId>
+        <version>${cloudevents.version}</version>
       </dependency>
       <dependency>
         <groupId>ch.qos.logback</groupId>

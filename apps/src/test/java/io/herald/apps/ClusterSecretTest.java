@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.membership.AkkaStartupLog;
+import io.herald.cluster.node.Rejections;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import java.io.IOException;
@@ -51,7 +52,10 @@ class ClusterSecretTest {
     String reason = "handshake timed out after 4711ms";
     ClusterKeys keys = ClusterKeys.of(Settings.ofFlags("--cluster-open").cluster());
     try (SeenLog seen = new SeenLog()) {
+      Rejections rejections = new Rejections();
+      keys.countIn(rejections);
       keys.refused(new IllegalStateException(reason));
+      assertThat(rejections.total(Rejections.Reason.TLS_HANDSHAKE)).isOne();
       assertThat(seen.lines())
           .filteredOn(line -> line.contains(reason))
           .singleElement()

@@ -11,8 +11,10 @@ import io.herald.console.Nodes.Problem;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.server.EventHeaders;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpSite;
+import io.herald.protocol.command.PublishParameters;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
@@ -115,6 +117,11 @@ public final class AllNodes {
         throw HttpError.invalid(
             header.name() + ": not forwarded with cluster=true; use once= or header.NAME= instead");
       }
+    }
+    if (path.contains("pub")
+        && (EventHeaders.contentType(caller.request()).isPresent()
+            || caller.query().isTrue(PublishParameters.SKIP_OVERSIZED))) {
+      throw HttpError.invalid("cluster: not supported with CloudEvents or skip_oversized; omit it");
     }
     Optional<String> one = caller.query().find(ONE);
     String rest = Changes.without(Changes.without(caller.rawQuery(), FOR_ALL), ONE);

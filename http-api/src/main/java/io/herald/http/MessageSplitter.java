@@ -2,15 +2,37 @@ package io.herald.http;
 
 import io.herald.http.response.HttpError;
 import io.herald.http.route.BodyBuffer;
+import java.util.ArrayList;
+import java.util.List;
 
 /** Splits the body of an /mpub request into messages, however it is fragmented. */
 abstract class MessageSplitter {
+  /** How many skipped messages are identified, which bounds the response header. */
+  private static final int POSITIONS_MAX = 100;
+
   final BodyBuffer messages;
   final int messageBytesMax;
 
-  private MessageSplitter(BodyBuffer messages, int messageBytesMax) {
+  /** Whether an oversized message is skipped, instead of failing the whole body. */
+  final boolean skipsOversized;
+
+  /** The positions of the first skipped lines or messages, from 1. Empty lines count. */
+  final List<Long> skippedPositions = new ArrayList<>();
+
+  long skippedCount;
+  long skippedBytes;
+  long position; // of the latest line or message
+
+  private MessageSplitter(BodyBuffer messages, int messageBytesMax, boolean skipsOversized) {
     this.messages = messages;
     this.messageBytesMax = messageBytesMax;
+    this.skipsOversized = skipsOversized;
+  }
+
+  final void countSkipped() {
+    if (skippedCount++ < POSITIONS_MAX) {
+      skippedPositions.add(position);
+    }
   }
 
   /**
@@ -34,8 +56,8 @@ abstract class MessageSplitter {
   static final class Lines extends MessageSplitter {
     private boolean overlong;
 
-    Lines(BodyBuffer messages, int messageBytesMax) {
-      super(messages, messageBytesMax);
+    Lines(BodyBuffer messages, int messageBytesMax, boolean skipsOversized) {
+      super(messages, messageBytesMax, skipsOversized);
     }
 
     @Override
@@ -56,16 +78,23 @@ abstract class MessageSplitter {
       overlong = overlong || to - from > messageBytesMax - messages.openBytes();
       if (!overlong) {
         messages.append(bytes, from, to - from);
+      } else if (skipsOversized) {
+        skippedBytes += (long) messages.openBytes() + to - from;
+        messages.discardOpen();
       }
     }
 
     /** Ends a line. */
     @Override
     void end() {
-      if (overlong) {
+      position++;
+      if (overlong && !skipsOversized) {
         throw new HttpError(413, "MSG_TOO_BIG");
       }
-      if (messages.openBytes() > 0) {
+      if (overlong) {
+        overlong = false;
+        countSkipped();
+      } else if (messages.openBytes() > 0) {
         messages.close();
       }
     }
@@ -91,9 +120,10 @@ abstract class MessageSplitter {
     private int number;
     private int numberBytes;
     private int missing;
+    private boolean isSkipping; // the current message
 
-    Binary(BodyBuffer messages, int messageBytesMax, int bodyBytesMax) {
-      super(messages, messageBytesMax);
+    Binary(BodyBuffer messages, int messageBytesMax, int bodyBytesMax, boolean skipsOversized) {
+      super(messages, messageBytesMax, skipsOversized);
       this.bodyBytesMax = bodyBytesMax;
     }
 
@@ -106,13 +136,26 @@ abstract class MessageSplitter {
           continue;
         }
         int taken = Math.min(missing, length - at);
-        messages.append(bytes, at, taken);
+        if (isSkipping) {
+          skippedBytes += taken;
+        } else {
+          messages.append(bytes, at, taken);
+        }
         at += taken;
         missing -= taken;
         if (missing == 0) {
-          messages.close();
-          remaining--;
+          endMessage();
         }
+      }
+    }
+
+    private void endMessage() {
+      position++;
+      remaining--;
+      if (isSkipping) {
+        countSkipped();
+      } else {
+        messages.close();
       }
     }
 
@@ -130,7 +173,8 @@ abstract class MessageSplitter {
       }
       boolean isCount = remaining < 0;
       int max = isCount ? (bodyBytesMax - Integer.BYTES) / MESSAGE_BYTES_MIN : messageBytesMax;
-      if (number <= 0 || number > max) {
+      isSkipping = skipsOversized && !isCount && number > max;
+      if (number <= 0 || (number > max && !isSkipping)) {
         throw invalid();
       }
       if (isCount) {

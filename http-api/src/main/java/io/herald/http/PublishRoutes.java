@@ -1,5 +1,7 @@
 package io.herald.http;
 
+import static io.herald.protocol.command.PublishParameters.SKIP_OVERSIZED;
+
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
@@ -21,6 +23,7 @@ import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.command.PublishParameters;
+import io.herald.protocol.message.EventMessage;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
@@ -34,6 +37,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /**
  * /pub and /mpub, with nsqd's checks in nsqd's order and the options of {@link PublishParameters};
@@ -48,6 +52,9 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
    * reservation cannot grow while other requests wait, so too small a one would mean 503.
    */
   private static final int EXPECTED_MESSAGE_BYTES = 64;
+
+  /** How far skipped messages may take a body beyond {@code --max-body-size}. */
+  private static final long SKIPPED_BYTES_MAX = 64 << 20;
 
   private static final Set<String> TRACE = Set.of(FastPath.TRACEPARENT, "tracestate");
 
@@ -85,12 +92,18 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         runtime.memory().publishes(), ClientMemory.ofPublish(bodyBytes, messages), work);
   }
 
-  private CompletionStage<Published> publish(Exchange exchange, byte[] body) {
+  private CompletionStage<Published> publish(Exchange exchange, byte[] sent) {
+    Optional<EventMessage> event = EventBinding.read(exchange.request(), sent);
+    byte[] body = event.map(EventMessage::body).orElse(sent);
+    if (body.length > limits.maxMsgSize()) { // an event without data consists of its attributes
+      throw new HttpError(413, "MSG_TOO_BIG");
+    }
     if (body.length == 0) {
       throw new HttpError(400, "MSG_EMPTY");
     }
     TopicName topic = exchange.topic("INVALID_TOPIC");
-    return options(exchange, true).publish(broker, topic, List.of(body));
+    return options(exchange, true, event.map(EventMessage::headers).orElse(Map.of()))
+        .publish(broker, topic, List.of(body));
   }
 
   /**
@@ -129,30 +142,14 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
    *
    * @param isTraced whether the request's trace context becomes message headers. An /mpub would
    *     store it once for each message, without being asked to
+   * @param ofEvent the message headers of a CloudEvent; empty for any other message
    */
-  private Options options(Exchange exchange, boolean isTraced) {
+  private Options options(Exchange exchange, boolean isTraced, Map<String, String> ofEvent) {
     long deferMillis = deferMillis(exchange.query());
     try {
       PublishParameters parameters =
           PublishParameters.ofQuery(exchange.request().getUri().rawQueryString().orElse(""));
-      Map<String, String> headers = ext(exchange);
-      Map<String, String> trace = new LinkedHashMap<>();
-      for (HttpHeader header : exchange.request().getHeaders()) {
-        String name = header.lowercaseName();
-        if (name.equals(IDEMPOTENCY_KEY)) {
-          parameters.addIdempotencyKey(header.value());
-        } else if (name.startsWith(FastPath.HEADER_PREFIX)) {
-          headers.put(name.substring(FastPath.HEADER_PREFIX.length()), header.value());
-        } else if (isTraced && TRACE.contains(name)) {
-          trace.put(name, header.value());
-        }
-      }
-      String json = parameters.headersJson(headers, limits.maxHeaderSize());
-      if (!trace.isEmpty()) {
-        trace.putAll(headers);
-        String traced = parameters.headersJson(trace, Integer.MAX_VALUE);
-        json = utf8Bytes(traced) <= limits.maxHeaderSize() ? traced : json; // it was not requested
-      }
+      String json = headers(exchange, parameters, isTraced, ofEvent);
       PublishOptions keys = parameters.options();
       PublishMetadata from = PublishMetadata.of(exchange.remoteAddress());
       int partition =
@@ -161,7 +158,9 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         throw new HttpError(400, "BAD_OPTION - partition: not allowed with key, once or defer");
       }
       return new Options(
-          keys.partitionKey(),
+          keys.partitionKey().isEmpty() && partition < 0
+              ? EventBinding.key(ofEvent)
+              : keys.partitionKey(),
           partition,
           deferMillis,
           keys.once().map(from::once).orElse(from),
@@ -171,6 +170,36 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       String code = option.code().name().substring("E_".length());
       throw new HttpError(400, code + " - " + option.getMessage());
     }
+  }
+
+  /** Reads the request headers, and returns the message headers from all sources as JSON. */
+  private String headers(
+      Exchange exchange,
+      PublishParameters parameters,
+      boolean isTraced,
+      Map<String, String> ofEvent)
+      throws PublishParameters.Invalid {
+    Map<String, String> headers = new LinkedHashMap<>(ofEvent);
+    headers.putAll(ext(exchange));
+    Map<String, String> trace = new LinkedHashMap<>();
+    for (HttpHeader header : exchange.request().getHeaders()) {
+      String name = header.lowercaseName();
+      if (name.equals(IDEMPOTENCY_KEY)) {
+        parameters.addIdempotencyKey(header.value());
+      } else if (name.startsWith(FastPath.HEADER_PREFIX)) {
+        headers.put(name.substring(FastPath.HEADER_PREFIX.length()), header.value());
+      } else if (isTraced && TRACE.contains(name)) {
+        trace.put(name, header.value());
+      }
+    }
+    String json = parameters.headersJson(headers, limits.maxHeaderSize());
+    if (!trace.isEmpty()) {
+      trace.putAll(headers);
+      String traced = parameters.headersJson(trace, Integer.MAX_VALUE);
+      json = utf8Bytes(traced) <= limits.maxHeaderSize() ? traced : json; // it was not requested
+    }
+    EventBinding.requireUnchanged(ofEvent, json);
+    return json;
   }
 
   /** The message headers in Youzan's {@code ext} parameter. */
@@ -199,11 +228,16 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   CompletionStage<HttpResponse> mpub(Exchange exchange) {
     HttpError tooBig = new HttpError(413, "BODY_TOO_BIG");
     long bytes = exchange.expectedBytes(upTo(limits.maxBodySize()));
-    if (bytes > limits.maxBodySize()) {
+    boolean skips =
+        !exchange.queryOrEmpty(SKIP_OVERSIZED).isEmpty() && exchange.query().isTrue(SKIP_OVERSIZED);
+    long extraBytes = skips ? SKIPPED_BYTES_MAX : 0;
+    if (bytes > limits.maxBodySize() + extraBytes) {
       throw tooBig;
     }
+    bytes = skips ? Math.min(bytes, upTo(limits.maxBodySize())) : bytes;
     TopicName topic = exchange.topic("INVALID_TOPIC");
-    Options options = options(exchange, false);
+    EventBinding.rejectInBatch(exchange.request());
+    Options options = options(exchange, false, Map.of());
     boolean binary = exchange.query().flag("binary", false);
     long heldMax = MessageIntake.ATOMIC_BYTES + MessageIntake.PIECE_BYTES;
     long held = binary || exchange.isCompressed() ? bytes : Math.min(bytes, heldMax);
@@ -213,19 +247,42 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         held / EXPECTED_MESSAGE_BYTES,
         reservation -> {
           MessageIntake intake =
-              new MessageIntake(topic, options, splitter(binary, held), reservation);
+              new MessageIntake(topic, options, splitter(binary, skips, held), reservation);
           return exchange
-              .read(limits.maxBodySize(), tooBig, intake::accept)
+              .read(limits.maxBodySize(), extraBytes, tooBig, intake::accept)
               .thenCompose(done -> intake.finish())
-              .handleAsync((done, failure) -> answer(intake, failure), runtime.executor());
+              .handleAsync(
+                  (done, failure) -> withSkipped(answer(intake, failure), intake.splitter),
+                  runtime.executor());
         });
   }
 
-  private MessageSplitter splitter(boolean binary, long expectedBytes) {
+  private MessageSplitter splitter(boolean binary, boolean skips, long expectedBytes) {
     BodyBuffer messages = new BodyBuffer((int) Math.min(expectedBytes, MessageIntake.PIECE_BYTES));
+    int bytesMax =
+        skips ? Math.min(limits.maxMsgSize(), limits.maxBodySize()) : limits.maxMsgSize();
     return binary
-        ? new MessageSplitter.Binary(messages, limits.maxMsgSize(), limits.maxBodySize())
-        : new MessageSplitter.Lines(messages, limits.maxMsgSize());
+        ? new MessageSplitter.Binary(messages, bytesMax, limits.maxBodySize(), skips)
+        : new MessageSplitter.Lines(messages, bytesMax, skips);
+  }
+
+  /** Reports skipped messages to the client and, because shippers ignore that, as a rejection. */
+  private static HttpResponse withSkipped(HttpResponse response, MessageSplitter splitter) {
+    if (splitter.skippedCount == 0) {
+      return response;
+    }
+    String positions =
+        splitter.skippedPositions.stream().map(String::valueOf).collect(Collectors.joining(","));
+    HttpResponse reported =
+        response
+            .addHeader(RawHeader.create("Herald-Skipped", Long.toString(splitter.skippedCount)))
+            .addHeader(RawHeader.create("Herald-Skipped-Positions", positions));
+    String why =
+        "MSG_TOO_BIG - skipped %d of the messages for exceeding %d bytes; positions: %s"
+            .formatted(splitter.skippedCount, splitter.messageBytesMax, positions);
+    return response.status().isSuccess()
+        ? reported.addAttribute(Responses.REJECTION, new HttpError(413, why))
+        : reported;
   }
 
   /**
@@ -301,11 +358,12 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         return DONE;
       }
       byte[] bytes = chunk.toArrayUnsafe();
-      int allowed = (int) Math.min(bytes.length, limits.maxBodySize() - bodyBytes);
+      long sentMax = limits.maxBodySize() + (splitter.skipsOversized ? SKIPPED_BYTES_MAX : 0);
+      int allowed = (int) Math.min(bytes.length, sentMax - bodyBytes);
       bodyBytes += bytes.length;
       try {
         splitter.feed(bytes, allowed);
-        if (bodyBytes > limits.maxBodySize()) {
+        if (bodyBytes > sentMax) {
           throw new HttpError(413, "BODY_TOO_BIG");
         }
         refuseTooLarge();
@@ -347,7 +405,16 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     }
 
     private void refuseTooLarge() {
-      long total = bodyBytes + headerBytes * (published + splitter.messages.count());
+      // An incomplete line may yet be skipped.
+      long kept =
+          bodyBytes
+              - (splitter.skipsOversized
+                  ? splitter.skippedBytes + splitter.messages.openBytes()
+                  : 0);
+      if (kept > limits.maxBodySize()) {
+        throw new HttpError(413, "BODY_TOO_BIG");
+      }
+      long total = kept + headerBytes * (published + splitter.messages.count());
       if (total > limits.maxBodySize()) {
         throw new HttpError(
             413,

@@ -30,7 +30,7 @@ class MessageSplitterTest {
       for (int i = 0; i < body.length; i++) {
         body[i] = (byte) "ab\r\n".charAt(random.nextInt(4));
       }
-      assertThat(split(new MessageSplitter.Lines(new BodyBuffer(0), MESSAGE_MAX), body))
+      assertThat(split(new MessageSplitter.Lines(new BodyBuffer(0), MESSAGE_MAX, false), body))
           .as("run %d of seed %d: %s", run, SEED, Arrays.toString(body))
           .isEqualTo(naiveText(body));
     }
@@ -40,7 +40,10 @@ class MessageSplitterTest {
   void binarySplitsTheSameHoweverItArrives() {
     for (int run = 0; run < RUNS; run++) {
       byte[] body = randomBinary();
-      assertThat(split(new MessageSplitter.Binary(new BodyBuffer(0), MESSAGE_MAX, BODY_MAX), body))
+      assertThat(
+              split(
+                  new MessageSplitter.Binary(new BodyBuffer(0), MESSAGE_MAX, BODY_MAX, false),
+                  body))
           .as("run %d of seed %d: %s", run, SEED, Arrays.toString(body))
           .isEqualTo(naiveBinary(body));
     }

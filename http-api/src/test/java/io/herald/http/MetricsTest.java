@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.TopicStats;
+import io.herald.cluster.node.Rejections.Port;
+import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.Settings;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.protocol.name.ChannelName;
@@ -172,5 +174,14 @@ class MetricsTest {
 
   private static ChannelStats channel() {
     return NODE.broker.stats().topic(new TopicName("orders")).channel(new ChannelName("c"));
+  }
+
+  @Test
+  void rejectionsFollowTheFiltersAndKeepTheirReasonInTotals() {
+    NODE.broker.stats().rejections().record(Port.TCP, Reason.MEMORY, "big", "client", "why");
+    String series = "herald_rejected_requests_total{port=\"tcp\",reason=\"memory\",topic=";
+    assertThat(get("")).contains(series + "\"big\"} 1\n", series + "\"\"} 0\n");
+    assertThat(get("?topic=orders") + get("?topics=o.*")).doesNotContain("\"big\"");
+    assertThat(get("?detail=totals")).contains(series + "\"\"} 1\n").doesNotContain("\"big\"");
   }
 }

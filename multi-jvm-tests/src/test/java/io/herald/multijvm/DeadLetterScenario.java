@@ -13,6 +13,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Messages that fail too often or expire. */
 abstract class DeadLetterScenario extends ClientScenario {
@@ -144,6 +146,29 @@ abstract class DeadLetterScenario extends ClientScenario {
     broker.http().change("/channel/redrive?channel=c&topic=" + topic);
     JsonNode redriven = receive();
     assertIsOrder(redriven.path("body").asText(), redriven.path("id").asText());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aDeferredAndRedrivenCloudEventIsUnchanged(boolean isStructured) throws Exception {
+    broker.http().change("/channel/config?channel=c&envelope=cloudevents&topic=" + topic);
+    var event =
+        CloudEventsSdkTest.event()
+            .withExtension("partitionkey", "alice")
+            .withData("image/png", new byte[] {-1})
+            .build();
+    CloudEventsSdkTest.publish(broker.http(), "defer=1&topic=" + topic, event, isStructured);
+    try (NsqConnection consumer = consumer(topic)) {
+      ReceivedMessage message = consumer.delivery();
+      assertThat(CloudEventsSdkTest.parse(message.text())).isEqualTo(event);
+      consumer.send("REQ " + message.id() + " 0 dead=no\n");
+      awaitCount("dead_lettered", 1);
+    }
+    awaitChannel("c", "/client_count", 0);
+    broker.http().change("/channel/redrive?channel=c&topic=" + topic);
+    JsonNode redriven = receive();
+    assertThat(CloudEventsSdkTest.parse(redriven.path("body").asText())).isEqualTo(event);
+    assertThat(redriven.path("key").asText()).isEqualTo("alice");
   }
 
   private static void assertIsOrder(String body, String id) throws Exception {

@@ -17,6 +17,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** Plain requests to one HTTP address of a broker; redirects are not followed. */
@@ -116,6 +117,13 @@ public final class HttpProbe {
   /** The URL of a path. */
   String url(String path) {
     return base + path;
+  }
+
+  Response postWith(Map<String, String> headers, String path, byte[] body)
+      throws IOException, InterruptedException {
+    HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));
+    headers.forEach(request::header);
+    return send(request, "POST", body);
   }
 
   /** Posts a body that is already compressed with gzip. */

@@ -665,7 +665,7 @@ final class Delivery {
     bytesPerSecond.used(slice.sizeBytes());
     Headers headers = batch.metadata().headers();
     FrameSlice stamped = slice.withTimestamps(firstOffset, headers);
-    FrameSlice sent = envelope == null ? stamped : stamped.wrapped(firstOffset, headers, envelope);
+    FrameSlice sent = envelope == null ? stamped : stamped.wrapped(firstOffset, batch, envelope);
     work.spend(envelope == null ? 0 : sent.sizeBytes());
     outboxes.queue(consumer, sent, firstOffset, headers);
   }

@@ -2,6 +2,7 @@ package io.herald.broker.wire;
 
 import io.herald.protocol.message.CloudEvents;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import java.util.Arrays;
 
@@ -50,8 +51,10 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
   }
 
   /** A copy of the frames in which each body is an event. */
-  public FrameSlice wrapped(long firstOffset, Headers headers, CloudEvents envelope) {
-    byte[] frames = envelope.wrap(array, from, count, firstOffset, headers);
+  public FrameSlice wrapped(long firstOffset, MessageBatch batch, CloudEvents envelope) {
+    byte[] frames =
+        envelope.wrap(
+            array, from, count, firstOffset, batch.metadata().headers(), batch::isDeadLetter);
     return new FrameSlice(frames, 0, frames.length, count);
   }
 

@@ -123,7 +123,7 @@ public final class Responses {
   private static HttpResponse refusal(HttpError error, HttpResponse content) {
     HttpResponse response =
         content.withStatus(status(error.status())).addAttribute(REJECTION, error);
-    if (error.status() == 415) {
+    if (error.code().startsWith("UNSUPPORTED_ENCODING")) {
       return response.addHeader(ENCODINGS);
     }
     long seconds = error.retryAfterSeconds();

@@ -43,6 +43,11 @@ public final class BodyBuffer {
     ends[count++] = length;
   }
 
+  /** Discards the open body. */
+  public void discardOpen() {
+    length = closedBytes();
+  }
+
   public int count() {
     return count;
   }

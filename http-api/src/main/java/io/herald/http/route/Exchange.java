@@ -309,7 +309,7 @@ public final class Exchange {
     if (!isCompressed()) {
       return bodyAsSent(bytesMax, tooLong);
     }
-    return decompress(bytesMax, tooLong)
+    return decompress(bytesMax, 0, tooLong)
         .thenApply(
             chunks -> chunks.stream().reduce(ByteString.emptyByteString(), ByteString::concat))
         .thenApply(ByteString::toArrayUnsafe);
@@ -353,14 +353,19 @@ public final class Exchange {
    * Receives the whole body and then decompresses it, so that a slow client never occupies a
    * decoder, and no part of a damaged body is used. The reservation grows with the output.
    */
-  private CompletionStage<Queue<ByteString>> decompress(long bytesMax, HttpError tooLong) {
+  private CompletionStage<Queue<ByteString>> decompress(
+      long bytesMax, long extraBytes, HttpError tooLong) {
     if (reservation == null) {
       long expected = ClientMemory.ofPublish(expectedBytes(bytesMax), 1);
-      return spend(runtime.memory().publishes(), expected, place -> decompress(bytesMax, tooLong));
+      return spend(
+          runtime.memory().publishes(),
+          expected,
+          place -> decompress(bytesMax, extraBytes, tooLong));
     }
-    long limit = Math.min(bytesMax, runtime.memory().bytesMax() / 2); // it is held twice
-    HttpError overLimit = limit < bytesMax ? HttpError.tooBigForMemory() : tooLong;
-    long sentMax = ContentCoding.encodedBytesMax(limit);
+    long limit =
+        Math.min(bytesMax + extraBytes, runtime.memory().bytesMax() / 2); // it is held twice
+    HttpError overLimit = limit < bytesMax + extraBytes ? HttpError.tooBigForMemory() : tooLong;
+    long sentMax = ContentCoding.encodedBytesMax(Math.min(limit, bytesMax));
     if (contentLength().orElse(0) > sentMax) {
       return CompletableFuture.failedStage(overLimit);
     }
@@ -382,11 +387,16 @@ public final class Exchange {
    * Passes the body to the sink in chunks, each after the previous chunk's stage has completed. A
    * compressed body is first decompressed completely, and rejected with {@code tooLong} if it
    * exceeds {@code bytesMax}. The sink must enforce that limit for other bodies.
+   *
+   * @param extraBytes how far the decompressed body may exceed {@code bytesMax}
    */
   public CompletionStage<Done> read(
-      long bytesMax, HttpError tooLong, Function<ByteString, CompletionStage<Done>> sink) {
+      long bytesMax,
+      long extraBytes,
+      HttpError tooLong,
+      Function<ByteString, CompletionStage<Done>> sink) {
     return isCompressed()
-        ? decompress(bytesMax, tooLong).thenCompose(chunks -> feed(chunks, sink))
+        ? decompress(bytesMax, extraBytes, tooLong).thenCompose(chunks -> feed(chunks, sink))
         : readAsSent(sink);
   }
 

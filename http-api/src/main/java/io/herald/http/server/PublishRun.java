@@ -305,6 +305,7 @@ final class PublishRun {
     private static final int CONTENT_LENGTH = 1;
     private static final int CONNECTION = 2;
     private static final int UPGRADE_TO = 3;
+    private static final int CONTENT_TYPE = 8;
     private static final int UNKNOWN = -1;
 
     /** Any proxy or tracing header, such as X-Forwarded-For; it is ignored and may be repeated. */
@@ -312,6 +313,7 @@ final class PublishRun {
 
     private static final byte[] EXTENSION = "x-".getBytes(US_ASCII);
     private static final byte[] MESSAGE_HEADER = FastPath.HEADER_PREFIX.getBytes(US_ASCII);
+    private static final byte[] EVENT = EventHeaders.MEDIA_TYPE.getBytes(US_ASCII);
     private static final byte[] TRACE = "trace".getBytes(US_ASCII);
     private static final byte[] TRACEPARENT = FastPath.TRACEPARENT.getBytes(US_ASCII);
     private static final int NAME_LENGTH_MAX = 64;
@@ -468,6 +470,8 @@ final class PublishRun {
           }
           keepAlive = keepAlive && !isWord(CLOSE, from, to);
           return isWord(CLOSE, from, to) || (!isHttp10 && isWord(UPGRADE, from, to));
+        case CONTENT_TYPE:
+          return !isWord(EVENT, from, Math.min(to, from + EVENT.length));
         case UPGRADE_TO:
           return isWord(HTTP2, from, to);
         default:

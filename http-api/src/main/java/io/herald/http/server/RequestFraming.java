@@ -114,6 +114,8 @@ final class RequestFraming {
   private StringBuilder head = new StringBuilder(); // complete lines
   private long contentLength = UNKNOWN;
   private boolean isChunked;
+  private String contentType = "";
+  private boolean isEvent;
   private long left; // remaining bytes of the body or chunk
   private int headLines;
   private int passedHeads; // in the last call to pass
@@ -332,6 +334,11 @@ final class RequestFraming {
       return false;
     }
     String name = text.substring(0, valueAt - 1);
+    isEvent |= startsWith(name, EventHeaders.PREFIX);
+    if (name.equalsIgnoreCase("content-type")) {
+      contentType = text.substring(valueAt).trim();
+      isEvent |= startsWith(contentType, EventHeaders.MEDIA_TYPE);
+    }
     if (name.equalsIgnoreCase("content-length")) {
       String value = text.substring(valueAt).trim();
       long before = contentLength;
@@ -346,6 +353,10 @@ final class RequestFraming {
     return true;
   }
 
+  private static boolean startsWith(String text, String prefix) {
+    return text.regionMatches(true, 0, prefix, 0, prefix.length());
+  }
+
   /** The start of a header's value; -1 if the header has no valid name. */
   private static int valueAt(String text) {
     int colon = text.indexOf(':');
@@ -356,6 +367,9 @@ final class RequestFraming {
     boolean isHttp10 = head.substring(0, head.indexOf("\r\n")).endsWith(" HTTP/1.0");
     if (isChunked && (contentLength != UNKNOWN || isHttp10)) {
       return false;
+    }
+    if (isEvent) {
+      head.insert(head.indexOf("\r\n"), "\r\n" + EventHeaders.EXACT_TYPE + ": " + contentType);
     }
     passed.writeBytes(head.toString().getBytes(UTF_8));
     passedHeads++;
@@ -372,6 +386,8 @@ final class RequestFraming {
     headLines = 0;
     contentLength = UNKNOWN;
     isChunked = false;
+    contentType = "";
+    isEvent = false;
   }
 
   private boolean beginChunk(String text) {

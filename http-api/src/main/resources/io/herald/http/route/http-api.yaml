@@ -134,7 +134,7 @@ nsqd:
     origin: nsq
     cluster: true
     summary: Publish a message
-    description: The topic is created if necessary. The response is sent after the message is stored.
+    description: The topic is created if necessary. The response is sent after the message is stored. A request with `ce-*` headers or the content type `application/cloudevents+json` publishes a CloudEvent.
     query: &publishing
       <<: *topic
       defer?: int64=0 The delay before delivery in milliseconds, up to `--max-defer-timeout`.
@@ -158,9 +158,9 @@ nsqd:
     errorHeaders:
       Retry-After?: integer With status 429, the seconds until the publish limit may allow a retry.
     errors:
-      400: MISSING_ARG_TOPIC INVALID_TOPIC MSG_EMPTY INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING
+      400: MISSING_ARG_TOPIC INVALID_TOPIC MSG_EMPTY INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING INVALID_EVENT
       413: MSG_TOO_BIG BODY_TOO_BIG
-      415: UNSUPPORTED_ENCODING
+      415: UNSUPPORTED_ENCODING UNSUPPORTED_EVENT_FORMAT
       429: RATE_LIMITED
   POST /mpub:
     id: publishBatch
@@ -172,6 +172,7 @@ nsqd:
     query:
       <<: *publishing
       binary?: boolean=false Whether the body has the binary format.
+      skip_oversized?: boolean=false Whether to discard the messages above `--max-msg-size` and store the others, instead of rejecting the request.
     headers:
       Idempotency-Key?: Key The same as `once`.
       Content-Encoding?: *encoding
@@ -179,14 +180,19 @@ nsqd:
       text/plain: string One message per line.
       application/octet-stream: binary With `binary=true`, a 4-byte count, and then each message after its 4-byte size.
     returns: {text/plain: string `OK`.}
-    returnsHeaders: *published
+    returnsHeaders:
+      <<: *published
+      Herald-Skipped?: &skipped int64 The number of messages that `skip_oversized` has discarded.
+      Herald-Skipped-Positions?: &skippedPositions string The line or message numbers of the first 100 of them, counted from 1 and separated by commas.
     errorHeaders:
+      Herald-Skipped?: *skipped
+      Herald-Skipped-Positions?: *skippedPositions
       Herald-Published?: int64 The number of messages that were stored before the error.
       Retry-After?: integer With status 429, the seconds until the publish limit may allow a retry.
     errors:
       400: MISSING_ARG_TOPIC INVALID_TOPIC INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING
       413: MSG_TOO_BIG BODY_TOO_BIG BAD_BODY BAD_MESSAGE
-      415: UNSUPPORTED_ENCODING
+      415: UNSUPPORTED_ENCODING UNSUPPORTED_EVENT_FORMAT
       429: RATE_LIMITED
   POST /pub_ext:
     <<: *pub

@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -44,6 +45,11 @@ public final class PublishParameters {
 
   private static final String BINARY = "binary";
 
+  /** The parameter with which /mpub stores the other messages if some are too large. */
+  public static final String SKIP_OVERSIZED = "skip_oversized";
+
+  private static final Set<String> OF_ROUTES = Set.of("topic", DEFER, BINARY, SKIP_OVERSIZED);
+
   /** The names of the parameters, and what other brokers and Herald's own API call them. */
   private static final List<List<String>> SYNONYMS =
       List.of(
@@ -51,7 +57,8 @@ public final class PublishParameters {
           List.of(
               ONCE, "idempotency_key", "idempotency", "dedup", "dedup_key", "deduplication_key"),
           List.of(DEFER, "deferred", "defer_ms", "delay", "delay_ms"),
-          List.of(BINARY));
+          List.of(BINARY),
+          List.of(SKIP_OVERSIZED));
 
   /** A word and, after a separator, the rest: {@code headers.tenant}, {@code header[tenant]}. */
   private static final Pattern PREFIXED = Pattern.compile("([A-Za-z]+)(?:[-._:\\[](.*?)]?)?");
@@ -108,7 +115,7 @@ public final class PublishParameters {
     if (!isOption && equals < to) {
       String hint =
           meant(name)
-              .filter(each -> !each.equals(BINARY))
+              .filter(each -> !each.equals(BINARY) && !each.equals(SKIP_OVERSIZED))
               .map(each -> each.equals(DEFER) ? "use DPUB" : "did you mean " + each + "?")
               .orElse("the options are key, once and header.NAME");
       throw new Invalid(ErrorCode.E_BAD_OPTION, name, "unknown option; " + hint);
@@ -127,8 +134,7 @@ public final class PublishParameters {
       int to = indexOf('&', query, from, query.length);
       int equals = indexOf('=', query, from, to);
       String name = lenient(query, from, equals);
-      boolean isNsqds = name.equals("topic") || name.equals(DEFER) || name.equals(BINARY);
-      if (!isNsqds && !parameters.add(name, query, from, equals, to)) {
+      if (!OF_ROUTES.contains(name) && !parameters.add(name, query, from, equals, to)) {
         Optional<String> meant = meant(name);
         if (meant.isPresent()) {
           throw new Invalid(

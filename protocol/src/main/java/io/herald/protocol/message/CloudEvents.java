@@ -13,12 +13,14 @@ import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongPredicate;
 import java.util.regex.Pattern;
 
 /**
@@ -34,6 +36,8 @@ import java.util.regex.Pattern;
  * <p>A header becomes an attribute of the same name, without the characters that CloudEvents does
  * not allow. If any header is renamed or cannot be an attribute, {@code headers} has all of them as
  * JSON text. The data is at most a third larger than the body, unless the body is short.
+ *
+ * <p>An {@link EventMessage} is not wrapped, but delivered as the event that was published.
  */
 public final class CloudEvents {
   private static final String TYPE = "io.herald.message";
@@ -58,9 +62,16 @@ public final class CloudEvents {
   private static final int SHORT_BYTES = 1024;
 
   /** Deeper JSON is sent as text, because it would overflow the stack of a consumer's parser. */
-  private static final int DEPTH_MAX = 200;
+  static final int DEPTH_MAX = 200;
 
-  private static final JsonFactory JSON =
+  /** The types that all SDKs read as JSON. The Java SDK fails on a {@code vnd.api+json} object. */
+  private static final Pattern JSON_TYPE =
+      Pattern.compile("(application|text)/([a-z]+\\+)?json(;.*)?");
+
+  private static final Pattern TEXT_TYPE =
+      Pattern.compile("(?i)(?!.*json)(text/[^;]+|[^;]+[/+]xml)(; *charset=\"?utf-8\"?)?");
+
+  static final JsonFactory JSON =
       UntrustedJson.factory()
           .setStreamReadConstraints(
               StreamReadConstraints.builder().maxNestingDepth(DEPTH_MAX).build());
@@ -80,12 +91,25 @@ public final class CloudEvents {
    * Copies frames, replacing each body with its event.
    *
    * @param firstOffset the offset of the message whose frame is at {@code from}
+   * @param isDeadLetter by offset. A dead letter has the headers of its message, but another body
    */
-  public byte[] wrap(byte[] frames, int from, int count, long firstOffset, Headers headers) {
+  public byte[] wrap(
+      byte[] frames,
+      int from,
+      int count,
+      long firstOffset,
+      Headers headers,
+      LongPredicate isDeadLetter) {
     byte[][] events = new byte[count][];
     int size = 0;
     for (int n = 0, at = from; n < count; n++, at = MessageFrame.next(frames, at)) {
-      events[n] = event(frames, at, headers.of(firstOffset + n), headers.keyOf(firstOffset + n));
+      long offset = firstOffset + n;
+      Map<String, String> byName = Headers.parse(headers.of(offset));
+      byte[] published =
+          byName.containsKey(EventMessage.MODE) && !isDeadLetter.test(offset)
+              ? published(frames, at, byName)
+              : null;
+      events[n] = published != null ? published : event(frames, at, byName, headers.keyOf(offset));
       size += MessageFrame.HEADER_BYTES + events[n].length;
     }
     ByteBuffer wrapped = ByteBuffer.allocate(size);
@@ -96,7 +120,42 @@ public final class CloudEvents {
     return wrapped.array();
   }
 
-  private byte[] event(byte[] frames, int at, String headers, String key) {
+  /** Restores a published event; null if the message only claims to be one. */
+  private static byte[] published(byte[] frames, int at, Map<String, String> headers) {
+    byte[] body =
+        Arrays.copyOfRange(frames, at + MessageFrame.HEADER_BYTES, MessageFrame.next(frames, at));
+    try {
+      return headers.get(EventMessage.MODE).startsWith(EventMessage.BINARY)
+          ? withData(EventMessage.attributes(headers), body)
+          : EventMessage.ofStructured(body).body();
+    } catch (EventMessage.Invalid imitation) {
+      return null;
+    }
+  }
+
+  private static byte[] withData(Map<String, String> attributes, byte[] data) {
+    byte[] head = members(attributes, false).append(',').toString().getBytes(UTF_8);
+    CharBuffer text = decode(data, 0, data.length);
+    boolean isJson = text != null && isJson(text);
+    if (isJson && Arrays.mismatch(head, data) == head.length) {
+      return data; // a pipe has copied it, with its headers, from a channel with an envelope
+    }
+    // Data without a type is base64, because a reader would otherwise add application/json.
+    String type = attributes.getOrDefault("datacontenttype", "");
+    ByteArrayOutputStream out = new ByteArrayOutputStream(head.length + data.length);
+    out.writeBytes(head);
+    if (isJson && JSON_TYPE.matcher(type).matches()) {
+      writeJson(data, 0, data.length, out);
+    } else if (isCompactText(text, data.length) && TEXT_TYPE.matcher(type).matches()) {
+      writeText(text, out);
+    } else {
+      writeBase64(data, 0, data.length, out);
+    }
+    out.write('}');
+    return out.toByteArray();
+  }
+
+  private byte[] event(byte[] frames, int at, Map<String, String> headers, String key) {
     Map<String, String> attributes = new LinkedHashMap<>();
     attributes.put("specversion", "1.0");
     attributes.put("id", MessageId.toString(MessageFrame.id(frames, at)));
@@ -108,7 +167,7 @@ public final class CloudEvents {
       attributes.put("partitionkey", key);
     }
     if (!headers.isEmpty()) {
-      attributes.putAll(attributesOf(Headers.parse(headers)));
+      attributes.putAll(attributesOf(headers));
     }
     int from = at + MessageFrame.HEADER_BYTES;
     int length = MessageFrame.next(frames, at) - from;
@@ -183,19 +242,37 @@ public final class CloudEvents {
   private static void writeData(byte[] array, int from, int length, ByteArrayOutputStream out) {
     CharBuffer text = decode(array, from, length);
     if (text != null && isJson(text)) {
-      out.writeBytes("\"datacontenttype\":\"application/json\",\"data\":".getBytes(UTF_8));
-      out.write(array, from, length);
-    } else if (text != null && (length <= SHORT_BYTES || escapeBytes(text) <= length / 3)) {
-      StringBuilder json = new StringBuilder("\"datacontenttype\":\"text/plain\",\"data\":");
-      quote(text, false, json);
-      out.writeBytes(json.toString().getBytes(UTF_8));
+      out.writeBytes("\"datacontenttype\":\"application/json\",".getBytes(UTF_8));
+      writeJson(array, from, length, out);
+    } else if (isCompactText(text, length)) {
+      out.writeBytes("\"datacontenttype\":\"text/plain\",".getBytes(UTF_8));
+      writeText(text, out);
     } else {
-      out.writeBytes(
-          "\"datacontenttype\":\"application/octet-stream\",\"data_base64\":\"".getBytes(UTF_8));
-      ByteBuffer encoded = Base64.getEncoder().encode(ByteBuffer.wrap(array, from, length));
-      out.write(encoded.array(), encoded.arrayOffset(), encoded.limit());
-      out.write('"');
+      out.writeBytes("\"datacontenttype\":\"application/octet-stream\",".getBytes(UTF_8));
+      writeBase64(array, from, length, out);
     }
+  }
+
+  private static boolean isCompactText(CharBuffer text, int bytes) {
+    return text != null && (bytes <= SHORT_BYTES || escapeBytes(text) <= bytes / 3);
+  }
+
+  private static void writeJson(byte[] array, int from, int length, ByteArrayOutputStream out) {
+    out.writeBytes("\"data\":".getBytes(UTF_8));
+    out.write(array, from, length);
+  }
+
+  private static void writeText(CharBuffer text, ByteArrayOutputStream out) {
+    StringBuilder json = new StringBuilder("\"data\":");
+    quote(text, false, json);
+    out.writeBytes(json.toString().getBytes(UTF_8));
+  }
+
+  private static void writeBase64(byte[] array, int from, int length, ByteArrayOutputStream out) {
+    out.writeBytes("\"data_base64\":\"".getBytes(UTF_8));
+    ByteBuffer encoded = Base64.getEncoder().encode(ByteBuffer.wrap(array, from, length));
+    out.write(encoded.array(), encoded.arrayOffset(), encoded.limit());
+    out.write('"');
   }
 
   /** The body as text; null if it is not UTF-8. */

@@ -28,7 +28,8 @@ class CloudEventsTest {
     byte[] frame = new byte[MessageFrame.HEADER_BYTES + body.length];
     MessageFrame.layOut(frame, 0, body, 0, body.length);
     MessageFrame.stamp(frame, 0, 17, 1_500_000_001L);
-    byte[] wrapped = new CloudEvents(new TopicName("orders")).wrap(frame, 0, 1, 0, headers);
+    byte[] wrapped =
+        new CloudEvents(new TopicName("orders")).wrap(frame, 0, 1, 0, headers, offset -> false);
     assertThat(MessageFrame.next(wrapped, 0)).isEqualTo(wrapped.length);
     assertThat(Arrays.copyOfRange(wrapped, 4, MessageFrame.HEADER_BYTES))
         .isEqualTo(Arrays.copyOfRange(frame, 4, MessageFrame.HEADER_BYTES));
@@ -128,5 +129,13 @@ class CloudEventsTest {
     assertThat(event.path("id").asText()).isEqualTo("0000000000000011");
     assertThat(event.path("type").asText()).isEqualTo("io.herald.message");
     assertThat(Headers.parse(event.path("headers").asText())).isEqualTo(headers);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"structured", "binary ", "binary id", ""})
+  void aMessageThatOnlyClaimsToBeAnEventIsWrapped(String mode) throws Exception {
+    Headers headers = Headers.ofFirst(Headers.toJson(Map.of(EventMessage.MODE, mode, "id", "1")));
+    JsonNode event = STRICT.readTree(wrap(new byte[] {'{', '}'}, headers));
+    assertThat(event.path("source").asText()).isEqualTo("/topics/orders");
   }
 }
