@@ -18,6 +18,8 @@ nav:
       - Overview: docs/guide/README.md
       - docs/guide/installing.md
       - docs/guide/containers.md
+      - docs/guide/kubernetes.md
+      - docs/guide/autoscaling.md
       - docs/guide/versions.md
       - docs/guide/switching-from-nsqd.md
       - docs/guide/go.md

@@ -89,10 +89,11 @@ find_jdk() {
 # The files common to all packages.
 gather() {
   mkdir -p "$1"
-  cp -R "$home/herald" "$home/README.md" "$home/SECURITY.md" "$home/CONTRIBUTING.md" "$home/ARCHITECTURE.md" \
+  cp -RL "$home/herald" "$home/README.md" "$home/SECURITY.md" "$home/CONTRIBUTING.md" "$home/ARCHITECTURE.md" \
     "$home/LICENSE" "$home/NOTICE" "$home/docs" "$home"/apps/src/package/* "$1"
   sed "s/^## \[Unreleased\]/## [$number] - $(date -ud "@$epoch" +%F)/; /^The first version will/,+1d" \
     "$home/CHANGELOG.md" >"$1/CHANGELOG.md"
+  sed -i -E "/^#/d; s/^(version|appVersion): .*/\1: \"$number\"/" "$1/chart/Chart.yaml"
   for tool in $TOOLS; do
     ln -s herald "$1/$tool"
   done

@@ -21,12 +21,15 @@ import java.util.function.Supplier;
  *
  * @param readiness the readiness checks by name; while any of them fails, clients should use other
  *     nodes
+ * @param publishing the checks that matter only to publishers; they replace those with the same
+ *     name
  * @param end stops this node, as SIGTERM does
  * @param endWhenEmpty stops this node once consumers have finished all messages
  */
 record LocalNodeStatus(
     NodeActors actors,
     Map<String, Supplier<Optional<String>>> readiness,
+    Map<String, Supplier<Optional<String>>> publishing,
     ClusterAdmin admin,
     Runnable end,
     Runnable endWhenEmpty,
@@ -34,8 +37,12 @@ record LocalNodeStatus(
     implements NodeStatus {
 
   @Override
-  public CompletionStage<HealthResult> ready() {
-    return health(readiness);
+  public CompletionStage<HealthResult> ready(boolean toPublish) {
+    var checks = new TreeMap<>(readiness);
+    if (toPublish) {
+      checks.putAll(publishing);
+    }
+    return health(checks);
   }
 
   @Override

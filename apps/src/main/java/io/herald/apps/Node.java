@@ -482,14 +482,30 @@ final class Node {
   private LocalNodeStatus status() {
     Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
-            "start", () -> isReady ? Optional.empty() : Optional.of("is starting"),
-            "store", broker::writeFailureReason,
-            "replication", () -> isReady ? store.laggingBecause() : Optional.empty(),
-            "drain", () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
+            "start",
+            () -> isReady ? Optional.empty() : Optional.of("is starting"),
+            "store",
+            broker::unavailableReason,
+            "replication",
+            () -> isReady ? store.laggingBecause() : Optional.empty(),
+            "drain",
+            shutdown::drainingBecause);
+    Map<String, Supplier<Optional<String>>> publishing =
+        Map.of(
+            "store",
+            broker::writeFailureReason,
+            "drain",
+            () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
     var admin = new ClusterAdmin(cluster, store.replication(), lookup::topicsOf);
     admin.start(system);
     return new LocalNodeStatus(
-        NodeActors.of(system), readiness, admin, shutdown::request, backlog::await, store::backup);
+        NodeActors.of(system),
+        readiness,
+        publishing,
+        admin,
+        shutdown::request,
+        backlog::await,
+        store::backup);
   }
 
   private ClusterView.NodeProfile profile() {

@@ -102,6 +102,7 @@ final class ReplicatedNodeStore implements NodeStore {
         directory.resolve(StandaloneRecovery.RAFT_DIRECTORY),
         cluster.clusterFailureAfter(),
         cluster.replaceAfter(),
+        cluster.clusterRejoin(),
         changeBytesMax(settings.broker()),
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
         settings.store().catchUpRate(),

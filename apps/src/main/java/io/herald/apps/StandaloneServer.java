@@ -120,6 +120,7 @@ final class StandaloneServer {
     return new LocalNodeStatus(
         NodeActors.of(system),
         Map.of("drain", shutdown::drainingBecause),
+        Map.of(),
         new ClusterAdmin(cluster, Optional.empty(), shard -> List.of()),
         shutdown::request,
         shutdown::request,

@@ -78,7 +78,8 @@ class DocumentationTest {
               .toList();
       for (int i = 0; i < lines.size(); i++) {
         boolean isRefused = i + 1 < lines.size() && lines.get(i + 1).startsWith("herald: ");
-        if (!lines.get(i).startsWith("$ ") || isRefused) {
+        boolean namesARelease = lines.get(i).matches("\\$ (helm|kubectl) .*");
+        if (!lines.get(i).startsWith("$ ") || isRefused || namesARelease) {
           continue;
         }
         boolean hasSecret = i > 0 && lines.get(i - 1).startsWith("$ export " + SECRET + "=");

@@ -98,7 +98,8 @@ class LookupPortTest {
 
     post(node.lookupHttp(), "/cluster/drain?until=empty", "");
     assertThat(post(node.http(), "/pub?topic=t", "three", 503)).contains("draining");
-    assertThat(get(node.http(), "/ready").body()).contains("finished the messages of t");
+    assertThat(get(node.http(), "/ready").statusCode()).isEqualTo(200);
+    assertThat(get(node.http(), "/ready?access=w").body()).contains("finished the messages of t");
     try (NsqConnection consumer =
         NsqConnection.open(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), node.tcp().port()))) {

@@ -29,6 +29,7 @@ class MovedDataTest {
         .contains(data.toString(), "has been deleted, moved, replaced or unmounted");
     assertThat(node.publish(503, "orders", "lost").path("message").asText()).contains("moved");
     assertThat(node.publish(503, "new", "lost").path("message").asText()).contains("moved");
+    assertThat(node.get(503, "/ready").path("problems").has("store")).isTrue();
     assertThat(data).doesNotExist();
 
     Files.move(elsewhere, data);
@@ -44,7 +45,7 @@ class MovedDataTest {
 
   private static JsonNode refusal(NodeUnderTest node) {
     try {
-      return node.get(503, "/ready");
+      return node.get(503, "/ready?access=w");
     } catch (AssertionError ready) {
       return null;
     } catch (Exception failure) {

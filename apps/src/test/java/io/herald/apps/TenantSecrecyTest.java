@@ -137,7 +137,7 @@ class TenantSecrecyTest {
         List.of("topics", "topics?inactive=true", "topics/shop/c", "nodes", "counter")) {
       search(console, "GET", "/api/" + api);
     }
-    for (String probe : List.of("/ping", "/ready", "/alive")) {
+    for (String probe : List.of("/ping", "/ready", "/ready?access=w", "/alive")) {
       assertThat(send("unknown", ports.http(), "GET", probe, "")).doesNotContain(MARKER);
     }
   }

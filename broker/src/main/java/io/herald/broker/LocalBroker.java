@@ -57,6 +57,7 @@ import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.broker.topic.Topics;
+import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaReport;
@@ -671,6 +672,19 @@ public final class LocalBroker implements Broker {
   @Override
   public Optional<String> unhealthyReason() {
     return writeFailureReason().or(NodeActors.of(system)::lastProblem);
+  }
+
+  /**
+   * The reason why clients should use other nodes, or empty. That excludes a full disk, which only
+   * consumers can empty, and failing writes of the embedded store, whose messages no other node
+   * has.
+   */
+  public Optional<String> unavailableReason() {
+    boolean isDiskMissing = reserve.trouble() != null && store.disk().absence().isPresent();
+    boolean isShared = !(store.leadership() instanceof SoleLeader);
+    return isDiskMissing || (isShared && store.trouble().get().isPresent())
+        ? writeFailureReason()
+        : Optional.empty();
   }
 
   /** The reason why messages cannot be stored, or empty if they can. */

@@ -23,6 +23,7 @@ public record ClusterSettings(
     Duration clusterJoinTimeout,
     Duration clusterFailureAfter,
     Duration replaceAfter,
+    boolean clusterRejoin,
     int defaultPartitions,
     Duration rebalanceInterval,
     String clusterSecret,
@@ -115,6 +116,13 @@ public record ClusterSettings(
               "How long a node can be unresponsive before its replicas are rebuilt on other nodes"
                   + " (replicated store only); 0 = never. The node can still return. Use the same"
                   + " value on all nodes.");
+
+  static final Setting<Boolean> CLUSTER_REJOIN =
+      Setting.of("cluster-rejoin", SWITCH, false)
+          .describedAs(
+              "If this node has been removed from the replicated store, delete its outdated data and"
+                  + " join as a new node, instead of failing to start. Data that a recovery may have"
+                  + " lost is never deleted.");
 
   static final Setting<Integer> DEFAULT_PARTITIONS =
       Setting.of("default-partitions", COUNT, 1)

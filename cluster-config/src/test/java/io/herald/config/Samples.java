@@ -118,6 +118,7 @@ final class Samples {
       cluster-join-timeout 1m
       cluster-failure-after 4s
       replace-after       5m
+      cluster-rejoin      true
       default-partitions  3
       rebalance-interval  2s
       cluster-secret      7f3c9a1e5b8d2046e1a7

@@ -44,8 +44,20 @@ final class ClusterRoutes {
             "/ping",
             OPEN,
             exchange -> ping(runtime, () -> trouble.get().map(exchange::disclosed)))
-        .addOwn("GET", "/ready", OPEN, it -> health(it, node.ready(), Ready::new, "NOT_READY"))
+        .addOwn(
+            "GET",
+            "/ready",
+            OPEN,
+            it -> health(it, node.ready(isToPublish(it)), Ready::new, "NOT_READY"))
         .addOwn("GET", "/alive", OPEN, it -> health(it, node.alive(), Alive::new, "NOT_ALIVE"));
+  }
+
+  private static boolean isToPublish(Exchange exchange) {
+    return switch (exchange.query().find("access").orElse("r")) {
+      case "r" -> false;
+      case "w" -> true;
+      default -> throw HttpError.invalid("access: must be r or w");
+    };
   }
 
   private static CompletionStage<HttpResponse> ping(

@@ -11,8 +11,14 @@ import java.util.concurrent.CompletionStage;
 
 /** The node behind the endpoints: its health, its view of the cluster, and its shutdown. */
 public interface NodeStatus {
-  /** Whether clients should be routed to this node. The stage never fails. */
-  CompletionStage<HealthResult> ready();
+  /**
+   * Whether clients should be routed to this node, and another node may be stopped. The stage never
+   * fails.
+   *
+   * @param toPublish whether the node must also accept messages; otherwise serving consumers is
+   *     enough
+   */
+  CompletionStage<HealthResult> ready(boolean toPublish);
 
   /** Whether the process is working; if not, it should be restarted. The stage never fails. */
   CompletionStage<HealthResult> alive();

@@ -23,7 +23,7 @@ final class FixedStatus implements NodeStatus {
   final AtomicInteger drainsUntilEmpty = new AtomicInteger();
 
   @Override
-  public CompletionStage<HealthResult> ready() {
+  public CompletionStage<HealthResult> ready(boolean toPublish) {
     return CompletableFuture.completedFuture(
         new HealthResult(false, Map.of("store", "disk \"a\" is full", "joined", "joining")));
   }

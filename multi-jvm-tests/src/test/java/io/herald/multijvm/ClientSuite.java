@@ -75,4 +75,8 @@ abstract class ClientSuite {
   @Nested
   @HeraldOnly("has no ordered channels")
   class KeyOperations extends KeyOperationsScenario {}
+
+  @Nested
+  @HeraldOnly("has no partitions")
+  class Keda extends KedaScenario {}
 }

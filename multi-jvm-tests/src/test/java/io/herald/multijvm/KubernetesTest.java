@@ -1,198 +1,216 @@
 package io.herald.multijvm;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.http.access.BearerToken;
 import io.herald.multijvm.faults.harness.Namespaces;
 import io.herald.testkit.Await;
-import io.herald.testkit.JavaCommand;
-import io.herald.testkit.NsqConnection;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.regex.Pattern;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.yaml.snakeyaml.Yaml;
 
-/**
- * Tests the Kubernetes manifests. Each pod is a process in a separate network namespace, with the
- * command line, environment and probes from the manifest. A hosts file replaces DNS.
- */
+/** Installs and scales the chart with Helm, on a {@link ControlPlane} whose pods are real nodes. */
 @Tag("long")
 @Tag("rotation-3")
-@HeraldOnly("has no manifests")
+@HeraldOnly("has no chart")
 class KubernetesTest {
-  private static final Path MANIFESTS = Path.of("../apps/src/package/kubernetes");
-  private static final Duration LIMIT = Duration.ofMinutes(5);
-  private static final int PODS = 3;
+  private static final String UPGRADE =
+      "upgrade herald " + ChartTest.CHART + " --timeout=30m --reuse-values --set ";
+  private static final String HOOK = "herald-scale-down";
+  private static final String SECURE = "tls.secret=tls,tls.caKey=tls.crt,tokens.secret=tokens";
 
-  private final ChildProcess[] pods = new ChildProcess[PODS];
+  private final String admin = BearerToken.random();
+  private final String reader = BearerToken.random();
   private Namespaces network;
-  private Path files;
-  private Path hosts;
+  private ControlPlane plane;
+  private Kubelet kubelet;
 
   @BeforeEach
-  void makeNetwork() throws IOException {
-    assumeTrue(Namespaces.arePossible(), "needs root for a network of each pod");
-    network = Namespaces.create(PODS);
-    files = WorkDirectory.create();
-    hosts = Files.writeString(files.resolve("hosts"), "127.0.0.1 localhost\n");
+  void startKubernetes() throws Exception {
+    assumeTrue(ControlPlane.isInstalled(), "needs Helm, etcd and the Kubernetes servers");
+    assumeTrue(Namespaces.arePossible(), "needs root for the network of each pod");
+    network = Namespaces.create(Kubelet.SLOTS);
+    StringBuilder names = new StringBuilder("DNS:*.herald-nodes.default.svc");
+    for (int slot = 0; slot < Kubelet.SLOTS; slot++) {
+      names.append(",IP:").append(network.host(slot));
+    }
+    plane = new ControlPlane(WorkDirectory.create(), names.toString());
+    kubelet = new Kubelet(plane, network);
+    plane.start();
+    Files.writeString(
+        plane.files().resolve("callers"),
+        "admin %s admin\nreader %s read\n"
+            .formatted(BearerToken.hashText(admin), BearerToken.hashText(reader)));
+    plane.run(
+        "kubectl create secret generic tokens --from-file=@callers --from-literal=admin-token=%s --from-literal=metrics-token=%s"
+            .formatted(admin, reader));
+    plane.run("kubectl create secret tls tls --cert=@tls.crt --key=@tls.key");
+    plane.run(
+        "kubectl create secret generic herald-cluster --from-literal=secret=9f2c71d04be85a36c1e7\n");
+    plane.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted");
+    plane.run("kubectl create -f src/test/resources/kubernetes.yaml");
   }
 
   @AfterEach
   void stopAll() throws IOException {
-    for (ChildProcess pod : pods) {
-      if (pod != null) {
-        pod.kill9();
-      }
+    if (kubelet != null) {
+      kubelet.close();
+      plane.close();
+      WorkDirectory.delete(plane.files());
     }
     if (network != null) {
       network.close();
-      WorkDirectory.delete(files);
     }
   }
 
   @Test
-  void oneNodeGrowsToThreeAndKeepsItsMessages() throws Exception {
-    JsonNode one = container("base/nodes.yaml");
-    start(0, one);
-    awaitProbes(0, one);
-    for (JsonNode port : one.get("ports")) {
-      NsqConnection.open(address(0, port.get("containerPort").asInt())).close();
+  void aReleaseGrowsAndShrinksAndKeepsItsMessages() throws Exception {
+    helm(
+        0,
+        "install herald " + ChartTest.CHART + " --set replicas=1,allowedHosts={ingress.example}");
+    awaitReady("node-herald", 1);
+    HttpProbe http = new HttpProbe(new InetSocketAddress(network.host(0), 4151));
+    http.change("/topic/create?topic=t&partition_num=6");
+    http.change("/channel/create?topic=t&channel=c");
+    for (int partition = 0; partition < 6; partition++) {
+      assertThat(http.post("/pub?topic=t&partition=" + partition, "kept").status()).isEqualTo(200);
     }
-    HttpProbe http = new HttpProbe(address(0, port(one, "http")));
-    assertThat(http.post("/topic/create?topic=t").status()).isEqualTo(200);
-    assertThat(http.post("/channel/create?topic=t&channel=c").status()).isEqualTo(200);
-    assertThat(http.post("/pub?topic=t", "from before").status()).isEqualTo(200);
-    pods[0].signalTerminate();
-    assertThat(pods[0].awaitEnd(LIMIT)).isZero();
+    expectConsoleNames();
 
-    ObjectNode three = one.deepCopy();
-    ObjectNode patch = (ObjectNode) container("replicated/replicas.yaml");
-    ArrayNode variables = ((ArrayNode) three.get("env")).addAll((ArrayNode) patch.get("env"));
-    three.setAll(patch);
-    three.set("env", variables); // Kustomize merges them by name
-    start(0, three);
-    pods[0].awaitLine(
-        Pattern.compile("Not yet resolvable in DNS: herald-1.herald-nodes, herald-2.herald-nodes"),
-        LIMIT);
-    start(1, three);
-    start(2, three);
-    for (int pod = 0; pod < PODS; pod++) {
-      awaitProbes(pod, three);
-    }
-    JsonNode found =
-        new HttpProbe(address(1, port(three, "lookup-http"))).get("/lookup?topic=t").json();
-    assertThat(found.findValuesAsText("broadcast_address"))
-        .isNotEmpty()
-        .allMatch(name -> name.matches("herald-[012]\\.herald-nodes\\.default\\.svc"));
-    try (NsqConnection consumer = NsqConnection.open(address(2, port(three, "tcp")))) {
-      consumer.sub("t", "c");
-      consumer.rdy(1);
-      assertThat(consumer.delivery().text()).isEqualTo("from before");
-    }
+    helm(
+        0,
+        UPGRADE
+            + "replicas=3,zones.enabled=true,zones.kubectlImage=kubectl,monitoring.serviceMonitor=true,monitoring.rules=true,"
+            + SECURE);
+    awaitCluster(3);
+    ChildProcess first = kubelet.process("herald-0");
+    expectScrape();
+    assertThat(helm(1, UPGRADE + "replicas=1")).contains("cannot shrink to one node");
+    assertThat(helm(1, UPGRADE + "storage.size=30Gi")).contains("--cascade=orphan");
+
+    helm(0, UPGRADE + "replicas=5");
+    awaitCluster(5);
+    kubelet.await(
+        "a replica has moved",
+        () -> get("/cluster").path("groups").toString().contains("herald-3"));
+    helm(0, "rollback herald 2 --timeout=30m");
+    assertThat(kubelet.process(HOOK).output()).contains("herald-3", "herald-4");
+    awaitCluster(3);
+
+    helm(0, UPGRADE + "replicas=4");
+    awaitCluster(4);
+    assertThat(kubelet.process("herald-3").output()).contains("joins as a new node");
+    helm(1, "rollback herald 1 --timeout=30m");
+    assertThat(kubelet.process(HOOK).output()).contains("cannot shrink to one node");
+    assertThat(first.isAlive()).as("scaling restarts no other pod").isTrue();
+
+    helm(0, "uninstall herald");
+    JsonNode claims = plane.get(ControlPlane.CORE + "persistentvolumeclaims").get("items");
+    assertThat(claims).hasSize(5);
+    assertThat(claims.toString()).doesNotContain("deletionTimestamp", "ownerReferences");
   }
 
-  /** The container spec of a manifest, or the part of it that a patch replaces. */
-  private static JsonNode container(String manifest) throws IOException {
-    Object yaml = new Yaml().load(Files.readString(MANIFESTS.resolve(manifest)));
-    return new ObjectMapper().valueToTree(yaml).at("/spec/template/spec/containers/0");
+  private String helm(int exitCode, String arguments) throws Exception {
+    ChildProcess helm = plane.launch("helm " + arguments);
+    kubelet.await(arguments, () -> !helm.isAlive());
+    assertThat(helm.awaitEnd(ControlPlane.LIMIT))
+        .as(
+            () ->
+                helm.logTail()
+                    + Optional.ofNullable(kubelet.process(HOOK))
+                        .map(ChildProcess::logTail)
+                        .orElse(""))
+        .isEqualTo(exitCode);
+    return helm.output();
   }
 
-  private static int port(JsonNode container, String name) {
-    for (JsonNode port : container.get("ports")) {
-      if (port.get("name").asText().equals(name)) {
-        return port.get("containerPort").asInt();
+  private void awaitReady(String statefulSet, int pods) throws Exception {
+    String path = "/apis/apps/v1/namespaces/default/statefulsets/" + statefulSet;
+    kubelet.await(
+        pods + " pods are ready",
+        () ->
+            kubelet.podCount() == pods
+                && plane.get(path).at("/status/readyReplicas").asInt() == pods);
+  }
+
+  private void awaitCluster(int nodes) throws Exception {
+    awaitReady("herald", nodes);
+    kubelet.await(
+        nodes + " nodes are registered", () -> get("/cluster").path("nodes").size() == nodes);
+    assertThat(get("/cluster").path("nodes").findValuesAsText("zone")).containsOnly("a", "b", "c");
+    kubelet.await(
+        "KEDA finds all messages",
+        () -> get("/channel/keys?topic=t&channel=c&limit=1").path("processable").asInt() == 6);
+    String budget = "/apis/policy/v1/namespaces/default/poddisruptionbudgets/herald";
+    kubelet.await(
+        "one pod may be evicted",
+        () -> plane.get(budget).at("/status/disruptionsAllowed").asInt() == 1);
+  }
+
+  private JsonNode get(String path) throws Exception {
+    return new ObjectMapper()
+        .readTree(
+            plane.send("GET", "https://" + network.host(1) + ":4152" + path, reader, "").body());
+  }
+
+  private void expectScrape() throws Exception {
+    JsonNode endpoint =
+        plane
+            .get("/apis/monitoring.coreos.com/v1/namespaces/default/servicemonitors/herald")
+            .at("/spec/endpoints/0");
+    JsonNode token = endpoint.at("/authorization/credentials");
+    String url =
+        kubelet.url(
+            plane.get(ControlPlane.CORE + "pods/herald-2"),
+            endpoint.get("scheme").asText(),
+            endpoint.get("port").asText());
+    assertThat(
+            plane
+                .send(
+                    "GET",
+                    url + "/metrics",
+                    kubelet.secret(token.get("name"), token.get("key")),
+                    "")
+                .body())
+        .contains("herald_healthy");
+    assertThat(plane.send("GET", url + "/lookup?topic=t", "", "").statusCode())
+        .as("KEDA's NSQ scaler sends no token")
+        .isEqualTo(401);
+  }
+
+  private void expectConsoleNames() throws Exception {
+    for (String service :
+        List.of("herald", "herald-console", "herald-nodes", "node-herald-0.herald-nodes")) {
+      for (String domain : List.of("", ".default", ".default.svc", ".default.svc.cluster.local")) {
+        assertThat(consoleStatus(service + domain + ":4171")).as(service + domain).endsWith("200");
       }
     }
-    throw new AssertionError("no port " + name);
+    assertThat(
+            consoleStatus(
+                plane.get(ControlPlane.CORE + "services/herald").at("/spec/clusterIP").asText()))
+        .endsWith("200");
+    assertThat(consoleStatus("ingress.example")).endsWith("200");
+    assertThat(consoleStatus("evil.example")).endsWith("403");
   }
 
-  private InetSocketAddress address(int pod, int port) {
-    return new InetSocketAddress(network.host(pod), port);
-  }
-
-  /** Starts the pod as the herald script does in the image, with a test directory as the volume. */
-  private void start(int pod, JsonNode container) throws Exception {
-    String name = "herald-" + pod + ".herald-nodes";
-    String line = network.host(pod) + " " + name + " " + name + ".default.svc\n";
-    Files.writeString(hosts, line, StandardOpenOption.APPEND);
-    Map<String, String> variables = variables(pod, container);
-    List<String> command = new ArrayList<>(network.wrapper(pod));
-    String ownHosts = "mount --bind \"$0\" /etc/hosts && exec \"$@\"";
-    command.addAll(List.of("sh", "-c", ownHosts, hosts.toString(), "env"));
-    variables.forEach((key, value) -> command.add(key + "=" + value));
-    command.addAll(JavaCommand.forHerald());
-    command.addAll(List.of("-Xmx256m", "--add-opens", "java.base/java.nio=ALL-UNNAMED"));
-    command.addAll(ClassArchive.options());
-    command.add("io.herald.apps.Main");
-    for (JsonNode word : container.get("command")) {
-      if (!word.asText().equals("herald")) {
-        command.add(
-            expand(word.asText(), variables)
-                .replaceFirst("=/data$", "=" + files.resolve("data" + pod)));
-      }
-    }
-    pods[pod] = ChildProcess.start(command, WorkDirectory.newLog("pod"));
-  }
-
-  private static Map<String, String> variables(int pod, JsonNode container) {
-    Map<String, String> variables = new LinkedHashMap<>();
-    for (JsonNode variable : container.get("env")) {
-      JsonNode secret = variable.at("/valueFrom/secretKeyRef/name");
-      if (!secret.isMissingNode()) {
-        variables.put(variable.get("name").asText(), "the value of " + secret.asText());
-        continue;
-      }
-      String value =
-          switch (variable.at("/valueFrom/fieldRef/fieldPath").asText()) {
-            case "metadata.name" -> "herald-" + pod;
-            case "metadata.namespace" -> "default";
-            default -> expand(variable.get("value").asText(), variables);
-          };
-      variables.put(variable.get("name").asText(), value);
-    }
-    return variables;
-  }
-
-  private static String expand(String text, Map<String, String> variables) {
-    String expanded = text;
-    for (Map.Entry<String, String> variable : variables.entrySet()) {
-      expanded = expanded.replace("$(" + variable.getKey() + ")", variable.getValue());
-    }
-    return expanded;
-  }
-
-  private void awaitProbes(int pod, JsonNode container) throws Exception {
-    for (String probe : List.of("startupProbe", "livenessProbe", "readinessProbe")) {
-      JsonNode get = container.get(probe).get("httpGet");
-      HttpProbe http = new HttpProbe(address(pod, port(container, get.get("port").asText())));
-      Await.until(
-          () -> probe + " of " + pods[pod].logTail(),
-          LIMIT,
-          () -> isWell(http, get.get("path").asText()));
-    }
-  }
-
-  private static boolean isWell(HttpProbe http, String path) throws InterruptedException {
-    try {
-      return http.get(path).status() == 200;
-    } catch (IOException notYet) {
-      return false;
+  private String consoleStatus(String host) throws IOException {
+    try (Socket socket = new Socket(network.host(0), 4171)) {
+      socket.setSoTimeout(Await.limitMillis());
+      socket
+          .getOutputStream()
+          .write(("GET /api/topics HTTP/1.1\r\nHost: " + host + "\r\n\r\n").getBytes(UTF_8));
+      return new String(socket.getInputStream().readNBytes("HTTP/1.1 200".length()), UTF_8);
     }
   }
 }

@@ -245,15 +245,16 @@ class SmallDiskTest {
     assertThat(http.post(PUB, "small").text()).contains("the disk is full");
     assertThat(Duration.ofNanos(System.nanoTime() - before)).isLessThan(Await.scaled(AT_ONCE));
     assertThat(http.post("/pub?topic=another", "small").text()).contains("the disk is full");
-    assertThat(http.get("/ready").status()).isEqualTo(503);
-    assertThat(http.get("/ready").text()).contains("the disk is full");
+    assertThat(http.get("/ready").status()).as("consumers must get here").isEqualTo(200);
+    assertThat(http.get("/ready?access=w").status()).isEqualTo(503);
+    assertThat(http.get("/ready?access=w").text()).contains("the disk is full");
     try (NsqConnection consumer = consumer()) {
       for (int n = 0; n < stored; n++) {
         consumer.fin(consumer.delivery().id());
       }
       Await.until("space", () -> http.post(PUB, body).status(), status -> status == 200);
     }
-    Await.until("readiness", () -> http.get("/ready").status(), status -> status == 200);
+    Await.until("readiness", () -> http.get("/ready?access=w").status(), status -> status == 200);
     assertThat(node.loggedFailures()).isEmpty();
   }
 
@@ -269,6 +270,8 @@ class SmallDiskTest {
       answer = http.post(pub, body);
     }
     assertThat(answer.text()).contains("the disk of 127.0.0.1:", "is full");
+    Await.until(
+        "a full replica is ready", () -> new HttpProbe(last.http()).get("/ready").status() == 200);
 
     try (NsqConnection consumer = consumer()) {
       CompletableFuture<Void> finishing = CompletableFuture.runAsync(() -> finishAll(consumer));

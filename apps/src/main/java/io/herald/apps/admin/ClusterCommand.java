@@ -4,7 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.PrintStream;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import picocli.CommandLine.Command;
@@ -44,8 +47,8 @@ public final class ClusterCommand extends CommandGroup {
   @Command(
       name = "remove",
       description = {
-        "Remove a node from the cluster.",
-        "With --store=replicated, the node may be running or dead. Its replicas move to other"
+        "Remove nodes from the cluster.",
+        "With --store=replicated, a node may be running or dead. Its replicas move to other"
             + " nodes, and this command waits for that. At least three nodes must remain, so start a"
             + " replacement first. With the other stores, the node must have stopped."
       })
@@ -53,34 +56,52 @@ public final class ClusterCommand extends CommandGroup {
       @Mixin HttpOptions server,
       @Parameters(
               paramLabel = "NODE",
-              description = "The node to remove: its name, or its cluster address.")
-          String node)
+              arity = "1..*",
+              description = "A node to remove: its name, or its cluster address.")
+          List<String> nodes)
       throws NodeException {
     NodeClient client = server.client();
-    RequestTarget target = RequestTarget.of("/cluster/remove").with("node", node);
-    RemovalProgress progress = client.read(client.change(target), RemovalProgress.class);
-    String shown = "";
+    // All are marked first, so that no replica moves to a node that leaves next.
+    Map<String, RemovalProgress> all = new LinkedHashMap<>();
+    for (String node : nodes) {
+      all.put(node, requestRemoval(client, node));
+    }
+    Map<String, String> shown = new HashMap<>();
     int blockedPolls = 0;
-    while (progress.remainingReplicas() > 0) {
-      blockedPolls = progress.warnings().isEmpty() ? 0 : blockedPolls + 1;
+    while (all.values().stream().anyMatch(each -> each.remainingReplicas() > 0)) {
+      List<String> warnings =
+          all.values().stream().flatMap(each -> each.warnings().stream()).distinct().toList();
+      blockedPolls = warnings.isEmpty() ? 0 : blockedPolls + 1;
       if (blockedPolls == BLOCKED_POLLS_MAX) {
         throw new NodeException(
             "the removal of %s is blocked, and resumes by itself once this is resolved: %s"
-                .formatted(node, String.join(" ", progress.warnings())));
+                .formatted(String.join(", ", nodes), String.join(" ", warnings)));
       }
-      String state = describe(node, progress);
-      if (!state.equals(shown)) {
-        TextTable.wrapped(state).forEach(out::println);
-        shown = state;
-      }
+      all.forEach(
+          (node, progress) -> {
+            String state = describe(node, progress);
+            if (progress.remainingReplicas() > 0 && !state.equals(shown.put(node, state))) {
+              TextTable.wrapped(state).forEach(out::println);
+            }
+          });
       LockSupport.parkNanos(POLL_NANOS);
-      progress = poll(client, target, progress);
+      for (String node : nodes) {
+        all.put(node, poll(client, node, all.get(node)));
+      }
     }
-    out.println(
-        node
-            + (progress.reachable()
-                ? " holds no replicas, and can be shut down."
-                : " is removed."));
+    all.forEach(
+        (node, progress) ->
+            out.println(
+                node
+                    + (progress.reachable()
+                        ? " holds no replicas, and can be shut down."
+                        : " is removed.")));
+  }
+
+  private static RemovalProgress requestRemoval(NodeClient client, String node)
+      throws NodeException {
+    RequestTarget target = RequestTarget.of("/cluster/remove").with("node", node);
+    return client.read(client.change(target), RemovalProgress.class);
   }
 
   private static String describe(String node, RemovalProgress progress) {
@@ -93,10 +114,10 @@ public final class ClusterCommand extends CommandGroup {
         : "%s is unreachable. Rebuilding %s from other nodes.".formatted(node, replicas);
   }
 
-  private static RemovalProgress poll(NodeClient client, RequestTarget target, RemovalProgress last)
+  private static RemovalProgress poll(NodeClient client, String node, RemovalProgress last)
       throws NodeException {
     try {
-      return client.read(client.change(target), RemovalProgress.class);
+      return requestRemoval(client, node);
     } catch (NodeException failure) {
       if (failure.isUnknownNode()) { // a stopped node is listed only while it has replicas
         return new RemovalProgress(0, false, List.of());

@@ -661,6 +661,21 @@ public final class KeyOrder {
     return waiting.size() + messages.count(WAITING_FOR_KEY);
   }
 
+  /** See {@link LedgerView#processable}. */
+  long processable(long unread) {
+    long inFlight = ledger.inFlightCount();
+    long known = inFlight + ledger.readyCount() + awaited;
+    long possible = unread;
+    if (isOn && (hasOneKey() ? blockedCount() + ledger.deferredCount() > 0 : isStopped())) {
+      possible = 0;
+    } else if (isOn && inFlight == 0) {
+      possible = Math.min(1, unread); // a single consumer is enough to find out their keys
+    }
+    boolean needsReading = isLearning() || redeliveries.unreadable.size() > 0;
+    long all = Math.max(known + possible, needsReading ? 1 : 0);
+    return isOn && hasOneKey() ? Math.min(1, all) : all;
+  }
+
   /** The number of messages that block their key. */
   public int blockedCount() {
     return messages.count(BLOCKED);

@@ -93,6 +93,19 @@ public final class LedgerView {
     return ledger.order.totals();
   }
 
+  /**
+   * How many messages consumers could process at the same time, including those in flight. An
+   * ordered channel does not know the keys of unread messages, so they all count while its
+   * consumers are busy.
+   *
+   * @param depth the channel's depth, which includes the unread messages
+   */
+  public long processable(long depth) {
+    return ledger.isPaused()
+        ? ledger.inFlightCount()
+        : ledger.order.processable(depth - ledger.waitingCount());
+  }
+
   /** How many new messages had no key while the channel was ordered; redeliveries do not count. */
   public long unkeyedCount() {
     return ledger.newMessages.unkeyedCount();

@@ -33,8 +33,10 @@ public record ListKeys(int partition, ChannelName channel, int limit)
    *
    * @param orderBy the effective {@code order-by} setting; empty if the channel is not ordered
    * @param keys first the key that causes the limit, then blocked keys, then the longest queues
+   * @param processable see {@link LedgerView#processable}; empty from an older node
    */
-  public record KeysListed(String orderBy, Ordering totals, List<BusyKey> keys)
+  public record KeysListed(
+      String orderBy, Ordering totals, List<BusyKey> keys, Optional<Long> processable)
       implements MessageQuery.Messages {
     @Override
     public boolean mayHaveMore() {
@@ -86,8 +88,9 @@ public record ListKeys(int partition, ChannelName channel, int limit)
   private KeysListed list(int index, String orderBy, ChannelAccess access) {
     LedgerView ledger = access.ledger().view();
     Ordering totals = ledger.ordering();
+    Optional<Long> processable = Optional.of(ledger.processable(access.depth()));
     if (limit == 0) {
-      return new KeysListed(orderBy, totals, List.of());
+      return new KeysListed(orderBy, totals, List.of(), processable);
     }
     ChannelView view = new ChannelView(channel, access);
     Optional<KeyQueue> atLimit = totals.isLimitReached() ? ledger.longestQueue() : Optional.empty();
@@ -106,7 +109,8 @@ public record ListKeys(int partition, ChannelName channel, int limit)
                         MessageId.of(index, queue.activeOffset()),
                         view.trace(queue.activeOffset()),
                         ledger.failureReason(queue.activeOffset())))
-            .toList());
+            .toList(),
+        processable);
   }
 
   private void name(PartitionAccess access, KeysListed listed, ReplyTarget replyTo) {
@@ -124,7 +128,8 @@ public record ListKeys(int partition, ChannelName channel, int limit)
                   listed.keys().stream()
                       .map(key -> key.named(texts.getOrDefault(MessageId.offset(key.id()), "")))
                       .toList();
-              replyTo.answer(new KeysListed(listed.orderBy(), listed.totals(), named));
+              replyTo.answer(
+                  new KeysListed(listed.orderBy(), listed.totals(), named, listed.processable()));
             });
   }
 }

@@ -76,6 +76,27 @@ class LedgerOrderTest extends LedgerFixture {
   }
 
   @Test
+  void aKeyIsProcessableOnceEvenWhileItsFinishIsBeingStored() {
+    open(SKIP, offset -> 1, 10);
+    assertThat(ledger.view().processable(5)).as("unread").isEqualTo(1);
+    offer(5);
+    assertThat(ledger.view().processable(4)).isEqualTo(1);
+    ledger.finish(1, 0);
+    assertThat(ledger.view().processable(4)).isEqualTo(1);
+    proceed();
+    open(SKIP, offset -> 1, 0);
+    assertThat(ledger.view().processable(4)).as("after a restart").isEqualTo(1);
+  }
+
+  @Test
+  void messagesBeyondTheReadAheadLimitAreNotProcessable() {
+    open(SKIP, offset -> 1, 10);
+    ledger.order().limitMemory(false);
+    offer(10_000);
+    assertThat(ledger.view().processable(9_999)).isEqualTo(1);
+  }
+
+  @Test
   void aFailingKeyStopsOnlyItself() {
     open(SKIP, offset -> 1 + offset % 500, 500);
     for (int round = 0; round < 20; round++) {

@@ -253,6 +253,8 @@ public final class ResponseBodies {
    * {@code GET /channel/keys}: the totals of all partitions, and the busiest keys.
    *
    * @param orderBy the effective {@code order-by} setting; empty if the channel is not ordered
+   * @param processable the messages that are in flight or wait only for a consumer; empty if
+   *     unknown
    * @param keys first the keys that cause the limit, then blocked keys, then the longest queues
    */
   public record ChannelKeys(
@@ -262,6 +264,7 @@ public final class ResponseBodies {
       long activeKeys,
       long waitingForKey,
       long blockedKeys,
+      @JsonInclude(NON_ABSENT) Optional<Long> processable,
       boolean isLimitReached,
       List<ActiveKey> keys) {
     public static ChannelKeys of(TopicName topic, ChannelName channel, KeysListed partition) {
@@ -272,6 +275,7 @@ public final class ResponseBodies {
           partition.totals().activeKeys(),
           partition.totals().waitingForKey(),
           partition.totals().blockedKeys(),
+          partition.processable(),
           partition.totals().isLimitReached(),
           partition.keys().stream().map(ActiveKey::of).toList());
     }
@@ -285,6 +289,7 @@ public final class ResponseBodies {
           activeKeys + other.activeKeys,
           waitingForKey + other.waitingForKey,
           blockedKeys + other.blockedKeys,
+          processable.flatMap(own -> other.processable.map(more -> own + more)),
           isLimitReached || other.isLimitReached,
           join(keys, other.keys).stream().sorted(ActiveKey.BUSIEST_FIRST).limit(limit).toList());
     }

@@ -7,9 +7,6 @@ import io.herald.config.Host;
 import io.herald.config.Settings;
 import io.herald.http.response.HttpError;
 import io.netty.util.NetUtil;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.NetworkInterface;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
@@ -88,23 +85,11 @@ record AllowedHosts(
                     + " with --allowed-host set to that site's name"));
   }
 
+  /** Any IP address counts, such as that of a load balancer, because only names can be rebound. */
   private boolean isOwn(String host) {
     return own.contains(host)
         || host.equals(nameWithDomain.getNow("").toLowerCase(Locale.ROOT))
-        || isAddressOfThisMachine(host);
-  }
-
-  private static boolean isAddressOfThisMachine(String host) {
-    byte[] bytes = NetUtil.createByteArrayFromIpAddressString(host);
-    if (bytes == null) {
-      return false;
-    }
-    try {
-      InetAddress address = InetAddress.getByAddress(bytes);
-      return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
-    } catch (IOException unknown) {
-      return false;
-    }
+        || NetUtil.createByteArrayFromIpAddressString(host) != null;
   }
 
   /** The name in {@code host:port} or {@code [address]:port}. */

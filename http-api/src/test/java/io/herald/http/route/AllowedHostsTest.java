@@ -39,6 +39,8 @@ class AllowedHostsTest {
         "[::1]:4171",
         "broker-1.example:4171",
         "192.0.2.7",
+        "198.51.100.1",
+        "[2001:db8::6]:4171",
         "nsq.example",
         "[2001:db8::5]:443"
       })
@@ -67,8 +69,6 @@ class AllowedHostsTest {
         "localhost.evil.example",
         "127.0.0.1.evil.example",
         "nsq.example.evil.example:80",
-        "198.51.100.1",
-        "[2001:db8::6]:4171",
         "null"
       })
   void rejectsAThirdPartyName(String host) {

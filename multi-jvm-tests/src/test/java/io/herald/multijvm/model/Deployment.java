@@ -95,7 +95,9 @@ final class Deployment implements AutoCloseable {
       startedNanos = System.nanoTime();
     }
 
-    /** Whether it serves requests. A node with a full disk is not ready, but consumers use it. */
+    /**
+     * Whether it serves requests. A replica whose disk has failed a write is not ready, but may.
+     */
     private boolean isServing() throws InterruptedException {
       checkAlive();
       try {

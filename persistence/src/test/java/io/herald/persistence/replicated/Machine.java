@@ -142,6 +142,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
                 directory.resolve("raft"),
                 failureAfter,
                 replaceAfter,
+                false,
                 changeBytesMax,
                 logBytes,
                 100 << 20,

@@ -128,7 +128,8 @@ public final class ClusterNode implements AutoCloseable {
   /** True if it reports that it is ready. */
   public boolean isReady() throws InterruptedException {
     try {
-      return http().get("/ready").status() == HttpURLConnection.HTTP_OK;
+      return http().get("/ready").status() == HttpURLConnection.HTTP_OK
+          && http().get("/ping").status() == HttpURLConnection.HTTP_OK;
     } catch (IOException notYet) {
       return false;
     }

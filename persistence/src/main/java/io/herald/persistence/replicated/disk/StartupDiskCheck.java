@@ -11,6 +11,7 @@ import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.AppliedState;
 import io.herald.persistence.replicated.raft.Proposal;
+import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.persistence.replicated.raft.StoredEntry;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
@@ -89,9 +90,27 @@ public record StartupDiskCheck(
     DiskIdentity own = stored.learning(others);
     if (own.rejection().isPresent()) {
       own.write(settings.directory());
+      if (settings.rejoins() && own.obsoleteAmong(others)) {
+        return renewed(own);
+      }
       throw new IllegalStateException(own.rejection().get());
     }
     return own;
+  }
+
+  /** The old identity stays on the disk until its data is gone, so a crash only repeats this. */
+  private DiskIdentity renewed(DiskIdentity removed) throws IOException {
+    LOG.info(
+        "This node has been removed from the cluster; it deletes its data and joins as a new node");
+    for (String id : ReplicaStateMachine.allIds(store, any -> true)) {
+      store.purgeHere(id).join();
+    }
+    store.syncAll();
+    for (Path group : files(removed)) {
+      RaftFiles.deleteAll(group);
+      RaftFiles.deleteAll(RaftFiles.quarantine(group));
+    }
+    return removed.alone(ThreadLocalRandom.current());
   }
 
   /** Whether the disk has no data, although it may have had some. */

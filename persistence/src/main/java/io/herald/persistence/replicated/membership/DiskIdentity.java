@@ -186,6 +186,17 @@ public record DiskIdentity(
                     .formatted(self.node()));
   }
 
+  /**
+   * Whether this disk has been removed from a running cluster that has all of its data. After a
+   * recovery, it may have the only copy of some messages.
+   */
+  public boolean obsoleteAmong(Collection<NodeStatus> others) {
+    return rejection().isPresent()
+        && others.stream().anyMatch(this::trusts)
+        && (claims.isEmpty()
+            || map.orElseThrow().groups().stream().allMatch(group -> group.recoveredMillis() == 0));
+  }
+
   /** Whether a status comes from this cluster, and not from a disk that has been removed. */
   public boolean trusts(NodeStatus other) {
     return cluster.filter(own -> own.id().equals(other.clusterId())).isPresent()

@@ -722,7 +722,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /** The logs of a group that a store has, or should have. */
-  static Set<String> allIds(EmbeddedStore store, Predicate<String> isMine) throws IOException {
+  public static Set<String> allIds(EmbeddedStore store, Predicate<String> isMine)
+      throws IOException {
     Set<String> all = new HashSet<>(store.ids());
     all.addAll(store.damaged().keySet());
     all.addAll(store.highestSequenceNrs().keySet());

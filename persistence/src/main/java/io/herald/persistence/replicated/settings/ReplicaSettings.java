@@ -18,6 +18,7 @@ import java.util.Optional;
  * @param directory for the Raft logs
  * @param failureAfter the time within which a silent leader is usually replaced
  * @param replaceAfter the silence after which a node's replicas are rebuilt elsewhere; 0 = never
+ * @param rejoins whether a removed node starts as a new one
  * @param changeBytesMax the largest store change
  * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes; each
  *     group's log is one to two times this size, or as large as a store that is being copied. More
@@ -34,6 +35,7 @@ public record ReplicaSettings(
     Path directory,
     Duration failureAfter,
     Duration replaceAfter,
+    boolean rejoins,
     int changeBytesMax,
     long keptLogBytes,
     long catchUpRate,

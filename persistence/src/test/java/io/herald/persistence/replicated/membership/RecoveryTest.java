@@ -46,6 +46,18 @@ class RecoveryTest {
   }
 
   @Test
+  void aRemovedDiskIsObsoleteUnlessARecoveryMayHaveLostItsMessages() {
+    DiskIdentity disk = cluster.identity(member(1));
+    cluster.lose(1, 3);
+    var others = cluster.survey().statuses().values();
+    DiskIdentity removed = disk.learning(cluster.map.without(List.of(member(1))));
+    assertThat(removed.obsoleteAmong(others)).isTrue();
+    assertThat(removed.obsoleteAmong(List.of())).isFalse();
+    assertThat(disk.obsoleteAmong(others)).isFalse();
+    assertThat(disk.learning(recover(1, 3).map()).obsoleteAmong(others)).isFalse();
+  }
+
+  @Test
   void everyNodeMustEitherRespondOrBeNamed() {
     cluster.lose(1);
     assertThatThrownBy(() -> recover(1)).hasMessageContaining("nothing to recover");

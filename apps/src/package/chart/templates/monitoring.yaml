@@ -1,0 +1,47 @@
+{{- $name := include "herald.name" . }}
+{{- if .Values.monitoring.serviceMonitor }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  {{- include "herald.metadata" (list . $name) | nindent 2 }}
+    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  jobLabel: app.kubernetes.io/name # the dashboard and the alerts expect the job herald
+  selector:
+    matchLabels:
+      {{- include "herald.labels" . | nindent 6 }}
+      app.kubernetes.io/component: nodes
+  endpoints:
+    {{- $scheme := empty .Values.tls.secret | ternary "http" "https" }}
+    - port: {{ $scheme }}
+      scheme: {{ $scheme }}
+      interval: 15s
+      relabelings:
+        # The default is the IP address, which changes with every restart.
+        - sourceLabels: [__meta_kubernetes_pod_name]
+          targetLabel: instance
+      {{- if .Values.tls.secret }}
+      tlsConfig:
+        serverName: {{ $name }}.{{ .Release.Namespace }}.svc
+        {{- with .Values.tls.caKey }}
+        ca:
+          secret: {name: {{ quote $.Values.tls.secret }}, key: {{ quote . }}}
+        {{- end }}
+      {{- end }}
+      {{- with .Values.tokens.secret }}
+      authorization:
+        credentials: {name: {{ quote . }}, key: {{ quote $.Values.tokens.metricsKey }}}
+      {{- end }}
+{{- end }}
+{{- if .Values.monitoring.rules }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "herald.metadata" (list . $name) | nindent 2 }}
+    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  {{- $own := printf `job="herald",namespace="%s",service="%s-nodes"` .Release.Namespace $name }}
+  {{- .Files.Get "alerts.yml" | replace `job="herald"` $own | nindent 2 }}
+{{- end }}

@@ -1,0 +1,81 @@
+# docs/guide/kubernetes.md explains these values.
+
+# 1 = a single node; 3 or more = a replicated cluster.
+replicas: 3
+
+image:
+  repository: herald # where you have pushed the image
+  tag: "" # empty = the chart's version
+  pullSecrets: [] # names of Secrets
+
+# The Secret with which the nodes of a cluster authenticate each other, in the key "secret".
+clusterSecret: herald-cluster
+
+storage:
+  size: 20Gi
+  className: "" # empty = the default class
+
+# The heap size follows the memory limit.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+zones:
+  # Spreads the pods, and the replicas of each message, across zones.
+  enabled: false
+  # An image with sh and kubectl, which reads a pod's zone from its machine. Kubernetes 1.35 and
+  # newer do not need it.
+  kubectlImage: ""
+
+# Lets Kubernetes evict only one pod of a cluster at a time.
+disruptionBudget: true
+
+tls:
+  secret: "" # has the keys tls.crt and tls.key; empty = no TLS
+  caKey: ca.crt # its key with the CA certificate; empty = a public CA
+  required: true # whether clients without TLS are rejected
+
+tokens:
+  secret: "" # has the file from "herald token" in the key "callers"; empty = no authentication
+  adminKey: admin-token # its key with an admin token, for scaling down
+  metricsKey: metrics-token # its key with a read token, for the ServiceMonitor
+
+archive:
+  url: "" # s3://bucket/prefix
+  endpoint: "" # empty = Amazon S3
+  secret: "" # has variables such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION
+
+# Resources for the Prometheus Operator.
+monitoring:
+  serviceMonitor: false
+  rules: false
+  labels: {} # by which your Prometheus selects them
+
+# Further names under which browsers reach the console, such as the host of an Ingress.
+allowedHosts: []
+
+# Flags of "herald start" without the dashes, such as retention-age: 24h. A list repeats the flag.
+settings:
+  lookup-tcp-address: 127.0.0.1:4160 # this port has no authentication, and only nsqds need it
+
+# Must exceed the setting drain-timeout by 20 seconds.
+terminationGracePeriodSeconds: 60
+
+clusterDomain: cluster.local
+
+# These are passed to Kubernetes as they are.
+env: []
+volumes: []
+volumeMounts: []
+podAnnotations: {}
+podLabels: {}
+serviceAccountAnnotations: {}
+nodeSelector: {}
+tolerations: []
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
