@@ -74,6 +74,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         LOG_BYTES,
         Duration.ofSeconds(3),
         replaceAfter,
+        false,
         disk -> {});
   }
 
@@ -98,6 +99,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         logBytes,
         failureAfter,
         Duration.ZERO,
+        false,
         disk -> {});
   }
 
@@ -117,6 +119,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         LOG_BYTES,
         Duration.ofSeconds(3),
         Duration.ZERO,
+        false,
         disk -> disk.stallWhile(condition));
   }
 
@@ -128,6 +131,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       long logBytes,
       Duration failureAfter,
       Duration replaceAfter,
+      boolean rejoins,
       Consumer<FaultyStorage> beforeStart)
       throws IOException {
     this(
@@ -142,7 +146,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
                 directory.resolve("raft"),
                 failureAfter,
                 replaceAfter,
-                false,
+                rejoins,
                 changeBytesMax,
                 logBytes,
                 100 << 20,
@@ -156,6 +160,22 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       throw rejected;
     }
     replicas.leadership().listen(this);
+  }
+
+  /** A machine with {@code --cluster-rejoin}. */
+  static Machine rejoining(
+      Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax)
+      throws IOException {
+    return new Machine(
+        directory,
+        self,
+        members,
+        changeBytesMax,
+        LOG_BYTES,
+        Duration.ofSeconds(3),
+        Duration.ZERO,
+        true,
+        disk -> {});
   }
 
   /** A standalone machine. */

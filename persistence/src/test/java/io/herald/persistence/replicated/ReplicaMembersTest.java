@@ -94,6 +94,12 @@ class ReplicaMembersTest extends ThreeMachines {
     start(0);
     awaitAll();
     awaitEvents(machines[0], "one", "two");
+
+    try (Machine returned = Machine.rejoining(old, gone, before, changeBytesMax)) {
+      assertThat(returned.replicas().whenComplete()).succeedsWithin(Await.scaled(LIMIT));
+      remove(1, members.get(2));
+      awaitEvents(returned, "one", "two");
+    }
   }
 
   @Test
