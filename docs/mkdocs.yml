@@ -76,6 +76,7 @@ nav:
       - docs/reference/commands.md
       - docs/reference/http-api.md
       - docs/reference/metrics.md
+      - docs/reference/alerts.md
       - docs/reference/protocol.md
       - docs/reference/json-paths.md
       - docs/reference/storage-format.md

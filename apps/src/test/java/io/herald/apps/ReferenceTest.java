@@ -277,6 +277,7 @@ class ReferenceTest {
           case "channel" -> "topic, channel";
           case "raft" -> "group";
           case "rejected" -> "port, reason, topic";
+          case "stuck", "recently" -> "topic, channel, reason";
           default -> label;
         };
     labels += name.startsWith("nsq_") ? ", paused" : "";

@@ -180,6 +180,7 @@ public final class LocalBroker implements Broker {
             store.disk(),
             store.parts().map(RaftGroups::peerDisks).orElse(PeerDisks.NONE),
             settings.store().minFreeSpace());
+    store.parts().map(RaftGroups::peerDisks).ifPresent(stats.disk()::replicatedTo);
     store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
     shared = topicContext(listener, knownChannels);
     startDiskKeeper();

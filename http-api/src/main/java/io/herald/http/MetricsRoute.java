@@ -79,6 +79,12 @@ record MetricsRoute(Broker broker, NodeMetrics node, MetricsDetail defaultDetail
             page.discard(); // a sum over some of the topics would look like a drained backlog
           }
           page.addLimits(limited);
+          page.addRisks(
+              topics,
+              broker.stats().discards(),
+              source ->
+                  isShown(view, isWanted, source.topic())
+                      && (view.channel().isEmpty() || view.channel().equals(source.channel())));
           page.addRejections(rejections(view, detail, isWanted));
           if (exchange.isRestricted()) {
             page.omitNode();
@@ -90,16 +96,18 @@ record MetricsRoute(Broker broker, NodeMetrics node, MetricsDetail defaultDetail
         });
   }
 
-  /** The selected series. Those without a topic belong to the node, which a tenant may not see. */
+  /** Series without a topic belong to the node, which a tenant may not see. */
+  private static boolean isShown(StatsView view, Predicate<TopicName> isWanted, String topic) {
+    return topic.isEmpty()
+        ? !view.caller().isLimited()
+        : view.selects(topic) && isWanted.test(new TopicName(topic));
+  }
+
   private Map<Series, Long> rejections(
       StatsView view, Detail detail, Predicate<TopicName> isWanted) {
     Rejections all = broker.stats().rejections();
     Map<Series, Long> counts = detail == Detail.TOTALS ? all.totals() : all.byTopic();
-    Predicate<String> isShown =
-        topic ->
-            topic.isEmpty()
-                ? !view.caller().isLimited()
-                : view.selects(topic) && isWanted.test(new TopicName(topic));
+    Predicate<String> isShown = topic -> isShown(view, isWanted, topic);
     counts.keySet().removeIf(series -> !isShown.test(series.topic()));
     return counts;
   }

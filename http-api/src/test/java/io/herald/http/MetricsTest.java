@@ -4,6 +4,7 @@ import static io.herald.broker.stats.Count.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.stats.ChannelStats;
+import io.herald.broker.stats.Discards;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
@@ -104,6 +105,7 @@ class MetricsTest {
 
   @Test
   void filtersTopics() {
+    NODE.broker.stats().discards().add(Discards.Reason.LOST, "orders.late", "c", 1);
     assertThat(get("?topic=orders")).contains("\"orders\"").doesNotContain("\"orders.late\"");
     assertThat(get("?topics=orders.*"))
         .contains("\"orders\"", "\"orders.late\"")
@@ -126,7 +128,8 @@ class MetricsTest {
             "\nherald_channel_depth{topic=\"orders\"} 10\n",
             "\nherald_channel_depth{topic=\"orders.late\"} 7\n")
         .containsPattern("\nherald_channel_lag_seconds\\{topic=\"orders\"} \\d{2,3}[.\n]")
-        .doesNotContain("channel=\"");
+        .contains("herald_stuck_messages{channel=\"paused\",reason=\"paused\",topic=\"orders\"} 3")
+        .doesNotContain(",channel=\"");
     assertThat(get("?detail=all")).contains("INVALID_ARG");
   }
 

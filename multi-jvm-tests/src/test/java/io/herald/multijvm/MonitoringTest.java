@@ -43,11 +43,15 @@ class MonitoringTest {
           "herald_in_sync_replicas",
           "herald_disk_slow",
           "herald_raft_group_unavailable",
+          "herald_raft_term",
           "herald_raft_elections_total",
           "herald_raft_replica_stalled_seconds",
           "herald_lease_renewal_failures_total",
           "herald_leases_lost_total");
   private static final Pattern NAME = Pattern.compile("\\b(herald|jvm|process)_[a-z0-9_]+");
+
+  /** The metrics of pipes, and those that {@link UnconsumedMessagesTest} makes appear. */
+  private static final Pattern OCCASIONAL = Pattern.compile("herald_(pipe|stuck|recently)_.*");
 
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
@@ -66,13 +70,18 @@ class MonitoringTest {
   }
 
   private static Set<String> names(String text) {
-    return NAME.matcher(text).results().map(MatchResult::group).collect(Collectors.toSet());
+    return NAME.matcher(text)
+        .results()
+        .map(MatchResult::group)
+        .filter(OCCASIONAL.asMatchPredicate().negate())
+        .collect(Collectors.toSet());
   }
 
   /**
    * The metrics used by the dashboard and alerts that a node lacks. The node must have a channel.
    */
   static Set<String> missing(String metrics) throws IOException {
+    AlertRulesTest.assertLabelsExist(metrics);
     Set<String> missing = new TreeSet<>();
     for (String file : List.of("grafana-dashboard.json", "alerts.yml")) {
       Set<String> used = names(Files.readString(SHIPPED.resolve(file)));
@@ -107,6 +116,8 @@ class MonitoringTest {
               "herald_raft_group_unavailable",
               "herald_raft_elections_total",
               "herald_raft_replica_stalled_seconds",
+              "herald_raft_term",
+              "herald_disk_reclaimable_bytes",
               "herald_disk_free_bytes",
               "herald_disk_min_free_bytes");
       assertThat(missing(metrics(new HttpProbe(node.http())))).isEqualTo(absent);
@@ -162,6 +173,11 @@ class MonitoringTest {
     first.change("/topic/create?topic=monitored&ordered=true");
     first.change("/channel/create?topic=monitored&channel=ordered");
     Path data = WorkDirectory.create();
+    Path rules =
+        Files.writeString(
+            data.resolve("alerts.yml"),
+            Files.readString(SHIPPED.resolve("alerts.yml"))
+                .replace("interval: 30s", "interval: 2s"));
     Path config =
         Files.writeString(
             data.resolve("prometheus.yml"),
@@ -171,7 +187,7 @@ class MonitoringTest {
             scrape_configs: [{job_name: herald, static_configs: [{targets: ["%s", "%s"]}]}]
             """
                 .formatted(
-                    SHIPPED.resolve("alerts.yml").toAbsolutePath(),
+                    rules.toAbsolutePath(),
                     nodes.stream()
                         .map(node -> target(node.http()))
                         .collect(Collectors.joining("\", \"")),
@@ -208,6 +224,10 @@ class MonitoringTest {
     for (String panel : panels) {
       // A panel that ends with "> 0" hides its lines while nothing happens.
       String expression = panel.replaceAll("\\$\\w+", ".*").replaceFirst(" > 0$", "");
+      if (OCCASIONAL.matcher(panel).find()) {
+        query(prometheus, expression);
+        continue;
+      }
       boolean isExpected =
           panel.endsWith(" or vector(0)") || Collections.disjoint(names(panel), absent);
       Await.until(
@@ -225,11 +245,10 @@ class MonitoringTest {
     JsonNode rules =
         Await.until(
             "all rules are evaluated without an error",
-            () -> prometheus.get("/api/v1/rules").json().at("/data/groups/0/rules"),
+            () -> prometheus.get("/api/v1/rules").json().at("/data/groups"),
             all -> all.findValuesAsText("health").stream().allMatch("ok"::equals));
-    assertThat(rules).hasSizeGreaterThan(10);
-    for (JsonNode rule : rules) {
-      String expression = rule.path("query").asText();
+    assertThat(rules.findValues("query")).hasSizeGreaterThan(10);
+    for (String expression : rules.findValuesAsText("query")) {
       query(prometheus, expression); // Prometheus may have evaluated it before it had any metrics.
       for (String name : names(expression)) {
         Await.until(

@@ -11,6 +11,7 @@ import akka.stream.javadsl.Source;
 import io.herald.broker.archive.ArchiveAudit.BadObject;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.ArchiveStats.Operation;
+import io.herald.config.Incident;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive;
@@ -269,6 +270,7 @@ public final class NodeArchive {
 
   /** Logs that a segment is uploaded again, because its object is missing or corrupt. */
   public void reportRepair(PartitionId id, Segment segment, Throwable failure) {
+    Incident.ARCHIVE_DAMAGE.report();
     String suffix = repairLines.suffix(System.nanoTime());
     if (suffix != null) {
       LOG.warn(
@@ -293,6 +295,7 @@ public final class NodeArchive {
   public void reportLost(PartitionId id, Collection<BadObject> bad) {
     String problem = "";
     if (!bad.isEmpty()) {
+      Incident.ARCHIVE_DAMAGE.report();
       BadObject first = bad.iterator().next();
       problem =
           "partition %s: %s missing or corrupt (%s). %s"

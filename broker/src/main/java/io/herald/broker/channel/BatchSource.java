@@ -315,7 +315,7 @@ final class BatchSource {
       lost -= ledger.lost().within(ledger.readOffset(), end).offsetCount();
     }
     if (lost > 0) {
-      context.spec().logSkipped(context.log(), lost, ledger.readOffset());
+      context.reportMissing(lost, ledger.readOffset());
     }
     ledger.skipUnread(end);
   }

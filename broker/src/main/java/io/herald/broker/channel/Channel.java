@@ -56,6 +56,7 @@ import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
+import io.herald.broker.stats.Discards;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.NodeClock;
@@ -478,7 +479,7 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
     } else if (command instanceof Drop drop) {
       onDrop(drop.upTo());
     } else if (command instanceof Lost lost) {
-      delivery.lose(lost.offsets());
+      delivery.discard(Discards.Reason.LOST, () -> delivery.lose(lost.offsets()));
     } else if (command instanceof GetNeeded asked) {
       cursor.stored(ledger, stored -> asked.replyTo().tell(NeededMessages.of(ledger, stored)));
     } else if (command instanceof Drain drain) {
@@ -660,6 +661,7 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
 
   private void onDrop(long upTo) {
     long dropped = drop(upTo);
+    parts.discarded(Discards.Reason.TOPIC_FULL, dropped);
     if (dropped > 0) {
       getContext()
           .getLog()
@@ -763,7 +765,7 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
         return;
       }
       long to = Math.min(upTo, delivery.batches.readableTo());
-      ledger.empty(to);
+      delivery.discard(Discards.Reason.REMOVED, () -> ledger.empty(to));
       delivery.batches.clear();
       delivery.publishConsumerStats(); // so that /stats immediately shows no messages in flight
       delivery.publishStats();
@@ -777,6 +779,7 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
         refused.accept(notNow());
       } else if (offset < readableTo() && ledger.cancel(offset, dueMillis, NodeClock.millis())) {
         delivery.batches.cancelled(List.of(offset));
+        parts.discarded(Discards.Reason.CANCELED, 1);
         afterStoring(() -> done.accept(true), refused);
       } else {
         done.accept(false);
@@ -894,6 +897,7 @@ public final class Channel extends AbstractOnMessageBehavior<Command> {
       SeekResult effect = SeekResult.from(this, seek);
       long readTo = ledger.readOffset();
       ledger.seek(seek);
+      parts.discarded(Discards.Reason.REMOVED, effect.skipped());
       delivery.restart(readTo);
       Channel.this.drop(droppedTo); // may have increased while the new position was being stored
       return effect;

@@ -8,6 +8,7 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
+import io.herald.broker.stats.Discards;
 import io.herald.cluster.leadership.Ownership;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
@@ -37,6 +38,39 @@ record ChannelContext(
 
   Logger log() {
     return actor.getLog();
+  }
+
+  /**
+   * Counts messages that leave the channel unprocessed. An ephemeral channel, such as that of
+   * {@code herald tail}, is expected to skip some.
+   */
+  void discarded(Discards.Reason reason, long count) {
+    boolean isChosen = reason == Discards.Reason.FILTERED || reason == Discards.Reason.REMOVED;
+    if (count > 0 && !(isChosen && spec.name().isEphemeral())) {
+      shared
+          .stats()
+          .discards()
+          .add(reason, spec.partition().topic().value(), spec.name().value(), count);
+    }
+  }
+
+  /**
+   * Reports that the channel skips messages that it cannot deliver. An ephemeral topic drops
+   * messages by design, sometimes many times a second, so its drops are logged only at debug level.
+   */
+  void reportMissing(long count, long fromOffset) {
+    if (spec.partition().topic().isEphemeral()) {
+      discarded(Discards.Reason.EPHEMERAL, count);
+      log().debug("{}: the topic has dropped {} messages from offset {}", spec, count, fromOffset);
+    } else {
+      discarded(Discards.Reason.LOST, count);
+      log()
+          .warn(
+              "{}: skipped {} messages from offset {}, which are missing from the log",
+              spec,
+              count,
+              fromOffset);
+    }
   }
 
   /** Logs a failed read, unless the archive caused it, which is logged once for the whole node. */

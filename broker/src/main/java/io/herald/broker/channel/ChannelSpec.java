@@ -3,7 +3,6 @@ package io.herald.broker.channel;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.protocol.name.ChannelName;
-import org.slf4j.Logger;
 
 /**
  * The immutable identity and type of a channel.
@@ -28,22 +27,6 @@ public record ChannelSpec(
   public String toString() {
     return "topic %s, channel %s, partition %d"
         .formatted(partition.topic(), name, partition.index());
-  }
-
-  /**
-   * Logs that the channel skips messages that it cannot deliver. An ephemeral topic drops messages
-   * by design, sometimes many times a second, so its drops are logged only at debug level.
-   */
-  void logSkipped(Logger log, long count, long fromOffset) {
-    if (partition.topic().isEphemeral()) {
-      log.debug("{}: the topic has dropped {} messages from offset {}", this, count, fromOffset);
-    } else {
-      log.warn(
-          "{}: skipped {} messages from offset {}, which are missing from the log",
-          this,
-          count,
-          fromOffset);
-    }
   }
 
   String cursorPersistenceId() {

@@ -17,8 +17,10 @@ import io.herald.broker.request.FailMessages;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
+import io.herald.broker.stats.Discards;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.MessageTimes;
+import io.herald.broker.stats.Stuck;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Envelope;
@@ -34,6 +36,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
@@ -52,6 +55,7 @@ final class Delivery {
   /** How long to wait for a consumer to reconnect before its messages are treated as unwanted. */
   private static final long RECONNECT_MILLIS = 60_000;
 
+  private final ChannelContext context;
   private final TopicName topic;
   private final ChannelName name;
   private final ChannelLedger ledger;
@@ -105,6 +109,11 @@ final class Delivery {
   private long walkedOffset;
   private int walkedPosition;
 
+  // The ledger's counts when they were last added to the node's discards.
+  private long reportedDead;
+  private long reportedExpired;
+  private long reportedUnwanted;
+
   Delivery(
       ChannelContext context,
       ChannelLedger ledger,
@@ -115,7 +124,10 @@ final class Delivery {
     int partition = context.spec().partition().index();
     this.topic = context.spec().partition().topic();
     this.name = context.spec().name();
+    this.context = context;
     this.ledger = ledger;
+    this.reportedDead = ledger.deadLetteredCount();
+    this.reportedExpired = ledger.expiredCount();
     this.work = context.work();
     ledger.yieldWhen(work::isOver);
     this.restores = context.spec().restores();
@@ -452,11 +464,7 @@ final class Delivery {
   private void offerWaiting(long now) {
     applyTimeLimits(now);
     if (isSkipping) {
-      ledger.order().skipWaiting();
-    }
-    if (isSkipping && batches.hasUnread()) {
-      ledger.skipUnread(batches.readableTo());
-      batches.clear();
+      discard(Discards.Reason.SKIPPED, this::skipBacklog);
     }
 
     limitRate(now, 1);
@@ -479,6 +487,25 @@ final class Delivery {
     if (!ledger.isPaused()) {
       spans.readIfDue(now);
     }
+  }
+
+  private void skipBacklog() {
+    ledger.order().skipWaiting();
+    if (batches.hasUnread()) {
+      ledger.skipUnread(batches.readableTo());
+      batches.clear();
+    }
+  }
+
+  /** Runs an action, and counts the unfinished messages that it removes. */
+  void discard(Discards.Reason reason, Runnable action) {
+    long before = unfinished();
+    action.run();
+    context.discarded(reason, before - unfinished());
+  }
+
+  private long unfinished() {
+    return depth() + deferred() + ledger.inFlightCount() + ledger.deadLetters().stuckCount();
   }
 
   /** Limits an offer, because its cost and the memory of envelopes are checked only afterward. */
@@ -633,8 +660,12 @@ final class Delivery {
               offset,
               capped(batch.deliverableMillis(offset), batch, now),
               now,
-              (consumer, delivered, attempts) ->
-                  addToOutbox(consumer, frame(batch, position, attempts), offset, batch));
+              (consumer, delivered, attempts) -> {
+                if (attempts >= Stuck.RETRYING_FROM_ATTEMPT) {
+                  stats.set(RETRIED_AT, TimeUnit.MILLISECONDS.toNanos(now));
+                }
+                addToOutbox(consumer, frame(batch, position, attempts), offset, batch);
+              });
       if (outcome == Redelivery.EXPIRED) {
         expiry.foundExpired();
         order.foundExpired();
@@ -760,8 +791,8 @@ final class Delivery {
   }
 
   void publishStats() {
-    long depth = depth();
-    stats.set(DEPTH, depth + ledger.deadLetters().stuckCount()); // or the channel seems empty
+    long depth = depth() + ledger.deadLetters().stuckCount(); // or the channel seems empty
+    stats.set(DEPTH, depth);
     stats.set(IN_FLIGHT, ledger.inFlightCount());
     stats.set(DEFERRED, deferred());
     stats.set(FINISHED, earlier.value(FINISHED) + ledger.finishCount());
@@ -770,9 +801,21 @@ final class Delivery {
     stats.set(DROPPED, ledger.droppedCount());
     stats.set(DEAD_LETTERED, ledger.deadLetteredCount());
     stats.set(EXPIRED, ledger.expiredCount());
+    reportDiscards();
     monitor.update();
     times.forgetBelow(ledger.ackFloor());
     oldest.update(depth + ledger.inFlightCount() == 0);
     memory.recount(batches.hasUnread());
+  }
+
+  private void reportDiscards() {
+    reportedDead = report(Discards.Reason.DEAD_LETTERED, reportedDead, stats.value(DEAD_LETTERED));
+    reportedExpired = report(Discards.Reason.EXPIRED, reportedExpired, stats.value(EXPIRED));
+    reportedUnwanted = report(Discards.Reason.FILTERED, reportedUnwanted, ledger.unwantedCount());
+  }
+
+  private long report(Discards.Reason reason, long reported, long count) {
+    context.discarded(reason, count - reported);
+    return count;
   }
 }

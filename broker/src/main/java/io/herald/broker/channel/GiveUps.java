@@ -6,6 +6,7 @@ import static io.herald.broker.stats.Count.GAVE_UP_AT;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Counts;
+import io.herald.broker.stats.Discards;
 import io.herald.config.NodeClock;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.retry.LogLimit;
@@ -51,6 +52,7 @@ final class GiveUps {
   /** Records that a client with a {@link #remedy} has finished a message at {@link #ATTEMPT}. */
   void add(long offset, ClientStats client) {
     stats.add(GAVE_UP, 1);
+    context.discarded(Discards.Reason.GAVE_UP, 1);
     stats.set(GAVE_UP_AT, NodeClock.nanos());
     if (latest.size() == LATEST_MAX) {
       latest.removeFirst();

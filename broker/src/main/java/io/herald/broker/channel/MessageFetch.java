@@ -220,7 +220,7 @@ final class MessageFetch {
 
   private void lose() {
     missedIn = null;
-    context.spec().logSkipped(context.log(), 1, offsets[next]);
+    context.reportMissing(1, offsets[next]);
     receiver.lost(offsets[next++]);
     ask();
   }

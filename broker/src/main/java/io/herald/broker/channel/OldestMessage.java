@@ -29,6 +29,7 @@ final class OldestMessage {
   private long nextMillis;
   private boolean isReading;
   private boolean isLate;
+  private boolean isUnreadable;
 
   OldestMessage(
       ChannelContext context,
@@ -47,9 +48,13 @@ final class OldestMessage {
   void update(boolean isEmpty) {
     if (isEmpty) {
       shown.set(Count.OLDEST, 0);
+      isUnreadable = false;
       isLate = false;
       times.forgetBelow(ledger.readOffset());
       return;
+    }
+    if (isUnreadable && shown.value(Count.OLDEST) == 0) {
+      shown.set(Count.OLDEST, NodeClock.nanos()); // otherwise the channel would never seem to lag
     }
     long now = NodeClock.millis();
     isLate = isReading || now < nextMillis;
@@ -97,7 +102,10 @@ final class OldestMessage {
     } else if (reply instanceof ReadReply.Stored stored) {
       context.when(
           context.history().readOne(stored, offset),
-          (batch, failure) -> onBatch(offset, failure == null ? batch : Optional.empty()));
+          (batch, failure) -> {
+            isUnreadable = failure != null;
+            onBatch(offset, failure == null ? batch : Optional.empty());
+          });
     } else if (reply instanceof ReadReply.Missing missing && missing.nextOffset() > offset) {
       read(missing.nextOffset()); // the channel will skip what has been deleted
     } else {

@@ -46,7 +46,7 @@ final class SpanReader {
     }
     long missing = parked.load(scan);
     if (missing > 0) {
-      context.spec().logSkipped(context.log(), missing, scan.from());
+      context.reportMissing(missing, scan.from());
     }
   }
 

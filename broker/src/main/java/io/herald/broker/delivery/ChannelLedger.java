@@ -488,6 +488,7 @@ public final class ChannelLedger {
     long wanted = dispatcher.wanted(offset, isFirstDelivery);
     if (dispatcher.isUnwanted(offset, isFirstDelivery, wanted)) {
       skip(offset);
+      newMessages.unwantedCount++;
       return Redelivery.UNWANTED;
     }
     dispatcher.limits.timeIs(nowMillis);
@@ -953,6 +954,11 @@ public final class ChannelLedger {
 
   public long requeueCount() {
     return window.requeues;
+  }
+
+  /** Number of messages that this ledger has finished because of sample rates or filters. */
+  public long unwantedCount() {
+    return newMessages.unwantedCount;
   }
 
   public long finishCount() {

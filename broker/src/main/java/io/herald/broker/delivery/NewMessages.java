@@ -37,6 +37,7 @@ final class NewMessages implements Dispatcher.Allotment {
   private DeliverySink sink;
   private int given;
   private long unkeyedCount;
+  long unwantedCount;
 
   /** Creates an instance. Uses only ledger components that have already been initialized. */
   NewMessages(ChannelLedger ledger, CursorState recovered) {
@@ -304,6 +305,7 @@ final class NewMessages implements Dispatcher.Allotment {
 
   @Override
   public void drop(long offset) {
+    unwantedCount++;
     messages.append(1, FINISHED, 0, -1, 0, 0);
     changes.finished(offset);
   }

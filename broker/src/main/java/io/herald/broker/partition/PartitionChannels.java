@@ -24,6 +24,9 @@ import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.Reconfiguration.MigratePause;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.ChannelStats;
+import io.herald.broker.stats.Count;
+import io.herald.broker.stats.Discards;
 import io.herald.broker.stats.TopicStats;
 import io.herald.config.NodeClock;
 import io.herald.persistence.partition.ManifestEvent;
@@ -338,7 +341,29 @@ final class PartitionChannels {
     return new ChannelProtocol.Configured(state.settings(), state.settings(name));
   }
 
+  /** Uses the counters, because the channel of an idle topic may not have loaded its cursor. */
+  private void countRemoved(PartitionChannel channel) {
+    ChannelStats counts = stats.channels().get(channel.name);
+    if (counts != null && !channel.name.isEphemeral() && channel.phase != Phase.CLOSING) {
+      discarded(Discards.Reason.REMOVED, channel.name.value(), counts.unfinished(id.index()));
+    }
+  }
+
+  /** Counts messages that are no longer held, unless channels receive and count them. */
+  private void countReleased(Discards.Reason reason, long count) {
+    if (channels.isEmpty()) {
+      discarded(reason, "", count);
+    }
+  }
+
+  private void discarded(Discards.Reason reason, String channel, long count) {
+    shared.stats().discards().add(reason, id.topic().value(), channel, count);
+  }
+
   private void stop(PartitionChannel channel) {
+    if (!isEnding) {
+      countRemoved(channel);
+    }
     channel.phase = Phase.CLOSING;
     if (channel.actor == null) {
       context.getSelf().tell(new TopicPartition.ChannelStopped(channel.name));
@@ -664,7 +689,7 @@ final class PartitionChannels {
     }
     long ttlMillis = state.settings().ttl().toMillis();
     if (held.isHolding() && ttlMillis > 0) {
-      held.releaseBelow(log.outlivedTo(ttlMillis));
+      countReleased(Discards.Reason.EXPIRED, held.releaseBelow(log.outlivedTo(ttlMillis)));
     }
     if (id.index() == 0 && log.ownership.isValid()) { // consumers subscribe to all partitions
       ChannelExpiry expiry = new ChannelExpiry(id, stats, this::askTopic);
@@ -678,6 +703,7 @@ final class PartitionChannels {
 
   /** Drops all held messages; completes when that is stored. */
   CompletableFuture<StatusReply<Done>> dropHeld() {
+    countReleased(Discards.Reason.REMOVED, stats.value(id.index(), Count.DEPTH));
     return held.flush();
   }
 
@@ -689,6 +715,7 @@ final class PartitionChannels {
   /** Drops all messages below {@code upTo}, because the topic is full. */
   void drop(long upTo) {
     long gone = held.releaseBelow(upTo);
+    countReleased(Discards.Reason.TOPIC_FULL, gone);
     if (gone > 0) {
       context
           .getLog()
@@ -774,6 +801,10 @@ final class PartitionChannels {
   }
 
   void stopAll() {
+    if (!isEnding && !awaitsDeletion) {
+      discarded(Discards.Reason.REMOVED, "", stats.value(id.index(), Count.DEPTH));
+      channels.values().forEach(this::countRemoved);
+    }
     abandon();
     tellAll(ChannelProtocol.Close.INSTANCE);
   }

@@ -25,6 +25,7 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.HeapBudget;
+import io.herald.config.Incident;
 import io.herald.config.NodeClock;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
@@ -771,6 +772,7 @@ final class PartitionLog {
       base = FirstOffset.afterRestore(tail, now);
       events.add(new ManifestEvent.PartitionRestored(now, tail, base));
       cleaner.warnOfRestoredHistory(now);
+      Incident.RESTORE.report();
     }
     events.add(new ManifestEvent.SegmentOpened(number, base));
     KeyLog keys = keys();

@@ -4,6 +4,7 @@ import io.herald.persistence.journal.Compression;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
+import java.util.function.LongSupplier;
 
 /**
  * The space that a partition takes on this node's disk and in the archive. Part of the actor {@link
@@ -18,6 +19,7 @@ final class PartitionSpace {
   private static final int REPEATS_MAX = 30;
 
   private final PartitionLog log;
+  private final LongSupplier finishedTo;
   private final Compression compression;
   private final boolean usesDisk;
   private boolean isScheduled;
@@ -28,7 +30,10 @@ final class PartitionSpace {
   private long sealedDiskBytes;
   private long archivedBytes;
 
-  PartitionSpace(PartitionLog log) {
+  private long reclaimableBytes;
+
+  PartitionSpace(PartitionLog log, LongSupplier finishedTo) {
+    this.finishedTo = finishedTo;
     this.log = log;
     DiskSpace disk = log.shared.reserve().disk();
     this.compression = disk.compression();
@@ -48,6 +53,11 @@ final class PartitionSpace {
             .anyMatch(each -> each.bytes() > 0 && diskBytesOf(each) >= each.bytes());
   }
 
+  /** What disk pressure could delete or evict, as last measured. Compaction may free more. */
+  long reclaimableBytes() {
+    return reclaimableBytes;
+  }
+
   long archivedBytes() {
     return archivedBytes;
   }
@@ -57,6 +67,8 @@ final class PartitionSpace {
     repeats = 0;
     if (log.manifest() != null && (log.manifest().segments().size() > 1 || sealedBytes > 0)) {
       measureLater();
+    } else if (log.manifest() != null) {
+      measure();
     }
   }
 
@@ -85,6 +97,25 @@ final class PartitionSpace {
       sealedDiskBytes += diskBytesOf(each);
       archivedBytes += each.archived().bytes();
     }
+    reclaimableBytes = usesDisk ? measureReclaimable() : 0;
+  }
+
+  private long measureReclaimable() {
+    long finished = finishedTo.getAsLong();
+    boolean evicts =
+        archivedBytes > 0 && log.rules().isArchiving() && log.tiering().health().canEvict();
+    long bytes = 0;
+    for (Segment each : log.manifest().segments()) {
+      if (each.isOpen()) {
+        double share =
+            (double) Math.max(0, finished - each.baseOffset())
+                / Math.max(1, log.tail() - each.baseOffset());
+        bytes += (long) (Math.min(1, share) * log.openBytes());
+      } else if (each.endOffset() <= finished || (evicts && each.isArchived())) {
+        bytes += diskBytesOf(each);
+      }
+    }
+    return bytes;
   }
 
   long diskBytesOf(Segment segment) {

@@ -239,7 +239,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
             Materializer.matFromSystem(context.getSystem()),
             log.id.topic());
     this.requests = new Requests(history);
-    this.space = new PartitionSpace(log);
+    this.space = new PartitionSpace(log, channels::finishedTo);
     this.lifecycle = new SegmentLifecycle(log, channels, space, history);
     this.passivation = new Passivation(log, channels, lifecycle, new Idling());
     Duration check = shared.store().retentionCheckInterval();
@@ -614,6 +614,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     stats.set(DEPTH, log.restores().count(heldFrom, log.tail()) - lost);
     stats.set(STORED_BYTES, log.storedBytes());
     stats.set(DISK_BYTES, space.diskBytes());
+    stats.set(RECLAIMABLE_BYTES, space.reclaimableBytes());
     stats.set(ARCHIVED_BYTES, space.archivedBytes());
     stats.set(STORED, log.storedCount());
   }

@@ -34,6 +34,7 @@ public final class BrokerStats {
       new ConnectionCounters(new Rejections(this::knows, System::nanoTime));
   private final Set<CompletableFuture<Void>> loading = ConcurrentHashMap.newKeySet();
 
+  private final Discards discards = new Discards(System::nanoTime);
   private final DiskStats disk = new DiskStats();
   private final ArchiveStats archive = new ArchiveStats();
   private final MetricsSampler sampler = new MetricsSampler(topics);
@@ -186,6 +187,10 @@ public final class BrokerStats {
 
   public ArchiveStats archive() {
     return archive;
+  }
+
+  public Discards discards() {
+    return discards;
   }
 
   public DiskStats disk() {

@@ -101,7 +101,7 @@ public final class ChannelStats extends PartitionedCounts {
   }
 
   /** Unfinished messages in one partition. */
-  long unfinished(int partition) {
+  public long unfinished(int partition) {
     return value(partition, Count.DEPTH)
         + value(partition, Count.IN_FLIGHT)
         + value(partition, Count.DEFERRED);

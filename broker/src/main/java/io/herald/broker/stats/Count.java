@@ -47,6 +47,11 @@ public enum Count {
   /** When {@link #GAVE_UP} last increased, in nanoseconds since the epoch; 0 = never. */
   GAVE_UP_AT("gave_up_timestamp"),
   /**
+   * When a message that {@linkplain Stuck#RETRYING keeps failing} was last delivered, in
+   * nanoseconds since the epoch; 0 = never.
+   */
+  RETRIED_AT("retried_timestamp"),
+  /**
    * The publish time of the oldest waiting or in-flight message, in nanoseconds since the epoch; 0
    * if there is none. Deferred messages use their due time. The value lags by at most one second.
    */
@@ -72,6 +77,8 @@ public enum Count {
   STORED_BYTES("stored_bytes"),
   /** The space that the topic's log takes on this node's disk; 0 with Cassandra. */
   DISK_BYTES("disk_bytes"),
+  /** The part of {@link #DISK_BYTES} that can be freed, because it is finished or archived. */
+  RECLAIMABLE_BYTES("reclaimable_bytes"),
   /** The space that the topic's log takes in the archive. */
   ARCHIVED_BYTES("archived_bytes"),
   /** Messages rejected because there was no space or the store failed. */
@@ -142,7 +149,7 @@ public enum Count {
 
   /** Combines the values of two partitions or nodes. */
   public long combine(long one, long other) {
-    if (this == GAVE_UP_AT) {
+    if (this == GAVE_UP_AT || this == RETRIED_AT) {
       return Math.max(one, other);
     } else if (this != OLDEST && this != EXPIRES) {
       return one + other;

@@ -1,7 +1,12 @@
 package io.herald.broker.stats;
 
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.Compression;
+import io.herald.persistence.replicated.status.PeerDisks;
+import java.util.Collection;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
@@ -12,6 +17,25 @@ public final class DiskStats {
   private final AtomicLong earlyDeletedBytes = new AtomicLong();
   private volatile Optional<BooleanSupplier> slowness = Optional.empty();
   private volatile Compression compression = Compression.NONE;
+  private volatile PeerDisks peers = PeerDisks.NONE;
+
+  /** Sets the source of the groups in {@link #reclaimableBytes}. */
+  public void replicatedTo(PeerDisks source) {
+    peers = source;
+  }
+
+  /** Sums {@link Count#RECLAIMABLE_BYTES} by Raft group, which is empty without replication. */
+  public Map<String, Long> reclaimableBytes(Collection<TopicStats> topics) {
+    Map<String, Long> byGroup = new TreeMap<>();
+    for (TopicStats topic : topics) {
+      for (int index : topic.partitions().toArray()) {
+        String group =
+            peers.groupOf(TopicOrPartition.of(topic.name(), index)).map(String::valueOf).orElse("");
+        byGroup.merge(group, topic.value(index, Count.RECLAIMABLE_BYTES), Long::sum);
+      }
+    }
+    return byGroup;
+  }
 
   /** Sets the source of {@link #compression()}. */
   public void compressedBy(Compression source) {

@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Count;
+import io.herald.broker.stats.Discards;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.PartitionedCounts;
 import io.herald.broker.stats.TopicStats;
@@ -15,6 +16,7 @@ import io.herald.config.NodeClock;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.expositionformats.ExpositionFormats;
+import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -23,6 +25,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.function.Predicate;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.DoubleStream;
 import java.util.stream.Stream;
@@ -261,6 +264,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   private final boolean isOpenMetrics;
   private final NodeMetrics node;
   private boolean hasNode = true;
+  private List<MetricSnapshot> risks = List.of();
   private boolean isOver;
   private final Queue<Section> sections = new ArrayDeque<>(); // not yet written
   private int written; // lines already written from the first section
@@ -374,6 +378,14 @@ public final class MetricsPage implements Iterator<byte[]> {
         ofChannels.stream().filter(line -> line.channel.orderBy().isSet()).toList());
     if (ofChannels.stream().anyMatch(Line::isCountedByProximity)) {
       read(OF_CHANNELS_BY_PROXIMITY, ofChannels);
+    }
+  }
+
+  /** Adds the channels with stuck or recently discarded messages, at every level of detail. */
+  public synchronized void addRisks(
+      Collection<TopicStats> topics, Discards discards, Predicate<Discards.Source> isShown) {
+    if (detail != Detail.NSQ_EXPORTER) {
+      risks = RiskMetrics.ofChannels(topics, discards, isShown);
     }
   }
 
@@ -496,7 +508,7 @@ public final class MetricsPage implements Iterator<byte[]> {
     if (sections
         .isEmpty()) { // node metrics come last, because they end with the OpenMetrics EOF marker
       isOver = true;
-      return node.write(format(), hasNode && detail != Detail.NSQ_EXPORTER);
+      return node.write(format(), hasNode && detail != Detail.NSQ_EXPORTER, risks);
     }
     size = 0;
     while (size < PIECE_BYTES && !sections.isEmpty()) {

@@ -14,6 +14,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.config.HeapBudget;
 import io.herald.config.HeraldVersion;
+import io.herald.config.NodeClock;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.server.Lazy;
@@ -57,20 +58,21 @@ public final class NodeMetrics {
   /**
    * Writes all metrics, followed by the format's terminator.
    *
-   * @param isWanted false to write only the terminator
+   * @param isWanted false to write only {@code others} and the terminator
    */
-  byte[] write(ExpositionFormatWriter format, boolean isWanted) {
+  byte[] write(ExpositionFormatWriter format, boolean isWanted, List<MetricSnapshot> others) {
     ByteArrayOutputStream out = new ByteArrayOutputStream(1 << 14);
     try {
-      format.write(out, isWanted ? read() : new MetricSnapshots());
+      format.write(out, isWanted ? read(others) : new MetricSnapshots(others));
     } catch (IOException impossible) {
       throw new UncheckedIOException(impossible);
     }
     return out.toByteArray();
   }
 
-  private MetricSnapshots read() {
+  private MetricSnapshots read(List<MetricSnapshot> others) {
     Scrape scrape = new Scrape();
+    scrape.all.addAll(others);
     scrape.addNode();
     scrape.addDisk(stats.disk());
     scrape.addArchive(stats.archive());
@@ -78,6 +80,7 @@ public final class NodeMetrics {
     ClusterResponse view = cluster.get();
     scrape.addMembers(view);
     scrape.all.addAll(RaftMetrics.of(view));
+    scrape.all.addAll(RiskMetrics.ofNode(stats));
     scrape.addTimes(stats.times());
     jvm.get().scrape().forEach(scrape.all::add);
     return new MetricSnapshots(scrape.all);
@@ -113,6 +116,10 @@ public final class NodeMetrics {
           "herald_store_errors",
           "Failed store reads and writes, including retries.",
           StoreErrorLog.count());
+      gauge(
+          "herald_clock_seconds",
+          "The time on the node's clock, since 1970.",
+          NodeClock.millis() / 1000.0);
       gauge("herald_topics", "Topics on this node.", stats.topics().size());
       gauge(
           "herald_topics_loading",

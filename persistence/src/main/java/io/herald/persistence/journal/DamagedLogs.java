@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.Incident;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.Map;
@@ -46,6 +47,7 @@ final class DamagedLogs {
   void report(String persistenceId) {
     String what = unreported.remove(persistenceId);
     if (what != null) {
+      Incident.DISK_DAMAGE.report();
       LOG.error(
           "This node's replica of {} is damaged: {}; copying it from another node",
           persistenceId,

@@ -6,6 +6,7 @@ import akka.actor.Extension;
 import akka.persistence.SnapshotSelectionCriteria;
 import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
+import io.herald.config.Incident;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -111,6 +112,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       Optional<Replication> replication,
       Executor executor) {
     try {
+      if (Files.exists(data.commit()) && !Files.exists(data.cleanMark())) {
+        Incident.CRASH.report();
+      }
       for (Path directory :
           List.of(data.journal(), data.commit(), data.snapshots(), data.trash())) {
         PrivateDirectory.create(directory);

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.Incident;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -124,6 +125,9 @@ public record RepairReport(
       }
       if (!mayBeDeleted(report)) {
         log.warn("Found damaged data: {}", report);
+        if (report.kind() != Kind.TORN_TAIL) { // which is normal after a crash
+          Incident.DISK_DAMAGE.report();
+        }
       }
       damaged.add(report.persistenceId(), report.toSequenceNr(), report.toString());
     }

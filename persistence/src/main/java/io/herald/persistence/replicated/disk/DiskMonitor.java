@@ -325,6 +325,11 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   @Override
+  public Optional<Integer> groupOf(TopicOrPartition partition) {
+    return polled.map(known -> keys().groupOf(partition.shardHash()));
+  }
+
+  @Override
   public void deleted(TopicOrPartition partition, long bytes) {
     deletedBytes.merge(keys().groupOf(partition.shardHash()), bytes, Long::sum);
   }

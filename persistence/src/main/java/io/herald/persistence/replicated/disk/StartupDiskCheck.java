@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.disk;
 
 import io.herald.config.Endpoint;
+import io.herald.config.Incident;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
@@ -247,6 +248,7 @@ public record StartupDiskCheck(
   }
 
   private void quarantine(int number, Path group, String reason) throws IOException {
+    Incident.DISK_DAMAGE.report();
     LOG.warn(
         "This node's replica of Raft group {} is damaged: {}. It rejoins the group and catches up"
             + " as soon as the other members have a leader. Do not delete any data directory. If"

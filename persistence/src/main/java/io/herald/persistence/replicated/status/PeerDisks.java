@@ -3,6 +3,7 @@ package io.herald.persistence.replicated.status;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.DiskSpace.Level;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The disks of the other nodes that hold replicas of this node's topics. Only a topic's owner can
@@ -41,6 +42,11 @@ public interface PeerDisks {
   /** Whether the writes of a topic or partition must reach a node in {@link #needed}. */
   default boolean needs(String node, TopicOrPartition key) {
     return true;
+  }
+
+  /** The number of the Raft group that stores a partition which runs here. */
+  default Optional<Integer> groupOf(TopicOrPartition partition) {
+    return Optional.empty();
   }
 
   /** Accounts for the disk space of deleted segments before the other nodes report it. */
