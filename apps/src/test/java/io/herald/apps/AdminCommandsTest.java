@@ -339,7 +339,9 @@ class AdminCommandsTest {
       List<String> ids = lines("publish", "lines", "--idempotency-key=file");
       System.setIn(new ByteArrayInputStream("a\n\nb\nc".getBytes(UTF_8)));
       expect(ids.get(0) + " duplicate", "publish", "lines", "--once", "file");
-      assertThat(json("search", "lines").findValuesAsText("id")).hasSize(3).isEqualTo(ids);
+      assertThat(json("search", "lines", "--order=oldest").findValuesAsText("id"))
+          .hasSize(3)
+          .isEqualTo(ids);
       assertThat(lines("tail", "lines", "-n", "3")).containsExactly("a", "b", "c");
     } finally {
       System.setIn(before);

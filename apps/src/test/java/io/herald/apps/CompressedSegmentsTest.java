@@ -123,6 +123,9 @@ class CompressedSegmentsTest {
     assertThat(found.path("messages").size())
         .isPositive()
         .isEqualTo(published.stream().filter(line -> line.contains("startup")).count());
+    JsonNode newest = node.get("/message/search?contains=STARTUP&limit=1&order=newest&topic=logs");
+    assertThat(newest.path("messages"))
+        .containsExactly(found.path("messages").get(found.path("messages").size() - 1));
     node.post("/channel/create?topic=logs&channel=replay");
     node.post("/channel/seek?topic=logs&channel=replay&confirm=true&to=id:" + late.id());
     try (NsqConnection consumer = node.consumer("logs", "replay", 1)) {

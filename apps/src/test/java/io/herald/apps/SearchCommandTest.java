@@ -91,9 +91,9 @@ class SearchCommandTest {
     JsonNode one = json("search", "s", "--from", at, "--to", at);
     assertThat(one.path("messages")).hasSize(1).containsExactly(second);
 
-    JsonNode bounded = json("search", "s", "--scan=1");
+    JsonNode bounded = json("search", "s", "--scan=1", "--order=oldest");
     assertThat(bounded.path("messages").size()).isLessThanOrEqualTo(2);
-    assertThat(lines("search", "s", "--limit=1"))
+    assertThat(lines("search", "s", "--limit=1", "--order=oldest"))
         .anySatisfy(
             line ->
                 assertThat(line).matches(".*continue with --partition=[01] --from=offset:[0-9]+"));
@@ -109,5 +109,21 @@ class SearchCommandTest {
     assertThat(err.toString(UTF_8)).contains("limit: must be a number from 1 to 1000");
     assertThat(herald("search", "misused", "--field=a")).isEqualTo(1);
     assertThat(err.toString(UTF_8)).contains("field, value: must be given together");
+  }
+
+  @Test
+  void listsTheNewestFirstWithTheMatchInItsContext() throws Exception {
+    lines("topic", "create", "long", "--partitions=2");
+    lines("channel", "create", "long", "c");
+    for (String key : List.of("a", "b", "c")) {
+      lines("publish", "long", "x".repeat(3000) + " Timeout in " + key, "--key=" + key);
+    }
+    List<String> page = lines("search", "long", "TIMEOUT", "--limit=1");
+    assertThat(page).anyMatch(line -> line.endsWith("x Timeout in c"));
+    String next = page.get(page.size() - 1).replace("continue with ", "");
+    assertThat(json("search", "long", next).findValuesAsText("key")).containsExactly("b", "a");
+    assertThat(lines("channel", "peek", "long", "c", "--key=b", "--contains=timeout"))
+        .anyMatch(line -> line.endsWith("x Timeout in b"))
+        .contains("1 of 3 ready messages");
   }
 }

@@ -33,7 +33,7 @@ class TenantSecrecyTest {
           "channel",
           "search",
           "message",
-          "dead",
+          "peek",
           "reasons",
           "keys",
           "publishers",
@@ -128,10 +128,7 @@ class TenantSecrecyTest {
     search(ports.http(), "POST", "/pub?topic=shop-new");
     Endpoint console = ports.console().orElseThrow();
     for (String view : VIEWS) {
-      search(
-          console,
-          "GET",
-          "/view/" + view + "?topic=shop&channel=c&peek=ready&node=" + ports.http());
+      search(console, "GET", "/view/" + view + "?topic=shop&channel=c&node=" + ports.http());
     }
     for (String api :
         List.of("topics", "topics?inactive=true", "topics/shop/c", "nodes", "counter")) {

@@ -8,8 +8,10 @@ import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
+import io.herald.http.response.MessageResponse;
 import io.herald.http.response.ResponseBodies.ChannelKeys;
 import io.herald.http.response.ResponseBodies.DeadLetterReasons;
+import io.herald.http.response.ResponseBodies.Found;
 import io.herald.http.response.TopicPublishers;
 import io.herald.http.route.QueryParameters;
 import java.time.Instant;
@@ -22,8 +24,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 
 /** The views that show messages, from all nodes that have a topic. */
@@ -31,7 +33,7 @@ record MessageViews(Nodes nodes) {
   /** The number of recent messages that are read to find a topic's publishers. */
   private static final int NEWEST = 200;
 
-  /** The number of dead letters per node on one page; a redrive accepts as many IDs. */
+  /** The number of messages per node on one page; a redrive accepts as many IDs. */
   private static final int PAGE = 100;
 
   /** The number of keys on a channel's page. */
@@ -71,53 +73,45 @@ record MessageViews(Nodes nodes) {
         .get(node, user, "/topic/describe?" + named)
         .thenCompose(
             description -> {
-              List<CompletionStage<List<JsonNode>>> parts = new ArrayList<>();
               Map<String, Long> nextOffsets = new HashMap<>();
               for (JsonNode partition : description.path("partitions")) {
-                int index = partition.path("partition").asInt();
-                long next = partition.path("next_offset").asLong();
-
-                nextOffsets.put(node.name() + "/" + index, next);
-                if (partition.path("first_offset").asLong() < next) {
-                  String target =
-                      "/message/search?%s&partition=%d&from=last:%d&limit=%d"
-                          .formatted(named, index, limit, limit);
-                  parts.add(nodes.get(node, user, target).thenApply(it -> messages(it, node)));
-                }
+                nextOffsets.put(
+                    node.name() + "/" + partition.path("partition").asInt(),
+                    partition.path("next_offset").asLong());
               }
-              return Nodes.joined(parts)
-                  .thenApply(all -> new Messages(all, nextOffsets, List.of()));
+              boolean isEmpty =
+                  description
+                      .path("partitions")
+                      .valueStream()
+                      .allMatch(
+                          it ->
+                              it.path("first_offset").asLong() >= it.path("next_offset").asLong());
+              // One request for all partitions, because each request reserves memory.
+              String target = "/message/search?" + named + "&order=newest&limit=" + limit;
+              return isEmpty
+                  ? CompletableFuture.completedFuture(
+                      new Messages(List.of(), nextOffsets, List.of()))
+                  : nodes
+                      .get(node, user, target)
+                      .thenApply(it -> new Messages(messages(it, node), nextOffsets, List.of()));
             });
   }
 
-  /**
-   * Search results, oldest first.
-   *
-   * @param until if the search stopped early, the time up to which all nodes have searched
-   */
-  record Matches(List<JsonNode> messages, Optional<Instant> until, List<Problem> problems) {
+  /** A page of search results from all nodes, newest first; see {@link Found}. */
+  record Matches(List<MessageResponse> messages, Optional<Instant> nextTo, List<Problem> problems) {
     static Matches of(Gathered<JsonNode> gathered) {
-      Optional<Instant> until =
+      Found all =
           gathered.answers().values().stream()
-              .flatMap(found -> found.path("looked_at").valueStream())
-              .filter(partition -> !partition.path("complete").asBoolean())
-              .filter(partition -> partition.path("to_time").isTextual())
-              .map(partition -> Instant.parse(partition.path("to_time").asText()))
-              .min(Comparator.naturalOrder());
-      List<JsonNode> messages = Nodes.elements(gathered, "/messages");
-      until.ifPresent(end -> messages.removeIf(message -> publishedAt(message).isAfter(end)));
-      messages.sort(byTime());
-      return new Matches(messages, until, gathered.problems());
-    }
-
-    private static Instant publishedAt(JsonNode message) {
-      return Instant.ofEpochSecond(0, message.path("timestamp").asLong());
+              .map(json -> HeraldJson.MAPPER.convertValue(json, Found.class))
+              .reduce((sum, more) -> sum.plusNewest(more, PAGE))
+              .orElseThrow(() -> new HttpError(404, "TOPIC_NOT_FOUND"));
+      return new Matches(all.messages(), all.nextTo(), gathered.problems());
     }
   }
 
   CompletionStage<Matches> search(ConsoleUser user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    String target = "/message/search?" + user.rawQuery();
+    String target = "/message/search?order=newest&limit=" + PAGE + "&" + user.rawQuery();
     return nodes
         .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
         .thenApply(gathered -> Matches.of(gathered.orRefusal()));
@@ -211,49 +205,25 @@ record MessageViews(Nodes nodes) {
       String skip, long total, List<JsonNode> messages, String next, List<Problem> problems) {}
 
   /**
-   * Lists a channel's messages without consuming them.
-   *
-   * @param skip each node's name and its position, as space-separated {@code NAME/NUMBERS}; empty
-   *     for the first page
+   * Lists a channel's messages, with the parameters of {@code /channel/peek}. Here, {@code skip}
+   * has each node's name and its position, as space-separated {@code NAME/NUMBERS}.
    */
-  CompletionStage<Optional<Peeked>> peek(
-      ConsoleUser user, String topic, String query, String skip) {
-    return gather(user, topic, query, skip, (node, target) -> nodes.get(node, user, target))
-        .thenApply(gathered -> Optional.of(page(skip, gathered)));
-  }
-
-  private CompletionStage<Gathered<JsonNode>> gather(
-      ConsoleUser user,
-      String topic,
-      String query,
-      String skip,
-      BiFunction<Node, String, CompletionStage<JsonNode>> get) {
+  CompletionStage<Peeked> peek(ConsoleUser user, QueryParameters query) {
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    String filters = Changes.without(Changes.without(user.rawQuery(), "skip"), "limit");
+    String target =
+        "/channel/peek?" + filters + "&limit=" + query.number("limit", 1, PAGE, PAGE) + "&skip=";
+    String skip = query.find("skip").orElse("");
     Map<String, String> places = new HashMap<>();
     for (String place : skip.split(" ", -1)) {
       int slash = place.lastIndexOf('/');
       places.put(place.substring(0, Math.max(0, slash)), place.substring(slash + 1));
     }
-    return nodes.gather(
-        user,
-        nodes.heralds(topic),
-        node -> {
-          String from = Paths.encode(places.getOrDefault(node.name(), "0"));
-          return get.apply(node, "/channel/peek?" + query + "&skip=" + from);
-        });
-  }
-
-  /** A page of a channel's dead letters, optionally with one {@code reason} or {@code id}. */
-  CompletionStage<Peeked> deadLetters(ConsoleUser user, QueryParameters query) {
-    String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    String filters = Changes.without(Changes.without(user.rawQuery(), "skip"), "limit");
-    long limit = query.number("limit", 1, PAGE, PAGE);
-    String skip = query.find("skip").orElse("");
-    return gather(
+    return nodes
+        .gather(
             user,
-            topic,
-            filters + "&state=dead&limit=" + limit,
-            skip,
-            (node, target) -> scan(node, user, target))
+            nodes.heralds(topic),
+            node -> scan(node, user, target + Paths.encode(places.getOrDefault(node.name(), "0"))))
         .thenApply(gathered -> page(skip, gathered.orRefusal()));
   }
 

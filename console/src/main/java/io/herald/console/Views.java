@@ -17,7 +17,6 @@ import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.CounterPoller.Observation;
 import io.herald.console.HealthAlerts.Alert;
 import io.herald.console.MessageViews.Messages;
-import io.herald.console.MessageViews.Peeked;
 import io.herald.console.MessageViews.Publishers;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
@@ -104,7 +103,7 @@ final class Views {
       case "channel" -> this::channel;
       case "search" -> messageViews::search;
       case "message" -> messageViews::message;
-      case "dead" -> messageViews::deadLetters;
+      case "peek" -> messageViews::peek;
       case "reasons" -> messageViews::reasons;
       case "keys" -> messageViews::keys;
       case "publishers" -> this::publishers;
@@ -489,13 +488,8 @@ final class Views {
       int consumers,
       List<JsonNode> clients,
       List<JsonNode> latencies,
-      Optional<Peeked> messages,
       List<Problem> problems) {}
 
-  /**
-   * Builds a channel's page data, including its messages in a given state if {@code peek=STATE} is
-   * set.
-   */
   private CompletionStage<ChannelPage> channel(ConsoleUser user, QueryParameters query) {
     String topic = visible(user, query);
     String channel = query.require("channel", "MISSING_ARG_CHANNEL");
@@ -504,23 +498,13 @@ final class Views {
     String sort = query.find("sort").orElse("client_id");
     boolean isDescending = query.isTrue("descending");
     String both = "topic=" + Paths.encode(topic) + "&channel=" + Paths.encode(channel);
-    CompletionStage<Optional<Peeked>> messages =
-        query
-            .find("peek")
-            .map(
-                state ->
-                    messageViews.peek(
-                        user,
-                        topic,
-                        both + "&limit=100&state=" + Paths.encode(state),
-                        query.find("skip").orElse("")))
-            .orElse(completedFuture(Optional.empty()));
+
     CompletionStage<Gathered<JsonNode>> stats =
         nodes.get(nodes.all(), user, "/stats?format=json&include_mem=false&" + both);
     CompletionStage<MetricsSeries> history =
         graphs.history(Optional.empty(), user, query, "&" + both);
     CompletionStage<ClusterCounters> seen = snapshot(user);
-    return Nodes.all(List.of(seen, history, stats, messages))
+    return Nodes.all(List.of(seen, history, stats))
         .thenApply(
             done -> {
               ClusterCounters snapshot = now(seen);
@@ -537,7 +521,6 @@ final class Views {
                   clients.size(),
                   clients.stream().skip(offset).limit(limit).toList(),
                   latencies(now(stats), found),
-                  now(messages),
                   of(topic, now(stats).problems()));
             });
   }

@@ -4,6 +4,7 @@ import static io.herald.http.route.Access.ADMIN_TOPIC;
 import static io.herald.http.route.Access.SEARCH_TOPIC;
 
 import io.herald.broker.Broker;
+import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.MessageQuery;
 import io.herald.broker.inspect.StoredMessage;
 import io.herald.broker.redrive.DeadLetterFilter;
@@ -21,6 +22,7 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
 import io.herald.protocol.deadletter.DeadLetter;
+import io.herald.protocol.deadletter.ReasonShape;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -37,7 +39,7 @@ record DeadLetterRoutes(Broker broker) {
   /** The maximum number of IDs, and of reasons, in one request. */
   private static final int SELECTED_MAX = 100;
 
-  /** The maximum number of distinct reasons that are counted; consumers choose the texts. */
+  /** The maximum number of reason shapes that are counted; consumers choose the texts. */
   private static final int REASONS_MAX = 1000;
 
   private static final int REDRIVE_LIMIT_DEFAULT = 1000;
@@ -52,14 +54,14 @@ record DeadLetterRoutes(Broker broker) {
         .addOwn("POST", "/channel/redrive", ADMIN_TOPIC, it -> of.apply(it).redrive(it));
   }
 
-  /** The dead letters that {@code id}, {@code reason} and {@code contains} select. */
-  static DeadLetterFilter filter(QueryParameters query) {
+  /** The dead letters that {@code id}, {@code reason} and the message filters select. */
+  private static DeadLetterFilter filter(QueryParameters query) {
     List<Long> ids = query.find("id").isPresent() ? query.messageIds(SELECTED_MAX) : List.of();
     Set<String> reasons = Set.copyOf(query.all("reason"));
     if (reasons.size() > SELECTED_MAX) {
       throw HttpError.invalid("reason: at most " + SELECTED_MAX + " in one request");
     }
-    return new DeadLetterFilter(Set.copyOf(ids), reasons, query.find("contains"));
+    return new DeadLetterFilter(Set.copyOf(ids), reasons, InspectRoutes.filter(query).matcher());
   }
 
   private DeadLetterScan scan(Exchange exchange, DeadLetterFilter filter) {
@@ -90,29 +92,32 @@ record DeadLetterRoutes(Broker broker) {
     if (from == MessageId.NONE) {
       throw InspectRoutes.invalidSkip();
     }
-    Page page = new Page(limit, bodyBytesMax);
-    return scan(exchange, filter(exchange.query()))
+    DeadLetterFilter filter = filter(exchange.query());
+    Page page = new Page(filter.content(), limit, bodyBytesMax);
+    return scan(exchange, filter)
         .query(from, page)
         .thenApply(scanned -> page.response(exchange.channel(), scanned));
   }
 
   /** Collects dead letters up to a number and a total size. */
   private static final class Page implements DeadLetterScan.Visitor {
+    private final MessageFilter.Matcher filter;
     private final int limit;
     private final int bodyBytesMax;
     private final List<InChannel> messages = new ArrayList<>();
     private long bytes;
 
-    Page(int limit, int bodyBytesMax) {
+    Page(MessageFilter.Matcher filter, int limit, int bodyBytesMax) {
+      this.filter = filter;
       this.limit = limit;
       this.bodyBytesMax = bodyBytesMax;
     }
 
     @Override
     public boolean take(DeadLetter letter, StoredMessage message) {
-      messages.add(MessageResponse.of(letter, message, bodyBytesMax));
-      bytes += Math.min(letter.body().length, bodyBytesMax);
-      bytes += message.headers().length();
+      StoredMessage shown = filter.shown(message.original(letter), bodyBytesMax);
+      messages.add(MessageResponse.of(letter, message.id(), shown));
+      bytes += shown.shownBytes();
       return messages.size() < limit && bytes < MessageQuery.TOTAL_BYTES;
     }
 
@@ -131,23 +136,23 @@ record DeadLetterRoutes(Broker broker) {
 
   private CompletionStage<DeadLetterReasons> reasons(Exchange exchange) {
     Tally tally = new Tally();
-    return scan(exchange, DeadLetterFilter.ANY)
+    return scan(exchange, filter(exchange.query()))
         .query(0, tally)
         .thenApply(scanned -> tally.response(exchange.topic(), exchange.channel(), scanned));
   }
 
-  /** Counts dead letters by reason. */
+  /** Counts dead letters by the shape of their reason. */
   private static final class Tally implements DeadLetterScan.Visitor {
-    private final Map<String, ReasonCount> byReason = new HashMap<>();
+    private final Map<String, ReasonCount> byShape = new HashMap<>();
     private long total;
     private long other;
 
     @Override
     public boolean take(DeadLetter letter, StoredMessage message) {
-      String reason = letter.reason();
+      String shape = ReasonShape.of(letter.reason());
       total++;
-      if (byReason.size() < REASONS_MAX || byReason.containsKey(reason)) {
-        byReason.merge(reason, new ReasonCount(reason, 1, letter.at()), ReasonCount::plus);
+      if (byShape.size() < REASONS_MAX || byShape.containsKey(shape)) {
+        byShape.merge(shape, new ReasonCount(letter.reason(), 1, letter.at()), ReasonCount::plus);
       } else {
         other++;
       }
@@ -160,7 +165,7 @@ record DeadLetterRoutes(Broker broker) {
           channel,
           scanned.deadLetterTopic(),
           total,
-          List.copyOf(byReason.values()),
+          List.copyOf(byShape.values()),
           other,
           !scanned.more() && scanned.unreadable().isEmpty());
     }

@@ -14,6 +14,7 @@ import io.herald.broker.inspect.DescribeHistory;
 import io.herald.broker.inspect.DescribeHistory.HistoryRange;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
+import io.herald.broker.inspect.FilteredPeek;
 import io.herald.broker.inspect.ListKeys;
 import io.herald.broker.inspect.ListKeys.KeysListed;
 import io.herald.broker.inspect.MessageFilter;
@@ -25,11 +26,11 @@ import io.herald.broker.inspect.ReadHistory;
 import io.herald.broker.inspect.ReadHistory.HistoryPart;
 import io.herald.broker.inspect.SearchMessages;
 import io.herald.broker.inspect.SearchMessages.SearchFound;
+import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.inspect.StoredMessage;
 import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.limit.PublishTraffic;
-import io.herald.broker.redrive.DeadLetterFilter;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
@@ -61,6 +62,7 @@ import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.JsonPath;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -276,12 +278,19 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     if (state.isEmpty()) {
       return new DeadLetterRoutes(broker).peek(exchange, limit, bodyBytes);
     }
-    if (!DeadLetterRoutes.filter(query).equals(DeadLetterFilter.ANY)) {
-      throw HttpError.invalid("id, reason, contains: allowed only with state=dead");
+    if (query.find("id").isPresent() || query.find("reason").isPresent()) {
+      throw HttpError.invalid("id, reason: allowed only with state=dead");
     }
     PeekChannel peek = PeekChannel.all(channel, state.get(), limit, bodyBytes, skip(query));
-    return collect(topic, peek, ChannelPeek.class)
-        .thenApply(answers -> first(channel, peek, answers));
+    MessageFilter filter = filter(query);
+    FilteredPeek filtered =
+        new FilteredPeek(
+            filter, part -> ask(topic, part).thenApply(it -> it.as(ChannelPeek.class)));
+    CompletionStage<SortedMap<Integer, ChannelPeek>> found =
+        filter.equals(MessageFilter.ANY)
+            ? collect(topic, peek, ChannelPeek.class)
+            : peek.collect(part -> filtered.ask((PeekChannel) part));
+    return found.thenApply(answers -> first(channel, peek, answers));
   }
 
   private static InChannel shown(ChannelPeek.Entry entry) {
@@ -313,8 +322,12 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
             .toList(),
         partitions.values().stream().anyMatch(ChannelPeek::isTruncated),
         next(seen),
-        seen.values().stream().allMatch(each -> each < PeekChannel.SKIP_MAX)
+        seen.keySet().stream().allMatch(index -> canSkip(seen.get(index), partitions.get(index)))
             && (!left.isEmpty() || partitions.values().stream().anyMatch(ChannelPeek::hasMore)));
+  }
+
+  private static boolean canSkip(int seen, ChannelPeek partition) {
+    return seen < PeekChannel.SKIP_MAX || (seen == PeekChannel.SKIP_MAX && !partition.hasMore());
   }
 
   /** How many messages of each partition have been shown or skipped. */
@@ -394,12 +407,52 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
 
   private CompletionStage<Found> search(Exchange exchange) {
     TopicName topic = exchange.topic();
-    return collect(topic, search(exchange.query()), SearchFound.class)
-        .thenApply(answers -> found(topic, new PartitionResults(new TreeMap<>(answers))));
+    SearchMessages search = search(exchange.query());
+    if (search.isNewestFirst()) {
+      return searchIn(topic, search.narrowed(search.partition(), 0))
+          .thenCompose(all -> newest(search, List.copyOf(all.keySet()), Found.none(topic)));
+    }
+    return search
+        .collect(part -> searchIn(topic, (SearchMessages) part))
+        .thenApply(answers -> found(topic, answers, Optional.empty()));
   }
 
-  private static Found found(TopicName topic, PartitionResults answers) {
-    SortedMap<Integer, SearchFound> partitions = answers.as(SearchFound.class);
+  private CompletionStage<SortedMap<Integer, SearchFound>> searchIn(
+      TopicName topic, SearchMessages search) {
+    return ask(topic, search)
+        .thenApply(
+            answers -> {
+              SortedMap<Integer, SearchFound> found = answers.as(SearchFound.class);
+              found.forEach(search::checkUnderstood);
+              return found;
+            });
+  }
+
+  /** Any partition may have the newest hit, so this searches all, but retains only one page. */
+  private CompletionStage<Found> newest(
+      SearchMessages search, List<Integer> partitions, Found sofar) {
+    CompletionStage<Found> merged = CompletableFuture.completedFuture(sofar);
+    int count = Math.min(partitions.size(), search.partitionsAtOnce());
+    for (int index : partitions.subList(0, count)) {
+      merged =
+          merged.thenCombine(
+              searchIn(sofar.topic(), search.narrowed(index, search.limit())),
+              (known, more) -> {
+                SearchedRange range = more.get(index).range();
+                Optional<Instant> nextTo =
+                    range
+                        .fromTime()
+                        .filter(time -> !range.isComplete())
+                        .map(time -> time.minusNanos(1));
+                return known.plusNewest(found(known.topic(), more, nextTo), search.limit());
+              });
+    }
+    List<Integer> rest = partitions.subList(count, partitions.size());
+    return rest.isEmpty() ? merged : merged.thenCompose(known -> newest(search, rest, known));
+  }
+
+  private static Found found(
+      TopicName topic, SortedMap<Integer, SearchFound> partitions, Optional<Instant> nextTo) {
     return new Found(
         topic,
         partitions.values().stream().allMatch(found -> found.range().isComplete()),
@@ -408,7 +461,8 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
             .sorted(Comparator.comparingLong(StoredMessage::timestampNanos))
             .map(MessageResponse::of)
             .toList(),
-        answers.rows(SearchFound.class, SearchFound::range));
+        new PartitionResults(new TreeMap<>(partitions)).rows(SearchFound.class, SearchFound::range),
+        nextTo);
   }
 
   /** Messages in their stored format, for bulk readers. */
@@ -443,10 +497,20 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
         filter(query),
         (int) query.number("limit", 1, SearchMessages.LIMIT_MAX, SEARCH_LIMIT_DEFAULT),
         query.number("scan", 1, SCAN_BYTES_MAX, SCAN_BYTES_MAX),
-        bodyBytes(query));
+        bodyBytes(query),
+        isNewestFirst(query));
   }
 
-  private static MessageFilter filter(QueryParameters query) {
+  private static boolean isNewestFirst(QueryParameters query) {
+    return switch (query.find("order").orElse("oldest")) {
+      case "oldest" -> false;
+      case "newest" -> true;
+      default -> throw HttpError.invalid("order: must be one of oldest, newest");
+    };
+  }
+
+  /** The filter of a search, peek, count or redrive. */
+  static MessageFilter filter(QueryParameters query) {
     String contains = text(query, "contains");
     String field = text(query, "field");
     String value = text(query, "value");
@@ -461,13 +525,17 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
       }
     }
     String header = text(query, "header");
-    if (!header.isEmpty() && header.indexOf('=') < 1) {
+    if (query.find("header").isPresent() && header.indexOf('=') < 1) {
       throw HttpError.invalid("header: must be NAME=VALUE");
     }
-    return new MessageFilter(contains, field, value, header);
+    return new MessageFilter(
+        contains, field, value, header, query.find("key").map(key -> text(query, "key")));
   }
 
   private static String text(QueryParameters query, String name) {
+    if (query.all(name).size() > 1) { // ignoring a condition would widen a redrive
+      throw HttpError.invalid(name + ": must be given at most once");
+    }
     String text = query.find(name).orElse("");
     if (text.length() > TEXT_MAX) {
       throw HttpError.invalid(name + ": must be at most " + TEXT_MAX + " characters");

@@ -44,7 +44,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
   final HttpListener listener;
   final Nsqlookupds lookupds;
   final NsqdRoutes routes;
-  private final HttpGate gate;
+  final HttpGate gate;
   private ServerTls tls;
   private HttpListener secure;
 

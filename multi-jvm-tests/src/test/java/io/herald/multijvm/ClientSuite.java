@@ -79,4 +79,8 @@ abstract class ClientSuite {
   @Nested
   @HeraldOnly("has no partitions")
   class Keda extends KedaScenario {}
+
+  @Nested
+  @HeraldOnly("has no search")
+  class Browse extends BrowseScenario {}
 }

@@ -27,6 +27,7 @@ import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -294,6 +295,73 @@ class ConsoleTest {
       assertThat(button(page, "Redrive selected")).isDisabled();
     }
     assertThat(browser.complaints()).isEmpty();
+  }
+
+  @Test
+  void aRedriveOfAShapeIsLimitedToTheFilteredDeadLetters() throws Exception {
+    String topic = topic();
+    try (NsqConnection client = BROKER.connect()) {
+      String[] reasons =
+          IntStream.range(0, 12)
+              .mapToObj(n -> n == 10 ? "late" : "no order " + n)
+              .toArray(String[]::new);
+      deadLetter(client, topic, reasons);
+      Page page = open("topics/" + topic + "/ch");
+      Locator header = page.locator("dl.stats div:has-text('Dead letters') a");
+      assertThat(header).hasText("12");
+      header.click();
+      Locator groups = page.locator("table.reasons tbody td:not(:last-child)");
+      assertThat(groups).hasText(new String[] {"no order <*>", "11", "late", "1"});
+
+      page.getByLabel("Text in the body").fill("LETTER 1");
+      button(page, "Filter").click();
+      assertThat(groups).hasText(new String[] {"no order <*>", "2", "late", "1"});
+      link(page, "no order <*>").click();
+      assertThat(page.locator("a.short")).hasText(new String[] {"letter 1", "letter 11"});
+      button(page, "Redrive all matching to ch").click();
+      assertThat(page.getByRole(AriaRole.DIALOG)).containsText("Redrive 2 messages to ch");
+      page.getByRole(AriaRole.DIALOG).locator("button.go").click();
+      assertThat(page.getByText("2 messages redriven to ch.")).isVisible();
+      assertThat(header).hasText("10");
+    }
+    assertThat(browser.complaints()).isEmpty();
+  }
+
+  @Test
+  void aSearchHighlightsTheNewestMatchesInLongLines() throws Exception {
+    String topic = topic();
+    BROKER.http().post("/topic/create?topic=" + topic);
+    BROKER.http().post("/channel/create?topic=" + topic + "&channel=ch");
+    String match = "<img src=Ü>";
+    String line = "x".repeat(2000) + "<b>" + match + "<script>";
+    String publish = "/mpub?topic=" + topic;
+    BROKER.http().post(publish + "&key=ann&header.tenant=a", line + "oldest");
+    BROKER.http().post(publish + "&key=bob&header.tenant=a", (line + "\n").repeat(100));
+    BROKER.http().post(publish + "&key=ann", line + "newest");
+    Page page = open("topics/" + topic + "?tab=search");
+    page.getByLabel("Text in the body").fill("<IMG SRC=ü>");
+    button(page, "Search").click();
+    Locator rows = page.locator("a.short");
+    assertThat(rows).hasCount(100);
+    assertThat(rows.first()).containsText("<b>" + match + "<script>newest");
+    assertThat(rows.first().locator("mark")).hasText(match);
+    button(page, "Search older messages").click();
+    assertThat(page.getByText("102 messages found.")).isVisible();
+    assertThat(rows.last()).containsText("oldest");
+
+    page.getByLabel("Key").fill("ann");
+    page.getByLabel("Header").fill("tenant=a");
+    button(page, "Search").click();
+    assertThat(page.getByText("1 message found.")).isVisible();
+    rows.click();
+    assertThat(page.locator(".open mark")).hasText(match);
+    assertThat(page.locator("main img, main script, main td b")).hasCount(0);
+
+    page.navigate(page.url().replace("?tab=search", "/ch?tab=ready"));
+    assertThat(page.getByText("1 matching of 102 messages")).isVisible();
+    assertThat(rows).containsText("oldest");
+    assertThat(browser.complaints()).isEmpty();
+    BROKER.http().post("/topic/delete?topic=" + topic);
   }
 
   @Test

@@ -96,10 +96,11 @@ public final class ChannelCommand extends CommandGroup {
               paramLabel = "N",
               defaultValue = "10",
               description = ChannelMessages.LIMIT)
-          int limit)
+          int limit,
+      @Mixin ContentFilter filter)
       throws NodeException {
     Subject subject = channel.subject();
-    ChannelMessages.print(out, node, subject, subject.to("peek"), state, limit);
+    ChannelMessages.print(out, node, subject, filter.addTo(subject.to("peek")), state, limit);
   }
 
   @Command(

@@ -2,6 +2,9 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.inspect.PeekChannel;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.response.MessageResponse;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -67,7 +70,7 @@ final class ChannelMessages {
     }
     List<JsonNode> shown = messages.subList(0, Math.min(limit, messages.size()));
     Listed listed = new Listed(channel.topic(), channel.channel(), total, shown, unreadable);
-    node.print(out, listed, lines(listed, state));
+    node.print(out, listed, lines(listed, state, limit));
     responses.requireAll();
   }
 
@@ -98,11 +101,11 @@ final class ChannelMessages {
           message.path("key").asText(""),
           message.path("client_id").asText(""),
           message.path("reason").asText(""),
-          TextTable.preview(message.path("body").asText(), message.path("body_encoding").asText()));
+          TextTable.preview(HeraldJson.MAPPER.convertValue(message, MessageResponse.class)));
     }
   }
 
-  private static List<String> lines(Listed listed, String state) {
+  private static List<String> lines(Listed listed, String state, int limit) {
     List<String> lines = new ArrayList<>(table(listed.messages(), state).filled().lines());
     String kind =
         switch (state) {
@@ -114,6 +117,11 @@ final class ChannelMessages {
         listed.total() == 0 && listed.messages().isEmpty()
             ? "no " + kind + "s"
             : listed.messages().size() + " of " + TextTable.count(listed.total(), kind));
+    if (!state.equals("dead")
+        && listed.messages().size() < limit
+        && listed.total() > PeekChannel.SKIP_MAX) {
+      lines.add("a peek reads only the first 100,000 messages of a partition; try herald search");
+    }
     if (!listed.unreadable().isEmpty()) {
       lines.add(
           "omitted %s that cannot be read from the archive; see herald status"

@@ -5,20 +5,14 @@ import java.util.List;
 import picocli.CommandLine.Option;
 
 /** The options that select dead letters, for listing and for redriving. */
-final class DeadLetterFilter {
-  static final String HEADING = "%nFilters:%n";
+final class DeadLetterFilter extends ContentFilter {
 
   @Option(
       names = "--reason",
       paramLabel = "TEXT",
-      description = "Only messages with exactly this failure reason; repeatable.")
+      description =
+          "Only messages with this failure reason, or this shape from --by-reason; repeatable.")
   private List<String> reasons = new ArrayList<>();
-
-  @Option(
-      names = "--contains",
-      paramLabel = "TEXT",
-      description = "Only messages whose body contains this text.")
-  private String contains;
 
   @Option(
       names = "--id",
@@ -26,11 +20,8 @@ final class DeadLetterFilter {
       description = "Only the message with this ID (its own or the dead letter's); repeatable.")
   private List<String> ids = new ArrayList<>();
 
-  boolean isEmpty() {
-    return reasons.isEmpty() && contains == null && ids.isEmpty();
-  }
-
+  @Override
   RequestTarget addTo(RequestTarget target) {
-    return target.withEach("reason", reasons).with("contains", contains).withEach("id", ids);
+    return super.addTo(target).withEach("reason", reasons).withEach("id", ids);
   }
 }

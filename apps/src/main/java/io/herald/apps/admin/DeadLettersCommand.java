@@ -27,7 +27,7 @@ public final class DeadLettersCommand implements Callable<Integer> {
   @Option(names = "--by-reason", description = "Count the dead letters for each reason instead.")
   private boolean byReason;
 
-  @ArgGroup(exclusive = false, validate = false, heading = DeadLetterFilter.HEADING, order = 10)
+  @ArgGroup(exclusive = false, validate = false, heading = ContentFilter.HEADING, order = 10)
   private DeadLetterFilter filter = new DeadLetterFilter();
 
   @Mixin private NodeOptions node;
@@ -40,10 +40,10 @@ public final class DeadLettersCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     Subject subject = channel.subject();
     if (byReason) {
-      node.require(filter.isEmpty(), "--by-reason counts all dead letters; omit the filters");
+
       node.print(
           out,
-          node.ask(subject.at("/channel/dead/reasons")),
+          node.ask(filter.addTo(subject.at("/channel/dead/reasons"))),
           DeadLetterReasons.class,
           DeadLetterReasons::plus,
           DeadLettersCommand::lines);

@@ -40,7 +40,7 @@ public final class RedriveCommand implements Callable<Integer> {
       description = "Maximum number of messages to redrive. [all]")
   private Long limit;
 
-  @ArgGroup(exclusive = false, validate = false, heading = DeadLetterFilter.HEADING, order = 10)
+  @ArgGroup(exclusive = false, validate = false, heading = ContentFilter.HEADING, order = 10)
   private DeadLetterFilter filter = new DeadLetterFilter();
 
   @Option(names = "--dry-run", description = "Count the messages without redriving them.")

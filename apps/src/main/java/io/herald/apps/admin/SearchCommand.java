@@ -8,7 +8,6 @@ import io.herald.protocol.text.TimeText;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
@@ -32,39 +31,22 @@ public final class SearchCommand implements Callable<Integer> {
   @Parameters(index = "1", arity = "0..1", paramLabel = "TEXT", description = "Same as --contains.")
   private String text;
 
-  private static final class Filters {
+  private static final class Filters extends ContentFilter {
     @Option(
         names = "--from",
         paramLabel = "POSITION",
-        description = "Where to start: " + TimeText.FORMS + "; or offset:N or id:ID. [the oldest]")
+        description =
+            "The start of the range: " + TimeText.FORMS + "; or offset:N or id:ID. [the oldest]")
     private String from;
 
     @Option(
         names = "--to",
         paramLabel = "TIME",
-        description = "Where to stop, in the same forms. [now]")
+        description = "The end of the range, as a time. [now]")
     private String to;
-
-    @Option(
-        names = "--contains",
-        paramLabel = "TEXT",
-        description = "Only messages whose body contains this text.")
-    private String contains;
-
-    @Option(
-        names = "--field",
-        paramLabel = "A.B=VALUE",
-        description = "Only JSON messages with this value in this field.")
-    private String field;
-
-    @Option(
-        names = "--header",
-        paramLabel = "NAME=VALUE",
-        description = "Only messages with this header.")
-    private String header;
   }
 
-  @ArgGroup(exclusive = false, validate = false, heading = "%nFilters:%n", order = 10)
+  @ArgGroup(exclusive = false, validate = false, heading = ContentFilter.HEADING, order = 10)
   private Filters only = new Filters();
 
   @Option(names = "--partition", paramLabel = "N", description = "Only this partition. [all]")
@@ -73,8 +55,14 @@ public final class SearchCommand implements Callable<Integer> {
   @Option(
       names = "--limit",
       paramLabel = "N",
-      description = "Maximum number of messages per partition, 1 to 1000. [100]")
-  private String limit;
+      description = "Maximum number of messages, 1 to 1000; per partition if oldest first. [100]")
+  private int limit = 100;
+
+  @Option(
+      names = "--order",
+      paramLabel = "ORDER",
+      description = "Which messages come first: newest or oldest. [newest]")
+  private String order = "newest";
 
   @Option(
       names = "--scan",
@@ -90,34 +78,34 @@ public final class SearchCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws NodeException {
-    node.print(out, node.ask(target()), Found.class, Found::plus, SearchCommand::lines);
+    node.print(
+        out,
+        node.ask(target()),
+        Found.class,
+        (sum, more) -> order.equals("newest") ? sum.plusNewest(more, limit) : sum.plus(more),
+        this::lines);
     return 0;
   }
 
   private RequestTarget target() {
-    String[] condition =
-        only.field == null ? new String[2] : Arrays.copyOf(only.field.split("=", 2), 2);
-    return Subject.topic(spec, topic)
-        .at("/message/search")
+    return only.addTo(Subject.topic(spec, topic).at("/message/search"))
         .withPlace("from", only.from)
         .withPlace("to", only.to)
-        .with("contains", only.contains == null ? text : only.contains)
-        .with("header", only.header)
+        .with("contains", text)
+        .with("order", order)
         .with("partition", partition)
         .with("limit", limit)
-        .with("scan", scan)
-        .with("field", condition[0])
-        .with("value", condition[1]);
+        .with("scan", scan);
   }
 
   private record Hit(String id, String node, Instant published, long size, String body) {
     static Hit of(MessageResponse message) {
-      String body = TextTable.preview(message.body(), message.bodyEncoding());
+      String body = TextTable.preview(message);
       return new Hit(message.id(), message.node(), message.publishedAt(), message.size(), body);
     }
   }
 
-  private static List<String> lines(Found found) {
+  private List<String> lines(Found found) {
     List<String> lines = new ArrayList<>();
     if (found.messages().isEmpty()) {
       lines.add("no messages found");
@@ -127,8 +115,17 @@ public final class SearchCommand implements Callable<Integer> {
     lines.addAll(
         TextTable.of(found.lookedAt())
             .only(
-                "NODE", "PARTITION", "SEARCHED=MESSAGES", "SIZE=BYTES", "UP TO=TO TIME", "COMPLETE")
+                "NODE",
+                "PARTITION",
+                "SEARCHED=MESSAGES",
+                "SIZE=BYTES",
+                order.equals("newest") ? "BACK TO=FROM TIME" : "UP TO=TO TIME",
+                "COMPLETE")
             .lines());
+    if (found.nextTo().isPresent()) {
+      lines.add("continue with --to=" + found.nextTo().get());
+      return lines;
+    }
     boolean areSeveral = found.lookedAt().stream().map(Row::node).distinct().count() > 1;
     for (Row<SearchedRange> row : found.lookedAt()) {
       if (!row.answer().isComplete()) {

@@ -2,6 +2,7 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.herald.broker.inspect.DescribePartition.Age;
+import io.herald.http.response.MessageResponse;
 import io.herald.protocol.text.Printable;
 import java.lang.reflect.RecordComponent;
 import java.time.Duration;
@@ -50,6 +51,14 @@ public final class TextTable {
   /** Formats a count: "1 partition", "2 partitions". */
   static String count(long number, String thing) {
     return number + " " + thing + (number == 1 ? "" : "s");
+  }
+
+  /** The part of a body around its match, or else its start. */
+  static String preview(MessageResponse message) {
+    return message
+        .match()
+        .map(match -> preview(match.joined(), "utf-8"))
+        .orElseGet(() -> preview(message.body(), message.bodyEncoding()));
   }
 
   /** The start of a message body. */

@@ -175,6 +175,28 @@ public final class PartitionHistory {
   }
 
   /**
+   * Where to start a scan that reads about {@code bytes} up to {@code end}. The range covers at
+   * least one index interval, and messages of only one segment.
+   *
+   * @return an offset below {@code end}; 0 if no message precedes it
+   */
+  public long startBefore(long end, long bytes) {
+    for (int n = segments.size() - 1; n >= 0; n--) {
+      Segment segment = segments.get(n);
+      if (segment.baseOffset() < end) {
+        OffsetIndex index = segment.index();
+        int below = index.size();
+        while (below > 0 && index.offset(below - 1) >= end) {
+          below--;
+        }
+        long entry = below - Math.max(1, bytes * index.size() / Math.max(1, segment.bytes()));
+        return entry <= 0 ? segment.baseOffset() : index.offset((int) entry);
+      }
+    }
+    return 0;
+  }
+
+  /**
    * Searches a segment that starts before that time; all later ones start at that time or later.
    */
   private CompletionStage<Long> firstFrom(Segment segment, long nanos) {

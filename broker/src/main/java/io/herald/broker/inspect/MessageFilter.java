@@ -1,52 +1,117 @@
 package io.herald.broker.inspect;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.text.ByteSearch;
+import io.herald.protocol.text.Excerpt;
 import io.herald.protocol.text.JsonPath;
 import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
+import java.util.Optional;
 
 /**
  * A condition on messages. Thread-safe.
  *
- * @param contains a string that the body must contain; empty = any
+ * @param contains a string that the body must contain, ignoring case; empty = any
  * @param field a valid {@link JsonPath} in the body; empty = none
  * @param value the value of that field: a string, or a number, true, false or null as written in
  *     the body
  * @param header {@code NAME=VALUE} of a header; empty = any
+ * @param key the partition key; empty = any
  */
-public record MessageFilter(String contains, String field, String value, String header) {
+public record MessageFilter(
+    String contains, String field, String value, String header, Optional<String> key) {
+  public static final MessageFilter ANY = containing("");
 
   private static final JsonFactory JSON = UntrustedJson.factory();
   private static final ByteSearch ESCAPE = new ByteSearch("\\"); // names may contain escapes
 
+  /** A filter with no other condition than text in the body. */
+  public static MessageFilter containing(String text) {
+    return new MessageFilter(text, "", "", "", Optional.empty());
+  }
+
   /** Prepares the filter for matching many bodies. */
-  Matcher matcher() {
+  public Matcher matcher() {
     return new Matcher(this);
   }
 
-  /** The filter with its strings encoded as bytes. Not thread-safe. */
-  static final class Matcher {
+  /** The filter in a form that is quick to apply. Immutable. */
+  public static final class Matcher {
     private final ByteSearch contained;
     private final JsonPath path; // null = any
     private final ByteSearch requiredName;
     private final String value;
     private final String[] header; // name and value
+    private final Optional<String> key;
 
     private Matcher(MessageFilter filter) {
       contained = new ByteSearch(filter.contains());
       path = filter.field().isEmpty() ? null : JsonPath.parse(filter.field());
       requiredName = new ByteSearch(path == null ? "" : path.requiredName());
       value = filter.value();
+      key = filter.key();
       header = filter.header().split("=", 2);
     }
 
-    /** Whether a message matches. {@code headers} holds its headers as JSON. */
-    boolean matches(String headers, byte[] bytes, int from, int to) {
-      return (header.length < 2 || hasHeader(headers))
+    /** Whether a message with its whole body matches. */
+    public boolean matches(StoredMessage whole) {
+      return matches(whole.key(), whole.headers(), whole.body(), 0, whole.body().length);
+    }
+
+    /** Shortens a matching message to {@code bodyBytesMax}, and adds the match. */
+    public StoredMessage shown(StoredMessage whole, int bodyBytesMax) {
+      return whole.shown(bodyBytesMax, match(whole.body(), 0, whole.body().length));
+    }
+
+    /** The message whose frame starts at {@code at}, as {@link #shown}; empty unless it matches. */
+    Optional<StoredMessage> select(MessageBatch batch, int at, long offset, int bodyBytesMax) {
+      byte[] bytes = batch.bytes();
+      int from = at + MessageFrame.HEADER_BYTES;
+      int to = MessageFrame.next(bytes, at);
+      Headers headers = batch.metadata().headers();
+      if (!matches(headers.keyOf(offset), headers.of(offset), bytes, from, to)) {
+        return Optional.empty();
+      }
+      StoredMessage hit = StoredMessage.of(batch, at, offset, bodyBytesMax);
+      return Optional.of(hit.shown(bodyBytesMax, match(bytes, from, to)));
+    }
+
+    private Optional<Excerpt> match(byte[] bytes, int from, int to) {
+      return contained
+          .find(bytes, from, to)
+          .or(() -> path == null ? Optional.empty() : field(bytes, from, to));
+    }
+
+    /** The value of the field; empty if the body is not in UTF-8. */
+    private Optional<Excerpt> field(byte[] bytes, int from, int to) {
+      String body = new String(bytes, from, to - from, UTF_8); // the parser counts characters
+      try (JsonParser json = JSON.createParser(body)) {
+        JsonToken token = path.seek(json);
+        if (token == null) {
+          return Optional.empty();
+        }
+        int start = (int) json.currentTokenLocation().getCharOffset();
+        int length = json.getText().length();
+        int end =
+            token == JsonToken.VALUE_STRING
+                ? (int) json.currentLocation().getCharOffset()
+                : start + length;
+        return Optional.of(Excerpt.of(body, start, end));
+      } catch (IOException noJson) {
+        return Optional.empty();
+      }
+    }
+
+    private boolean matches(String itsKey, String headers, byte[] bytes, int from, int to) {
+      return (key.isEmpty() || key.get().equals(itsKey))
+          && (header.length < 2 || hasHeader(headers))
           && contained.isIn(bytes, from, to)
           && (path == null || (mayHave(bytes, from, to) && has(bytes, from, to)));
     }

@@ -32,6 +32,11 @@ public interface MessageQuery extends PartitionRequest {
   /** The number of bytes to return of each body. */
   int bodyBytesMax();
 
+  /** How many partitions to query at a time. Full bodies can be much larger than previews. */
+  default int partitionsAtOnce() {
+    return bodyBytesMax() == Integer.MAX_VALUE ? 2 : 8;
+  }
+
   /** A copy of this request for another partition, or {@link #ALL}, with a different limit. */
   MessageQuery narrowed(int index, int messagesMax);
 
@@ -65,8 +70,7 @@ public interface MessageQuery extends PartitionRequest {
     if (wanted.isEmpty() || bytes >= TOTAL_BYTES) {
       return CompletableFuture.completedFuture(answers);
     }
-    // A response with full bodies can be much larger than one with previews.
-    int count = Math.min(wanted.size(), bodyBytesMax() == Integer.MAX_VALUE ? 2 : 8);
+    int count = Math.min(wanted.size(), partitionsAtOnce());
     CompletionStage<SortedMap<Integer, A>> all = CompletableFuture.completedFuture(answers);
     for (int index : wanted.subList(0, count)) {
       all =

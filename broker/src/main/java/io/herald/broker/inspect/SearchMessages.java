@@ -27,10 +27,12 @@ import java.util.function.Predicate;
  * @param partition the partition index, or {@link PartitionRequest#ALL}
  * @param from start of the search; clamped to the oldest retained message
  * @param toNanos end of the search, in epoch nanoseconds
- * @param filter condition on the bodies
+ * @param filter condition on the messages
  * @param limit maximum number of hits per partition; with 0, nothing is searched
- * @param scanBytes maximum number of bytes to search per partition, excluding the last message
+ * @param scanBytes maximum number of bytes to search per partition, excluding the last message or,
+ *     in a newest-first search, the last index interval
  * @param bodyBytesMax number of bytes to return of each body
+ * @param isNewestFirst whether to search from the end of the range toward its start
  */
 public record SearchMessages(
     int partition,
@@ -39,15 +41,17 @@ public record SearchMessages(
     MessageFilter filter,
     int limit,
     long scanBytes,
-    int bodyBytesMax)
+    int bodyBytesMax,
+    boolean isNewestFirst)
     implements MessageQuery {
 
   /**
    * The hits in one partition, and the range that was searched.
    *
-   * @param hits sorted by offset
+   * @param hits in the order of the search
+   * @param revision {@link SearchMessages#REVISION} of the node that has searched
    */
-  public record SearchFound(SearchedRange range, List<StoredMessage> hits)
+  public record SearchFound(SearchedRange range, List<StoredMessage> hits, int revision)
       implements MessageQuery.Messages {
     @Override
     public boolean mayHaveMore() {
@@ -64,7 +68,7 @@ public record SearchMessages(
    * The range of a partition that was searched. The times are empty if it has no messages.
    *
    * @param fromOffset first offset searched
-   * @param nextOffset offset at which to continue the search
+   * @param nextOffset offset after the range, at which an oldest-first search continues
    * @param fromTime publish time of the first message searched
    * @param toTime publish time of the last message searched
    * @param messages number of messages searched
@@ -82,24 +86,48 @@ public record SearchMessages(
 
   public static final int LIMIT_MAX = 1000;
 
+  /** Nodes that report 0 match case, and ignore the key and the order. */
+  public static final int REVISION = 1;
+
+  /** Maximum size of the hits in one partition, excluding the last one; the same as for peek. */
+  static final long HIT_BYTES_MAX = 256 * 1024;
+
+  /**
+   * Rejects a result from a node that has ignored a part of this request.
+   *
+   * @throws BrokerException NOT_AVAILABLE, during a rolling upgrade
+   */
+  public void checkUnderstood(int index, SearchFound found) {
+    if (found.revision() < REVISION
+        && (isNewestFirst || filter.key().isPresent() || !filter.contains().isEmpty())) {
+      throw new BrokerException(
+          Reason.NOT_AVAILABLE,
+          "partition "
+              + index
+              + " is on a node with an older version; until that is upgraded, search with"
+              + " order=oldest and without contains or key");
+    }
+  }
+
   @Override
   public SearchMessages narrowed(int index, int messagesMax) {
-    return new SearchMessages(index, from, toNanos, filter, messagesMax, scanBytes, bodyBytesMax);
+    return new SearchMessages(
+        index, from, toNanos, filter, messagesMax, scanBytes, bodyBytesMax, isNewestFirst);
   }
 
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
     long tail = access.tail();
-    access.when(
-        scan(
-                access,
-                access.history().withCompacted(),
-                from,
-                replyTo.cancellation(),
-                start -> new HistorySearch(this, start))
-            .thenApply(search -> search.found(tail)),
-        replyTo,
-        replyTo::answer);
+    PartitionHistory history = access.history().withCompacted();
+    Cancellation cancellation = replyTo.cancellation();
+    CompletionStage<SearchFound> found =
+        isNewestFirst
+            ? start(access, history, from)
+                .thenCompose(
+                    start -> new BackwardSearch(this, history, cancellation, start).run(tail))
+            : scan(access, history, from, cancellation, start -> new HistorySearch(this, start))
+                .thenApply(search -> search.found(tail));
+    access.when(found, replyTo, replyTo::answer);
   }
 
   /**
@@ -113,16 +141,9 @@ public record SearchMessages(
       SeekTarget from,
       Cancellation cancellation,
       LongFunction<V> visitor) {
-    if (access.id().topic().isEphemeral()) {
-      return CompletableFuture.failedStage(
-          new BrokerException(Reason.INVALID, "topic: ephemeral topics have no retained messages"));
-    }
-    long tail = access.tail();
-    long first = Math.min(history.firstOffset(), tail);
-    return FindPosition.offset(from, history, access.id().index(), first, tail)
+    return start(access, history, from)
         .thenCompose(
-            found -> {
-              long start = Math.max(first, Math.min(found, tail));
+            start -> {
               V made = visitor.apply(start);
               return history
                   .scan(start, batch -> !cancellation.isCanceled() && made.test(batch))
@@ -130,16 +151,23 @@ public record SearchMessages(
             });
   }
 
+  private static CompletionStage<Long> start(
+      PartitionAccess access, PartitionHistory history, SeekTarget from) {
+    if (access.id().topic().isEphemeral()) {
+      return CompletableFuture.failedStage(
+          new BrokerException(Reason.INVALID, "topic: ephemeral topics have no retained messages"));
+    }
+    long tail = access.tail();
+    long first = Math.min(history.firstOffset(), tail);
+    return FindPosition.offset(from, history, access.id().index(), first, tail)
+        .thenApply(found -> Math.max(first, Math.min(found, tail)));
+  }
+
   /**
    * Searches the batches of a partition until it has found or read enough. Retains only the hits,
    * not the batches. Not thread-safe.
    */
   static final class HistorySearch implements Predicate<MessageBatch> {
-    /**
-     * Maximum size of the bodies found in one partition, excluding the last one; the same limit as
-     * for peek.
-     */
-    private static final long HIT_BYTES_MAX = 256 * 1024;
 
     private final SearchMessages search;
     private final MessageFilter.Matcher filter;
@@ -189,11 +217,10 @@ public record SearchMessages(
       lastNanos = nanos;
       messages++;
       bytes += end - at;
-      String headers = batch.metadata().headers().of(offset);
-      if (filter.matches(headers, batch.bytes(), at + MessageFrame.HEADER_BYTES, end)) {
-        StoredMessage hit = StoredMessage.of(batch, at, offset, search.bodyBytesMax());
-        hits.add(hit);
-        hitBytes += hit.shownBytes();
+      Optional<StoredMessage> hit = filter.select(batch, at, offset, search.bodyBytesMax());
+      if (hit.isPresent()) {
+        hits.add(hit.get());
+        hitBytes += hit.get().shownBytes();
       }
       return true;
     }
@@ -215,7 +242,8 @@ public record SearchMessages(
       return new SearchFound(
           new SearchedRange(
               from, to, time(firstNanos), time(lastNanos), messages, bytes, isComplete),
-          hits);
+          hits,
+          REVISION);
     }
 
     private Optional<Instant> time(long nanos) {

@@ -8,6 +8,7 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.text.Excerpt;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Optional;
@@ -24,6 +25,7 @@ import java.util.Optional;
  * @param headers as JSON; empty = none
  * @param bodyBytes size of the whole body, at least 1
  * @param body the whole body or a prefix of it
+ * @param match the part of the whole body that a filter has matched
  */
 public record StoredMessage(
     long id,
@@ -34,7 +36,62 @@ public record StoredMessage(
     String key,
     String headers,
     int bodyBytes,
-    byte[] body) {
+    byte[] body,
+    Optional<Excerpt> match) {
+
+  /** A message without a match. */
+  public StoredMessage(
+      long id,
+      long timestampNanos,
+      long dueMillis,
+      String publishedBy,
+      Optional<ChannelName> audience,
+      String key,
+      String headers,
+      int bodyBytes,
+      byte[] body) {
+    this(
+        id,
+        timestampNanos,
+        dueMillis,
+        publishedBy,
+        audience,
+        key,
+        headers,
+        bodyBytes,
+        body,
+        Optional.empty());
+  }
+
+  /** A copy with at most {@code bodyBytesMax} of the body, and with the match unless that is 0. */
+  StoredMessage shown(int bodyBytesMax, Optional<Excerpt> found) {
+    byte[] prefix = body.length <= bodyBytesMax ? body : Arrays.copyOf(body, bodyBytesMax);
+    return new StoredMessage(
+        id,
+        timestampNanos,
+        dueMillis,
+        publishedBy,
+        audience,
+        key,
+        headers,
+        bodyBytes,
+        prefix,
+        bodyBytesMax == 0 ? Optional.empty() : found);
+  }
+
+  /** The message that has failed, given the {@link #deadLetter} of this one. */
+  public StoredMessage original(DeadLetter letter) {
+    return new StoredMessage(
+        letter.id(),
+        letter.timestampNanos(),
+        0,
+        "",
+        Optional.empty(),
+        letter.key(),
+        headers,
+        letter.body().length,
+        letter.body());
+  }
 
   /** The error for a request for a message that does not exist. */
   static BrokerException notFound(long id, PartitionAccess partition) {
@@ -44,8 +101,11 @@ public record StoredMessage(
   }
 
   /** The approximate size of its key and headers and of the included part of its body. */
-  int shownBytes() {
-    return key.length() + headers.length() + body.length;
+  public int shownBytes() {
+    return key.length()
+        + headers.length()
+        + body.length
+        + match.map(it -> it.joined().length()).orElse(0);
   }
 
   /** Like {@link #shownBytes}, plus an estimate for the other fields. */

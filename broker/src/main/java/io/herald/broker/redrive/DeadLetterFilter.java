@@ -1,29 +1,24 @@
 package io.herald.broker.redrive;
 
+import io.herald.broker.inspect.MessageFilter;
+import io.herald.broker.inspect.StoredMessage;
 import io.herald.protocol.deadletter.DeadLetter;
-import io.herald.protocol.text.ByteSearch;
-import java.util.Optional;
+import io.herald.protocol.deadletter.ReasonShape;
 import java.util.Set;
 
 /**
- * Selects the dead letters that meet all three conditions.
+ * Selects the dead letters that meet all three conditions, for listing, counting and redriving.
  *
  * @param ids IDs of original messages or of dead letters; empty = any
- * @param reasons exact failure reasons; empty = any
- * @param contains a string that the body must contain; empty = any
+ * @param reasons exact failure reasons, or their {@link ReasonShape}s; empty = any
+ * @param content the condition on the original message
  */
-public record DeadLetterFilter(Set<Long> ids, Set<String> reasons, Optional<String> contains) {
-  public static final DeadLetterFilter ANY =
-      new DeadLetterFilter(Set.of(), Set.of(), Optional.empty());
-
-  boolean matches(DeadLetter letter, long letterId) {
-    return (ids.isEmpty() || ids.contains(letter.id()) || ids.contains(letterId))
-        && (reasons.isEmpty() || reasons.contains(letter.reason()))
-        && (contains.isEmpty() || contains(letter.body(), contains.get()));
-  }
-
-  /** Compares bytes, so that binary bodies can be searched as well. */
-  private static boolean contains(byte[] body, String text) {
-    return text.length() <= body.length && new ByteSearch(text).isIn(body, 0, body.length);
+public record DeadLetterFilter(Set<Long> ids, Set<String> reasons, MessageFilter.Matcher content) {
+  boolean matches(DeadLetter letter, StoredMessage stored) {
+    return (ids.isEmpty() || ids.contains(letter.id()) || ids.contains(stored.id()))
+        && (reasons.isEmpty()
+            || reasons.contains(letter.reason())
+            || reasons.contains(ReasonShape.of(letter.reason())))
+        && content.matches(stored.original(letter));
   }
 }

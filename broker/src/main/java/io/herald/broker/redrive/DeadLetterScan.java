@@ -235,7 +235,7 @@ public final class DeadLetterScan {
   private boolean offer(StoredMessage message) {
     bytes += message.bodyBytes();
     Optional<DeadLetter> letter =
-        message.deadLetter().filter(each -> isOwn(each) && filter.matches(each, message.id()));
+        message.deadLetter().filter(each -> isOwn(each) && filter.matches(each, message));
     if (letter.isEmpty()) {
       left++;
       return true;

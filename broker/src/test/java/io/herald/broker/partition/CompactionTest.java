@@ -93,14 +93,16 @@ class CompactionTest {
       world.stop();
       world.start(false, "c");
       assertThat(world.subscribe("c", NO_TIMEOUT).ready(1).next().body()).isEqualTo(oldest);
-      assertThat(search(world, "ooo").hits()).hasSize(1);
+      assertThat(search(world, "ooo", false).hits()).hasSize(1);
+      assertThat(search(world, "OOO", true).hits()).hasSize(1);
     }
   }
 
-  private static SearchFound search(PartitionWorld world, String text) {
-    MessageFilter filter = new MessageFilter(text, "", "", "");
+  private static SearchFound search(PartitionWorld world, String text, boolean isNewestFirst) {
+    MessageFilter filter = MessageFilter.containing(text);
     var search =
-        new SearchMessages(0, SeekTarget.BEGINNING, Long.MAX_VALUE, filter, 10, 1 << 30, 10);
+        new SearchMessages(
+            0, SeekTarget.BEGINNING, Long.MAX_VALUE, filter, 10, 1 << 30, 10, isNewestFirst);
     return (SearchFound) ((PartitionReply.Answered) world.ask(search)).answer();
   }
 

@@ -8,7 +8,10 @@ import akka.stream.Materializer;
 import io.herald.broker.api.ConnectionMessage.MoreWaits;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.PeekChannel;
+import io.herald.broker.inspect.SearchMessages;
+import io.herald.broker.inspect.SearchMessages.SearchFound;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.PartitionReply;
@@ -203,5 +206,37 @@ class PartialOutageTest {
     begin(Fault.DOWN);
     var future = new FindPosition(SeekTarget.time(SeekTarget.LAST), 0);
     assertThat(world.ask(future)).isInstanceOf(PartitionReply.Answered.class);
+  }
+
+  private PartitionReply searchBackFrom(long nanos) {
+    return world.ask(
+        new SearchMessages(
+            0, SeekTarget.BEGINNING, nanos, MessageFilter.containing("hit"), 9, 1 << 20, 9, true));
+  }
+
+  @Test
+  void aNewestFirstSearchReturnsTheLocalHitsAndLaterContinuesInTheArchive() throws Exception {
+    configure(Map.of());
+    world.publish("old hit");
+    evict();
+    world.publish("new hit");
+    begin(Fault.DOWN);
+    var local = (SearchFound) ((PartitionReply.Answered) searchBackFrom(Long.MAX_VALUE)).answer();
+    assertThat(local.hits())
+        .extracting(hit -> hit.match().orElseThrow().joined())
+        .containsExactly("new hit");
+    assertThat(local.range().isComplete()).isFalse();
+    long next = SeekTarget.time(local.range().fromTime().orElseThrow()).nanos() - 1;
+    assertThat(searchBackFrom(next)).isNotInstanceOf(PartitionReply.Answered.class);
+    recover();
+    PartitionReply reply =
+        Await.until(
+            "the archive is read",
+            () -> searchBackFrom(next),
+            PartitionReply.Answered.class::isInstance);
+    var archived = (SearchFound) ((PartitionReply.Answered) reply).answer();
+    assertThat(archived.hits())
+        .extracting(hit -> hit.match().orElseThrow().joined())
+        .containsExactly("old hit");
   }
 }

@@ -1,6 +1,7 @@
 package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.ReadHistory;
@@ -21,8 +22,10 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -30,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests searching one partition, with small segments in the embedded store. */
 class SearchPartitionTest {
-  private static final MessageFilter ANY = new MessageFilter("", "", "", "");
+  private static final MessageFilter ANY = MessageFilter.ANY;
   private static final long WIDE = 1 << 30;
 
   @TempDir private Path directory;
@@ -57,7 +60,7 @@ class SearchPartitionTest {
     PartitionReply reply =
         world.ask(
             new SearchMessages(
-                PartitionRequest.ALL, from, toNanos, filter, limit, scanBytes, 1000));
+                PartitionRequest.ALL, from, toNanos, filter, limit, scanBytes, 1000, false));
     assertThat(reply).isInstanceOf(PartitionReply.Answered.class);
     return (SearchFound) ((PartitionReply.Answered) reply).answer();
   }
@@ -89,7 +92,7 @@ class SearchPartitionTest {
       }
     }
     publish(bodies, 7);
-    MessageFilter filter = new MessageFilter("needle", "", "", "");
+    MessageFilter filter = MessageFilter.containing("needle");
     SearchFound whole = search(SeekTarget.BEGINNING, filter, 1000, WIDE);
     assertThat(bodies(whole)).isEqualTo(wanted);
     assertThat(whole.range().isComplete()).isTrue();
@@ -206,18 +209,88 @@ class SearchPartitionTest {
             "{\"o\":{\"\\u0062\":\"v\",\"n\":\"8\",\"t\":true}}"),
         8);
     assertThat(
-            bodies(search(SeekTarget.BEGINNING, new MessageFilter("", "o.b", "v", ""), 10, WIDE)))
+            bodies(
+                search(
+                    SeekTarget.BEGINNING,
+                    new MessageFilter("", "o.b", "v", "", Optional.empty()),
+                    10,
+                    WIDE)))
         .hasSize(3) // one is truncated after the value
         .contains(wanted);
     assertThat(
-            bodies(search(SeekTarget.BEGINNING, new MessageFilter("", "o.n", "7", ""), 10, WIDE)))
+            bodies(
+                search(
+                    SeekTarget.BEGINNING,
+                    new MessageFilter("", "o.n", "7", "", Optional.empty()),
+                    10,
+                    WIDE)))
         .containsExactly(wanted);
     assertThat(
             bodies(
-                search(SeekTarget.BEGINNING, new MessageFilter("", "o.t", "true", ""), 10, WIDE)))
+                search(
+                    SeekTarget.BEGINNING,
+                    new MessageFilter("", "o.t", "true", "", Optional.empty()),
+                    10,
+                    WIDE)))
         .hasSize(1);
     assertThat(
-            bodies(search(SeekTarget.BEGINNING, new MessageFilter("vv", "o.b", "v", ""), 10, WIDE)))
+            bodies(
+                search(
+                    SeekTarget.BEGINNING,
+                    new MessageFilter("vv", "o.b", "v", "", Optional.empty()),
+                    10,
+                    WIDE)))
         .isEmpty();
+  }
+
+  @Test
+  void aNewestFirstSearchFindsEveryMatchOnceAcrossSegments() {
+    List<String> bodies =
+        IntStream.range(0, 400).mapToObj(n -> (n % 9 < 2 ? "Needle " : "hay ") + n).toList();
+    publish(bodies, 7);
+    List<String> wanted =
+        new ArrayList<>(bodies.stream().filter(body -> body.startsWith("N")).toList());
+    Collections.reverse(wanted);
+    for (int limit : List.of(3, 40, 1000)) {
+      for (long scan : List.of(1L, WIDE)) {
+        List<String> found = new ArrayList<>();
+        long to = Long.MAX_VALUE;
+        SearchFound part;
+        do {
+          var search =
+              new SearchMessages(
+                  0,
+                  SeekTarget.BEGINNING,
+                  to,
+                  MessageFilter.containing("nEEDLE"),
+                  limit,
+                  scan,
+                  99,
+                  true);
+          part = (SearchFound) ((PartitionReply.Answered) world.ask(search)).answer();
+          assertThat(part.hits()).hasSizeLessThanOrEqualTo(limit);
+          assertThat(part.range().bytes()).isLessThan(scan + 8192);
+          found.addAll(bodies(part));
+          to = SeekTarget.time(part.range().fromTime().orElseThrow()).nanos() - 1;
+        } while (!part.range().isComplete());
+        assertThat(found).isEqualTo(wanted);
+      }
+    }
+  }
+
+  @Test
+  void aResultFromAnOlderNodeIsRejectedIfThatHasIgnoredACondition() {
+    var old = new SearchFound(search(SeekTarget.BEGINNING, ANY, 1, WIDE).range(), List.of(), 0);
+    new SearchMessages(0, SeekTarget.BEGINNING, 9, ANY, 1, 1, 1, false).checkUnderstood(0, old);
+    for (MessageFilter filter :
+        List.of(
+            ANY,
+            MessageFilter.containing("a"),
+            new MessageFilter("", "", "", "", Optional.of("k")))) {
+      var search =
+          new SearchMessages(0, SeekTarget.BEGINNING, 9, filter, 1, 1, 1, filter.equals(ANY));
+      assertThatThrownBy(() -> search.checkUnderstood(0, old))
+          .hasMessageContaining("older version");
+    }
   }
 }

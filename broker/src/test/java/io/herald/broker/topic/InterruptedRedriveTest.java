@@ -13,6 +13,7 @@ import io.herald.broker.Broker;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
 import io.herald.broker.inspect.PeekChannel.PeekState;
@@ -206,7 +207,8 @@ class InterruptedRedriveTest {
                       ((List<?>) given[2]).stream().map(byte[].class::cast).toList();
                   return publish(topic, bodies, (PublishMetadata) given[3]);
                 });
-    var filter = new DeadLetterFilter(Set.of(), Set.of(), Optional.of(contains));
+    var filter =
+        new DeadLetterFilter(Set.of(), Set.of(), MessageFilter.containing(contains).matcher());
     return new Redrive(broker, TOPIC, CHANNEL, limit, false)
         .run(new DeadLetterScan(broker, Runnable::run, TOPIC, CHANNEL, filter), cancellation)
         .toCompletableFuture();

@@ -2,8 +2,8 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, count, duration, local, plural, rate} from './format.js';
-import {NSQD_ONLY, ask, change, recoveryNote, entry, charts, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, query, sorter, time, traits} from './parts.js';
-import {deadLetters} from './dead.js';
+import {NSQD_ONLY, ask, call, change, contentFilter, recoveryNote, entry, charts, filterForm, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, pollAgain, polled, query, sorter, time, traits, unanswered} from './parts.js';
+import {deadLetterCount, deadLetters} from './dead.js';
 import {keys, orderNotice, orderStats} from './keys.js';
 import {STATES} from './message.js';
 import {settings} from './settings.js';
@@ -13,16 +13,16 @@ const TABS = {
   dead: 'Dead letters', gave_up: 'Discarded', replay: 'Replay', settings: 'Settings'
 };
 const PEEKS = ['ready', 'inflight', 'deferred', 'gave_up'];
+/** How far a peek reaches into a partition. */
+const PEEKED_MAX = 100000;
 
 export const title = page => page.names.join('/');
 export const view = page => `channel?${query({
   topic: page.names[0],
   channel: page.names[1],
-  peek: PEEKS.includes(page.query.tab) ? page.query.tab : '',
   sort: page.query.sort,
   descending: page.query.descending,
-  offset: page.query.offset,
-  skip: page.query.skip
+  offset: page.query.offset
 })}`;
 
 export function draw(page, data) {
@@ -44,6 +44,7 @@ export function draw(page, data) {
       ${entry('Waiting', count(channel.waiting))}
       ${entry('In flight', count(channel.in_flight))}
       ${entry('Deferred', count(channel.deferred))}
+      ${isNsqdOnly(data) ? nothing : deadLetterCount(page, channel)}
       ${entry('Oldest', age(channel.oldest_at))}
       ${[...data.counters].reverse().map(label => entry(caption(label), count(channel[label])))}
       ${orderStats(channel)}
@@ -58,7 +59,7 @@ export function draw(page, data) {
       .filter(([each]) => !isNsqdOnly(data) || each === '' || each === 'nodes')
       .map(([each, label]) => html`<a href=${`topics/${path(topic, name)}${each && `?tab=${each}`}`}
         aria-current=${tab === each ? 'true' : nothing}>${label}</a>`)}</nav>
-    ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(data.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab === 'dead' ? deadLetters(page) : tab === 'keys' ? keys(page, channel) : tab ? peek(page, data, tab) : consumers(page, data)}`;
+    ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(data.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab === 'dead' ? deadLetters(page) : tab === 'keys' ? keys(page, channel) : PEEKS.includes(tab) ? peek(page, data, tab) : consumers(page, data)}`;
 }
 
 const caption = label => label[0].toUpperCase() + label.slice(1).replaceAll('_', ' ');
@@ -102,33 +103,39 @@ const WHERE = {
 const ORDERED = ['State', message => html`${STATES[message.state]}${message.key ? html` <span class="soft">key ${message.key}</span>` : nothing}`];
 
 function peek(page, data, state) {
-  const [topic] = page.names;
-  const list = data.messages?.messages ?? [];
+  const [topic, channel] = page.names;
+  const filter = contentFilter(page);
+  const target = `view/peek?${query({topic, channel, state, ...filter, skip: page.query.skip})}`;
+  const {value: listed, failure} = polled(page, 'list', target, () => call(target));
+  const trouble = failure?.message ?? unanswered(listed);
+  const list = listed?.messages ?? [];
   const more = message => state === 'deferred' && page.me.may_change
     ? html`<button class="do danger" @click=${() => cancel(page, message)}>Cancel delivery</button>` : nothing;
   return html`
     ${state === 'gave_up' ? html`<p class="soft">go-nsq or pynsq finished these messages at their sixth attempt, probably without processing them.
       To stop this, set MaxAttempts (go-nsq) or max_tries (pynsq) to 0, and set max-attempts in this channel's settings.
       To recover them, publish them again or replay the channel. The latest 100 per partition are listed, until it restarts or moves.</p>` : nothing}
-    ${data.messages ? part(page, state, data.messages) : nothing}
-    ${list.length ? messages(page, topic, list, {more, where: state === 'ready' && data.channel.order_by ? ORDERED : WHERE[state]}) : data.messages?.skip ? nothing : html`<p class="soft">${{
+    ${filterForm(page)}
+    ${trouble ? html`<p class="urgent">Incomplete: ${trouble}</p>` : nothing}
+    ${listed ? part(page, state, filter, listed) : nothing}
+    ${list.length ? messages(page, topic, list, {more, where: state === 'ready' && data.channel.order_by ? ORDERED : WHERE[state]}) : !listed || listed.skip || query(filter) ? nothing : html`<p class="soft">${{
       ready: 'No messages are waiting.', inflight: 'No messages are in flight.', deferred: 'No messages are deferred.',
       gave_up: 'No such messages are stored.'}[state]}</p>`}`;
 }
 
 /** The position in a long list, with pagination links. */
-function part(page, state, {skip, messages: {length: shown}, total, next}) {
-  if (!skip && !next) return nothing;
+function part(page, state, filter, {skip, messages: {length: shown}, total, next}) {
+  if (!skip && !next && !query(filter)) return nothing;
   const before = skip.split(' ').flatMap(node => node.slice(node.lastIndexOf('/') + 1).split(',')).reduce((sum, n) => sum + Number(n), 0);
-  const link = (to, label) => html`<a class="do" href=${`topics/${path(...page.names)}?${query({tab: state, skip: to})}`}>${label}</a>`;
+  const link = (to, label) => html`<a class="do" href=${`topics/${path(...page.names)}?${query({tab: state, ...filter, skip: to})}`}>${label}</a>`;
   return html`<div class="pages">
-    <span>${shown ? `${count(before + 1)} to ${count(before + shown)}` : 'No more'} of ${plural(total, 'message')}</span>
+    <span>${query(filter) ? `${count(shown)} matching${skip || next || total > PEEKED_MAX ? ' in this part' : ''}` : shown ? `${count(before + 1)} to ${count(before + shown)}` : 'No more'} of ${plural(total, 'message')}</span>
     ${skip ? link('', 'First page') : nothing} ${next ? link(next, 'Next') : nothing}</div>`;
 }
 
 const cancel = (page, {id}) => page.run(() => change('channel/cancel', {topic: page.names[0], channel: page.names[1], id}), {
   done: outcome => Object.values(outcome.answers).some(data => data.cancelled)
-    ? `Message ${id} was canceled.` : `Message ${id} became due before it could be canceled.`});
+    ? `Message ${id} was canceled.` : `Message ${id} became due before it could be canceled.`}).then(() => pollAgain(page));
 
 /** Clicking the graph selects the time to replay from. */
 function pick(page, seconds) {

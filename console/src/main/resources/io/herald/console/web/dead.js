@@ -2,7 +2,7 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {count, plural} from './format.js';
-import {ask, call, change, entry, messages, path, pollAgain, polled, query, time, unanswered} from './parts.js';
+import {ask, call, change, contentFilter, entry, filterForm, messages, path, pollAgain, polled, query, time, unanswered} from './parts.js';
 
 /** The most that a node redrives for one request. */
 const LIMIT = 10000;
@@ -40,31 +40,55 @@ const byId = letters => [...new Set(letters.map(letter => letter.node))]
   .map(node => ({node, id: letters.filter(letter => letter.node === node).map(letter => letter.dead_letter_id)}));
 
 const idOf = letter => `${letter.node}/${letter.dead_letter_id}`;
+const chosenGroups = (counts, chosen) => counts.reasons.filter(group => chosen.reasons.has(group.reason));
+const isInGroups = (letter, groups) => groups.some(({reason}) => reason === letter.reason || reason === letter.reason_shape);
 const reasonText = reason => reason || '(no reason)';
 
+/** The number of dead letters that have not been redriven or discarded, for a channel's header. */
+export function deadLetterCount(page, {topic, channel, dead_lettered: ever}) {
+  const {state} = page;
+  const names = query({topic, channel});
+  const read = async () => { // counting reads them all, so it is repeated only after a change
+    const {total} = await call(`view/peek?state=dead&limit=1&body=none&${names}`);
+    const version = `${ever}/${total}`;
+    if (state.counted?.version !== version) state.counted = {...await call(`view/reasons?${names}`), version};
+  };
+  if ((ever || page.query.tab === 'dead') && !state.isCountDenied) {
+    state.isCountDenied = polled(page, 'count', '', read).failure?.status === 403;
+  }
+  const {counted} = state;
+  const text = counted ? `${count(counted.total)}${counted.complete && !unanswered(counted) ? '' : '+'}` : ever ? '–' : '0';
+  return entry('Dead letters', html`<a class=${counted?.total ? 'urgent' : ''} href=${`topics/${path(topic, channel)}?tab=dead`}
+    title=${`${plural(ever, 'message')} dead-lettered since the channel was created`}>${text}</a>`);
+}
+
 /** A channel's dead letters. */
-export function deadLetters(page) {
+export const deadLetters = page => html`${filterForm(page)}${matching(page)}`;
+
+function matching(page) {
   const [topic, channel] = page.names;
-  const names = {topic, channel};
+  const filter = contentFilter(page);
+  const names = {topic, channel, ...filter}; // the same for the counts, the list and every redrive
   const {reason, skip} = page.query;
   const only = reason === undefined ? [] : [reason];
-  const target = `view/dead?${query({...names, reason: only, skip})}`;
-  const counts = polled(page, 'reasons', '', () => call(`view/reasons?${query(names)}`));
+  const target = `view/peek?state=dead&${query({...names, reason: only, skip})}`;
+  const counts = polled(page, 'reasons', query(filter), () => call(`view/reasons?${query(names)}`));
   const listed = polled(page, 'list', target, () => call(target));
   const trouble = (counts.failure ?? listed.failure)?.message ?? unanswered(counts.value);
   const warning = trouble ? html`<p class="urgent">Incomplete: ${trouble}</p>` : nothing;
   if (!counts.value) return trouble ? warning : html`<p class="soft late">Reading the dead letters…</p>`;
   if (!counts.value.total && counts.value.complete) {
+    if (query(filter)) return html`${warning}<p class="soft">No dead letters match.</p>`;
     return html`${warning}<p class="soft">No dead letters. A message is dead-lettered when it reaches max-attempts, or when a consumer requests it.</p>`;
   }
-  const tab = changes => `topics/${path(topic, channel)}?${query({tab: 'dead', reason: only, ...changes})}`;
+  const tab = changes => `topics/${path(topic, channel)}?${query({tab: 'dead', ...filter, reason: only, ...changes})}`;
   const chosen = page.state.chosen ??= {reasons: new Set(), letters: new Set()};
   const list = listed.value?.messages ?? [];
   return html`${warning}
-    ${page.me.may_change ? actions(page, names, counts.value, list, chosen) : nothing}
+    ${page.me.may_change ? actions(page, names, counts.value, list, chosen, only) : nothing}
     ${reasons(page, counts.value, chosen, tab)}
     <h2>${only.length ? html`Messages with the reason “${reasonText(reason)}” <a class="plain" href=${tab({reason: []})}>Show all reasons</a>` : 'Messages'}</h2>
-    ${listed.value ? letters(page, names, listed.value, chosen, counts.value.dead_letter_topic, tab) : nothing}`;
+    ${listed.value ? letters(page, names, listed.value, chosen, counts.value, tab) : nothing}`;
 }
 
 function checkbox(page, label, set, key, isImplied = false) {
@@ -76,9 +100,9 @@ function checkbox(page, label, set, key, isImplied = false) {
     ? html`<input type="checkbox" aria-label=${label} .checked=${isImplied || set.has(key)} ?disabled=${isImplied} @change=${toggle}>` : nothing;
 }
 
-function actions(page, names, counts, list, chosen) {
-  const groups = counts.reasons.filter(group => chosen.reasons.has(group.reason));
-  const singles = list.filter(letter => chosen.letters.has(idOf(letter)) && !chosen.reasons.has(letter.reason));
+function actions(page, names, counts, list, chosen, only) {
+  const groups = chosenGroups(counts, chosen);
+  const singles = list.filter(letter => chosen.letters.has(idOf(letter)) && !isInGroups(letter, groups));
   const selected = groups.reduce((sum, group) => sum + group.count, singles.length);
   const confirm = async (total, isExact, filters, one) => {
     const amount = `${isExact ? '' : 'at least '}${plural(total, 'message')}`;
@@ -91,16 +115,20 @@ function actions(page, names, counts, list, chosen) {
     });
     if (given) redrive(page, names, given.first ? await one() : filters);
   };
-  const oldest = reason => () => call(`view/dead?${query({...names, reason, limit: 1})}`)
+  const oldest = reason => () => call(`view/peek?state=dead&${query({...names, reason, limit: 1})}`)
     .then(found => byId(found.messages.slice(0, 1)), () => []);
   const redriveSelected = () => {
     const filters = [...byId(singles), ...groups.map(group => ({reason: [group.reason]}))];
     if (selected === 1 && !groups.length) redrive(page, names, filters);
     else confirm(selected, counts.complete || !groups.length, filters, singles.length ? () => byId(singles.slice(0, 1)) : oldest([groups[0].reason]));
   };
+  const redriveAll = async () => {
+    const all = only.length ? await page.run(() => call(`view/reasons?${query({...names, reason: only})}`)) : counts;
+    if (all) confirm(all.total, all.complete, [{reason: only}], oldest(only));
+  };
   return html`<div class="bar">
     <button class="do ${selected ? 'main' : ''}" ?disabled=${!selected} @click=${redriveSelected}>Redrive ${selected ? `${count(selected)} ` : ''}selected</button>
-    <button class="do" @click=${() => confirm(counts.total, counts.complete, [{}], oldest([]))}>Redrive all to ${names.channel}</button>
+    <button class="do" @click=${redriveAll}>Redrive all ${only.length || query(contentFilter(page)) ? 'matching ' : ''}to ${names.channel}</button>
     <span class="soft">Select whole reasons or single messages.</span></div>`;
 }
 
@@ -122,11 +150,11 @@ function reasons(page, counts, chosen, tab) {
     ${counts.complete ? nothing : html`<p class="notice">These counts cover only the oldest ${plural(counts.total, 'dead letter')}.</p>`}`;
 }
 
-function letters(page, names, {messages: list, skip, next}, chosen, deadLetterTopic, tab) {
+function letters(page, names, {messages: list, skip, next}, chosen, counts, tab) {
   return html`
     ${list.length ? messages(page, names.topic, list, {
-      before: letter => checkbox(page, `Select message ${letter.id}`, chosen.letters, idOf(letter), chosen.reasons.has(letter.reason)),
-      link: letter => `messages/${path(deadLetterTopic, letter.dead_letter_id)}`, // the original may no longer be retained
+      before: letter => checkbox(page, `Select message ${letter.id}`, chosen.letters, idOf(letter), isInGroups(letter, chosenGroups(counts, chosen))),
+      link: letter => `messages/${path(counts.dead_letter_topic, letter.dead_letter_id)}`, // the original may no longer be retained
       where: ['Dead-lettered', letter => html`${time(letter.dead_lettered_at)} <span class="soft">${reasonText(letter.reason)}, ${plural(letter.attempts, 'attempt')}</span>`],
       more: letter => page.me.may_change ? html`<button class="do" @click=${() => redrive(page, names, byId([letter]))}>Redrive</button>` : nothing
     }) : html`<p class="soft">${next ? 'None in this part of the dead-letter topic.' : 'No more messages.'}</p>`}
@@ -165,7 +193,7 @@ function ownFailure(page, message, letter) {
 
 function channelFailure(page, message, channel) {
   const names = {topic: message.topic, channel};
-  const poll = polled(page, `letter ${channel}`, '', () => call(`view/dead?${query({...names, id: message.id, limit: 1})}`));
+  const poll = polled(page, `letter ${channel}`, '', () => call(`view/peek?state=dead&${query({...names, id: message.id, limit: 1})}`));
   if (!poll.value && !poll.failure) return nothing;
   const waiting = poll.value?.messages.find(letter => letter.timestamp === message.timestamp);
   poll.letter = waiting ?? poll.letter; // keep showing the reason after a redrive

@@ -410,7 +410,43 @@ export function body(message) {
   if (message.body_encoding === 'base64') {
     return html`<pre class="body hex">${hex(atob(message.body))}</pre>`;
   }
-  return html`<pre class="body">${pretty(message.body)}</pre>`;
+  return html`<pre class="body">${highlighted(pretty(message.body), message.match)}</pre>`;
+}
+
+/** Marks a match wherever it occurs. All parts are rendered as text, never as markup. */
+const highlighted = (text, match) => match
+  ? text.split(match.text).map((part, i) => html`${i ? html`<mark>${match.text}</mark>` : nothing}${part}`) : text;
+
+/** A match with its context. In a narrow cell, the context is cut on both sides. */
+const excerpt = ({before, text, after}) =>
+  html`<span class="excerpt"><span class="before"><span>${before}</span></span><mark>${text}</mark><span class="after">${after}</span></span>`;
+
+const FILTERS = {contains: 'Text in the body', key: 'Key', header: 'Header', field: 'JSON field', value: 'Value'};
+const HINTS = {header: 'Header, e.g. tenant=shop', field: 'JSON field, e.g. order.id'};
+
+/** The message filter in the page's URL, as parameters for a search, peek, count or redrive. */
+export function contentFilter({query: {contains, key, header, field, value}}) {
+  return {contains, key, header, field, value: field ? [value ?? ''] : value};
+}
+
+/** The values of a form with filterInputs. */
+export function filterValues(form) {
+  const {text, ...others} = Object.fromEntries(new FormData(form));
+  return {contains: text, ...others};
+}
+
+/** The inputs for a message filter. None is named "contains", which would hide that method of the form. */
+export const filterInputs = page => Object.entries(FILTERS).map(([name, label]) => html`<input name=${name === 'contains' ? 'text' : name}
+  type=${name === 'contains' ? 'search' : 'text'} .value=${page.query[name] ?? ''} placeholder=${HINTS[name] ?? label} aria-label=${label}
+  pattern=${name === 'header' ? '[^=]+=.*' : nothing} title=${name === 'header' ? 'NAME=VALUE' : nothing}>`);
+
+/** The form that filters a list of a channel's messages. */
+export function filterForm(page) {
+  const submit = event => {
+    event.preventDefault();
+    page.go({...filterValues(event.target), skip: ''});
+  };
+  return html`<form class="row filters" @submit=${submit}>${filterInputs(page)}<button class="do">Filter</button></form>`;
 }
 
 function pretty(text) {
@@ -480,6 +516,9 @@ export function messages(page, topic, list, {more, where, onOpen, before, link =
       <td>${open === message.id
         ? html`<div class="open">${body(message)}
             ${message.body_truncated ? html`<p class="soft">Truncated; the full body is ${message.size} bytes.</p>` : nothing}
+            ${message.match && message.body_truncated ? html`<p>${excerpt(message.match)}</p>` : nothing}
+            ${message.key || message.headers ? html`<dl class="facts">${message.key ? entry('Key', message.key) : nothing}
+              ${Object.entries(message.headers ?? {}).map(([name, text]) => entry(name, text))}</dl>` : nothing}
             <p><a href=${`messages/${path(topic, message.id)}`}>Timeline</a> ${more ? more(message) : nothing}
               <button class="do close" @click=${event => toggle(event, message.id)}>Close</button></p></div>`
         : html`<a class="short" href="" role="button" @click=${event => { event.preventDefault(); toggle(event, message.id); }}>${preview(message)}</a>`}</td>
@@ -498,6 +537,7 @@ function keys(list) {
 }
 
 function preview(message) {
+  if (message.match) return excerpt(message.match);
   if (message.body_encoding === 'base64') return `${message.size} bytes of binary data`;
   return message.body.slice(0, 300) || '(empty)';
 }

@@ -2,7 +2,7 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, bytes, count, local, plural, rate} from './format.js';
-import {NSQD_ONLY, ask, call, change, recoveryNote, consumers, entry, charts, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, query, time, traits} from './parts.js';
+import {NSQD_ONLY, ask, call, change, recoveryNote, consumers, contentFilter, entry, charts, filterInputs, filterValues, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, problems, query, time, traits} from './parts.js';
 import {settings} from './settings.js';
 
 const KEPT = 200;
@@ -103,14 +103,14 @@ function tail(page, data) {
 function search(page) {
   const name = page.names[0];
   const state = page.state;
-  const {contains, field, value, from, to} = page.query;
-  const conditions = {contains, field, value: field && value, from, to};
+  const {from, to} = page.query;
+  const conditions = {...contentFilter(page), from, to};
   const wanted = query(conditions);
   const look = async start => {
-    const found = await page.run(() => call(`view/search?${query({topic: name, limit: 200, ...conditions, from: start ?? from})}`));
+    const found = await page.run(() => call(`view/search?${query({topic: name, ...conditions, to: start ?? to})}`));
     if (found && state.wanted === wanted) {
-      const known = new Set(start ? state.found.messages.map(message => message.id) : []);
-      state.found = {until: found.until, messages: [...start ? state.found.messages : [], ...found.messages.filter(message => !known.has(message.id))]};
+      const before = start ? state.found : {messages: [], problems: []};
+      state.found = {until: found.next_to, messages: [...before.messages, ...found.messages], problems: found.problems.length ? found.problems : before.problems};
     }
     state.searching = false;
     page.update();
@@ -126,24 +126,23 @@ function search(page) {
   }
   const submit = event => {
     event.preventDefault();
-    const {text, ...given} = Object.fromEntries(new FormData(event.target));
+    const given = filterValues(event.target);
     const times = ['from', 'to'].map(key => [key, given[key] && new Date(given[key]).toISOString()]);
     state.wanted = null; // repeating the same search may find more
-    page.go({contains: text, ...given, ...Object.fromEntries(times)});
+    page.go({...given, ...Object.fromEntries(times)});
   };
   const moment = (label, value) => html`<label>${label} <input type="datetime-local" name=${label} step="1"
     .value=${value ? local(new Date(value)) : ''}></label>`;
   return html`
-    <form class="row" @submit=${submit}>
-      <input type="search" name="text" .value=${contains ?? ''} placeholder="Text in the body" aria-label="Text in the body">
-      <input name="field" .value=${field ?? ''} placeholder="JSON field, e.g. order.id" aria-label="JSON field">
-      <input name="value" .value=${value ?? ''} placeholder="Value" aria-label="Value">
+    <form class="row filters" @submit=${submit}>
+      ${filterInputs(page)}
       ${moment('from', from)} ${moment('to', to)}
       <button class="do main" ?disabled=${state.searching}>${state.searching ? 'Searching…' : 'Search'}</button>
     </form>
     ${state.found ? html`
-      <p class="soft">${plural(state.found.messages.length, 'message')} found${state.found.until ? html` up to ${time(state.found.until)}.
-        <button class="do" ?disabled=${state.searching} @click=${() => begin(state.found.until)}>Continue searching</button>` : '.'}</p>
+      ${problems(state.found.problems)}
+      <p class="soft">${plural(state.found.messages.length, 'message')} found${state.found.until ? html`, newest first, back to ${time(state.found.until)}.
+        <button class="do" ?disabled=${state.searching} @click=${() => begin(state.found.until)}>Search older messages</button>` : '.'}</p>
       ${state.found.messages.length ? messages(page, name, state.found.messages) : nothing}` : nothing}`;
 }
 

@@ -12,14 +12,15 @@ import io.herald.broker.inspect.ChannelTrace.State;
 import io.herald.broker.inspect.ChannelTrace.TraceEvent;
 import io.herald.broker.inspect.StoredMessage;
 import io.herald.protocol.deadletter.DeadLetter;
+import io.herald.protocol.deadletter.ReasonShape;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.text.Excerpt;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
-import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +41,7 @@ import java.util.Optional;
  * @param body the whole body or a prefix of it
  * @param bodyEncoding {@code utf-8}, or {@code base64} if the body is binary
  * @param bodyTruncated whether {@code body} is only a prefix
+ * @param match the part of the whole body that a filter has matched
  */
 public record MessageResponse(
     @JsonInclude(NON_NULL) String node,
@@ -57,7 +59,8 @@ public record MessageResponse(
     int size,
     @JsonSerialize(using = HeraldJson.Payload.class) String body,
     String bodyEncoding,
-    boolean bodyTruncated) {
+    boolean bodyTruncated,
+    @JsonInclude(NON_ABSENT) Optional<Excerpt> match) {
   private static final String UNKNOWN = "unknown";
   private static final int CONTINUATION_BYTES_MAX = 3;
 
@@ -85,7 +88,17 @@ public record MessageResponse(
         message.bodyBytes(),
         text.text(),
         text.encoding(),
-        isCut);
+        isCut,
+        message.match());
+  }
+
+  /** The approximate number of characters in the parts whose size clients control. */
+  long shownLength() {
+    return body.length()
+        + match.map(it -> it.joined().length()).orElse(0)
+        + headers.entrySet().stream()
+            .mapToLong(it -> it.getKey().length() + it.getValue().length())
+            .sum();
   }
 
   /** A body in JSON: unchanged, or base64-encoded if it is binary. */
@@ -134,29 +147,23 @@ public record MessageResponse(
    * Why a message is a dead letter; see {@link DeadLetter}.
    *
    * @param reason the reason for the last failure, such as {@code timed out}
+   * @param reasonShape the reason without its variable parts
    * @param deadLetterId the ID of the message in the dead-letter topic
    */
   @JsonInclude(NON_NULL)
-  public record Failure(String reason, Instant deadLetteredAt, String deadLetterId) {}
+  public record Failure(
+      String reason, String reasonShape, Instant deadLetteredAt, String deadLetterId) {}
 
-  /** Converts a dead letter back to the original message. */
-  public static InChannel of(DeadLetter letter, StoredMessage stored, int bodyBytesMax) {
-    byte[] body = letter.body();
-    StoredMessage message =
-        new StoredMessage(
-            letter.id(),
-            letter.timestampNanos(),
-            0,
-            "",
-            Optional.empty(),
-            letter.key(),
-            stored.headers(),
-            body.length,
-            Arrays.copyOf(body, Math.min(body.length, bodyBytesMax)));
+  /** Shows the original message of a dead letter. */
+  public static InChannel of(DeadLetter letter, long letterId, StoredMessage message) {
     return new InChannel(
         of(message),
         new Place(State.DEAD_LETTERED, letter.attempts(), null, null, null),
-        new Failure(letter.reason(), letter.at(), MessageId.toString(stored.id())));
+        new Failure(
+            letter.reason(),
+            ReasonShape.of(letter.reason()),
+            letter.at(),
+            MessageId.toString(letterId)));
   }
 
   /**

@@ -15,6 +15,7 @@ import io.herald.broker.inspect.DescribePartition.PartitionContents;
 import io.herald.broker.inspect.DescribePartition.TopicOrder;
 import io.herald.broker.inspect.ListKeys.BusyKey;
 import io.herald.broker.inspect.ListKeys.KeysListed;
+import io.herald.broker.inspect.MessageQuery;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.inspect.SkipLost.LostMessages;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
@@ -25,10 +26,12 @@ import io.herald.config.EffectiveValue;
 import io.herald.http.response.MessageResponse.ChannelPlace;
 import io.herald.http.response.MessageResponse.InChannel;
 import io.herald.http.response.MessageResponse.Place;
+import io.herald.protocol.deadletter.ReasonShape;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -159,12 +162,49 @@ public final class ResponseBodies {
     }
   }
 
-  /** {@code GET /message/search}: the messages found and the ranges searched. */
+  /**
+   * {@code GET /message/search}: the messages found and the ranges searched.
+   *
+   * @param nextTo in an incomplete newest-first search, the {@code to} value for the next page; all
+   *     later hits are listed
+   */
   public record Found(
       TopicName topic,
       boolean isComplete,
       List<MessageResponse> messages,
-      List<Row<SearchedRange>> lookedAt) {
+      List<Row<SearchedRange>> lookedAt,
+      @JsonInclude(NON_ABSENT) Optional<Instant> nextTo) {
+
+    /** The result of searching nothing. */
+    public static Found none(TopicName topic) {
+      return new Found(topic, true, List.of(), List.of(), Optional.empty());
+    }
+
+    /**
+     * Merges in the hits from another partition or node, newest first. It omits those from a time
+     * that either has not reached, and those beyond the limits. Hits with the same time stay on one
+     * page.
+     */
+    public Found plusNewest(Found other, int limit) {
+      Optional<Instant> next =
+          Stream.concat(nextTo.stream(), other.nextTo.stream()).max(Comparator.naturalOrder());
+      List<MessageResponse> all = new ArrayList<>(join(messages, other.messages));
+      next.ifPresent(time -> all.removeIf(hit -> !hit.publishedAt().isAfter(time)));
+      all.sort(Comparator.comparingLong(MessageResponse::timestamp).reversed());
+      List<MessageResponse> page = new ArrayList<>();
+      long size = 0;
+      for (MessageResponse hit : all) {
+        boolean isFull = page.size() >= limit || size >= MessageQuery.TOTAL_BYTES;
+        if (isFull && hit.timestamp() < page.get(page.size() - 1).timestamp()) {
+          next = Optional.of(hit.publishedAt());
+          break;
+        }
+        page.add(hit);
+        size += hit.shownLength();
+      }
+      return new Found(topic, next.isEmpty(), page, join(lookedAt, other.lookedAt), next);
+    }
+
     /** Merges in the hits from another node, oldest first. */
     public Found plus(Found other) {
       return new Found(
@@ -173,7 +213,8 @@ public final class ResponseBodies {
           join(messages, other.messages).stream()
               .sorted(Comparator.comparingLong(MessageResponse::timestamp))
               .toList(),
-          join(lookedAt, other.lookedAt));
+          join(lookedAt, other.lookedAt),
+          Optional.empty());
     }
   }
 
@@ -372,7 +413,8 @@ public final class ResponseBodies {
     /** Adds the counts of another node. */
     public DeadLetterReasons plus(DeadLetterReasons more) {
       SortedMap<String, ReasonCount> sums = new TreeMap<>();
-      join(reasons, more.reasons).forEach(it -> sums.merge(it.reason(), it, ReasonCount::plus));
+      join(reasons, more.reasons)
+          .forEach(it -> sums.merge(ReasonShape.of(it.reason()), it, ReasonCount::plus));
       return new DeadLetterReasons(
           topic,
           channel,
@@ -385,15 +427,18 @@ public final class ResponseBodies {
   }
 
   /**
-   * The number of dead letters with one reason.
+   * The number of dead letters whose reasons have one {@link ReasonShape}.
    *
+   * @param reason their reason if all have the same one, and otherwise the shape
    * @param lastAt when the most recent one was dead-lettered
    */
   public record ReasonCount(String reason, long count, Instant lastAt) {
-    /** Adds another count of the same reason. */
+    /** Adds another count of the same shape. */
     public ReasonCount plus(ReasonCount more) {
       return new ReasonCount(
-          reason, count + more.count, lastAt.isAfter(more.lastAt) ? lastAt : more.lastAt);
+          reason.equals(more.reason) ? reason : ReasonShape.of(reason),
+          count + more.count,
+          lastAt.isAfter(more.lastAt) ? lastAt : more.lastAt);
     }
   }
 

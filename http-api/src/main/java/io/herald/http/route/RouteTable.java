@@ -82,6 +82,8 @@ public class RouteTable implements HttpSite {
    * One endpoint.
    *
    * @param wanted the memory that a recent large response needed while it was built
+   * @param wantedForBodies the same for requests with {@code body=full}, whose size must not make
+   *     the others wait
    */
   private record Route(
       Access access,
@@ -89,14 +91,22 @@ public class RouteTable implements HttpSite {
       boolean readsBody,
       boolean isOwn,
       OtherTopics others,
-      AtomicLong wanted) {
+      AtomicLong wanted,
+      AtomicLong wantedForBodies) {
 
     Route(Access access, Handler handler, boolean readsBody, boolean isOwn) {
       this(access, handler, readsBody, isOwn, (exchange, body) -> Stream.empty());
     }
 
     Route(Access access, Handler handler, boolean readsBody, boolean isOwn, OtherTopics others) {
-      this(access, handler, readsBody, isOwn, others, new AtomicLong(wantedAtLeast(access)));
+      this(
+          access,
+          handler,
+          readsBody,
+          isOwn,
+          others,
+          new AtomicLong(wantedAtLeast(access)),
+          new AtomicLong(wantedAtLeast(access)));
     }
 
     /** Handles a query once memory for its response is reserved. */
@@ -104,16 +114,19 @@ public class RouteTable implements HttpSite {
       if (!isQuery(exchange)) {
         return exchange.holding(exchange.fanOutBytes(), () -> begin(exchange));
       }
+      boolean hasBodies =
+          access == Access.SEARCH_TOPIC && exchange.queryOrEmpty("body").equals("full");
+      AtomicLong estimate = hasBodies ? wantedForBodies : wanted;
       return exchange
           .spend(
               exchange.runtime().memory().responses(),
-              Math.max(wanted.get(), exchange.fanOutBytes()),
+              Math.max(estimate.get(), exchange.fanOutBytes()),
               place -> begin(exchange))
           .thenApply(
               answer -> {
                 long bytes = answer.entity().getContentLengthOption().orElse(0);
                 long wantedAtLeast = Math.max(COPIES * bytes, wantedAtLeast(access));
-                wanted.updateAndGet(before -> Math.max(wantedAtLeast, before - before / 8));
+                estimate.updateAndGet(before -> Math.max(wantedAtLeast, before - before / 8));
                 return answer;
               });
     }

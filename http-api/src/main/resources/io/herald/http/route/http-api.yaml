@@ -500,8 +500,13 @@ nsqd:
       <<: *channel
       <<: &deadLetters
         id?: MessageId[] Only dead letters with one of these IDs, either the original's or the dead letter's; up to 100.
-        reason?: string[] Only dead letters with exactly one of these reasons; up to 100.
-        contains?: string Only dead letters whose body contains this text.
+        reason?: string[] Only dead letters with exactly one of these reasons or reason shapes; up to 100.
+      <<: &content
+        contains?: string Text that the body must contain, ignoring case; up to 4,096 characters, as for the other filters.
+        field?: string The path of a JSON field, such as `a.b`. Requires `value`.
+        value?: string The value that the field must have.
+        key?: string The partition key that the message must have.
+        header?: string A header that the message must have, as `NAME=VALUE`.
       limit?: 1..10000=1000 The maximum number of messages.
       dry_run?: boolean=false Only count the messages.
     returns: RedriveResult
@@ -512,7 +517,7 @@ nsqd:
     role: read
     cluster: true
     summary: Count a channel's dead letters by reason
-    query: *channel
+    query: {<<: [*channel, *deadLetters, *content]}
     returns: DeadLetterReasons
     errors: *noChannel
 
@@ -522,13 +527,13 @@ nsqd:
     role: read
     cluster: true
     summary: List a channel's messages without consuming them
-    description: The filters `id`, `reason` and `contains` require `state=dead`.
+    description: The filters `id` and `reason` require `state=dead`. A filtered page can be empty although more follow.
     query:
       <<: *channel
       state?: enum(ready,inflight,deferred,waiting_for_key,blocked,dead,gave_up)=ready The messages to list; `ready` includes `waiting_for_key` and `blocked`, and `gave_up` lists the latest ones that clients discarded at their own attempt limit.
       limit?: 1..1000=10 The maximum number of messages.
       skip?: string The `next` field of the previous page.
-      <<: [*body, *deadLetters]
+      <<: [*body, *deadLetters, *content]
     returns: PeekedMessages
     errors: *noChannel
   GET /message/search:
@@ -540,15 +545,12 @@ nsqd:
     query:
       <<: *topic
       partition?: 0..1024 The only partition to search; 1024 is the overflow.
-      from?: Position=beginning Where the search starts; also `last:N`, for the last N messages of each partition.
-      to?: string The time at which the search ends, in one of the forms of `Position`.
-      contains?: string Text that the body must contain; up to 4,096 characters, as for the other filters.
-      field?: string The path of a JSON field, such as `a.b`. Requires `value`.
-      value?: string The value that the field must have.
-      header?: string A header that the message must have, as `NAME=VALUE`.
-      limit?: 1..1000=100 The maximum number of messages from each partition.
+      from?: Position=beginning The start of the range; also `last:N`, for the last N messages of each partition.
+      to?: string The last time in the range, in one of the forms of `Position`.
+      order?: enum(oldest,newest)=oldest Which end of the range is searched and listed first.
+      limit?: 1..1000=100 The maximum number of messages from each partition, or in total with `order=newest`.
       scan?: 1..67108864=67108864 The maximum number of bytes to search in each partition.
-      <<: *body
+      <<: [*content, *body]
     returns: SearchResult
     errors: {404: TOPIC_NOT_FOUND PARTITION_NOT_FOUND MESSAGE_NOT_FOUND}
   GET /message/trace:
@@ -969,6 +971,12 @@ schemas:
       scheduled_for?: time When a deferred publish is due.
       size: integer The size of the whole body in bytes.
       body_truncated: boolean Whether `body` is only a prefix.
+      match?: Excerpt The first match of `contains`, or else of `field`, even if it is beyond `body`.
+  Excerpt:
+    fields:
+      before: string About 40 bytes; starts with an ellipsis if the body starts earlier.
+      text: string The match as it is written in the body.
+      after: string About 200 bytes; ends with an ellipsis if the body continues.
   MessageState:
     fields:
       state: enum(before_start,held,unread,waiting,waiting_for_key,blocked,fetching,in_flight,deferred,other_channel,dead_lettering,finished,dead_lettered,expired)
@@ -985,6 +993,7 @@ schemas:
     extends: [StoredMessage, MessageState]
     fields:
       reason?: string Why a dead letter last failed.
+      reason_shape?: string The reason with `<*>` in place of its variable parts.
       dead_lettered_at?: time
       dead_letter_id?: MessageId Its ID in the dead-letter topic.
   PeekedMessages:
@@ -1025,13 +1034,14 @@ schemas:
     fields:
       topic: TopicName
       complete: boolean Whether the whole range was searched.
-      messages: StoredMessage[] Oldest first.
+      messages: StoredMessage[] In the requested order.
+      next_to?: time With `order=newest`, the `to` value for the next page; absent on the last one.
       looked_at: SearchedRange[]
   SearchedRange:
     extends: [OfPartition]
     fields:
       from_offset: int64
-      next_offset: int64 Where to continue the search.
+      next_offset: int64 Where to continue with `order=oldest`.
       from_time: time|null
       to_time: time|null
       messages: int64 The number of messages that were searched.
@@ -1226,7 +1236,10 @@ schemas:
       other: int64 Dead letters beyond the first 1,000 distinct reasons.
       complete: boolean False if the counts are only lower bounds.
   ReasonCount:
-    fields: {reason: string, count: int64, last_at: time}
+    fields:
+      reason: string The reason or, if the reasons in the group differ, their shape. The `reason` filter accepts both.
+      count: int64
+      last_at: time
 
   Stats:
     fields:

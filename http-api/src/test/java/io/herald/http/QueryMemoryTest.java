@@ -1,0 +1,37 @@
+package io.herald.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.http.javadsl.model.HttpRequest;
+import io.herald.http.response.Responses;
+import io.herald.http.route.Access;
+import io.herald.http.route.RouteTable;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** The memory that a message query reserves while it runs. */
+class QueryMemoryTest {
+  @RegisterExtension static final TestNode node = TestNode.start();
+
+  @Test
+  void aResponseWithFullBodiesDoesNotRaiseTheReservationOfPreviews() {
+    List<Long> reservedMebibytes = new CopyOnWriteArrayList<>();
+    RouteTable routes =
+        new RouteTable(node.runtime, node.gate)
+            .addNow(
+                "GET",
+                "/peek",
+                Access.SEARCH_TOPIC,
+                exchange -> {
+                  reservedMebibytes.add(node.runtime.memory().bytes() >> 20);
+                  return Responses.binary(
+                      new byte[exchange.queryOrEmpty("body").equals("full") ? 5 << 20 : 1]);
+                });
+    for (String body : List.of("full", "preview", "full")) {
+      routes.handle(HttpRequest.GET("/peek?topic=t&body=" + body)).toCompletableFuture().join();
+    }
+    assertThat(reservedMebibytes).containsExactly(10L, 10L, 20L);
+  }
+}

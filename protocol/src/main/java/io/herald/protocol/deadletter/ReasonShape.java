@@ -1,0 +1,59 @@
+package io.herald.protocol.deadletter;
+
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Reduces a failure reason to what all failures with the same cause have in common, such as {@code
+ * order <*> not found}. The patterns do not backtrack, because consumers choose the reasons.
+ */
+public final class ReasonShape {
+  private static final String ANY = "<*>";
+
+  private static final Pattern DOUBLE_QUOTED =
+      Pattern.compile("(?<!\\\\)\"(?:[^\"\\\\]++|\\\\.)*+\"", Pattern.DOTALL);
+
+  /** An apostrophe inside a word neither opens nor closes a value. */
+  private static final Pattern OTHERWISE_QUOTED =
+      Pattern.compile("(?<![\\w>])'(?:[^']++|(?<=\\w)'(?=\\w))*+'|`[^`]*+`");
+
+  private static final Pattern URL = Pattern.compile("(?<![a-z])[a-z]++://[^\\s\"')]*+");
+
+  /** A word with its inner punctuation. Other scripts may have no spaces between their words. */
+  private static final Pattern WORD =
+      Pattern.compile("[-/]?+[\\w\\p{IsLatin}]++(?:[-.:/@%+]++[\\w\\p{IsLatin}]++)*+");
+
+  /** The start of {@code order:17}, but not of an IPv6 address. */
+  private static final Pattern LABEL = Pattern.compile("(?!\\p{XDigit}{1,4}:)[A-Za-z_]++:");
+
+  private static final Pattern VALUE =
+      Pattern.compile(
+          "[^0-9@]*+.++|/.++|\\p{XDigit}{6,}+|Mon|Tue|Wed|Thu|Fri|Sat|Sun|[AP]M"
+              + "|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec");
+
+  private static final Pattern LIST = Pattern.compile("<\\*>(?:[ ,]*+<\\*>)++");
+
+  private ReasonShape() {}
+
+  /**
+   * Replaces quoted values, URLs, paths, email addresses, dates and all words with a digit, which
+   * include numbers, IDs, times and network addresses. The shape of a shape is the same shape.
+   */
+  public static String of(String reason) {
+    // In a JSON object, the cause is quoted as well.
+    String shape = reason.contains("{\"") ? reason : DOUBLE_QUOTED.matcher(reason).replaceAll(ANY);
+    shape = OTHERWISE_QUOTED.matcher(shape).replaceAll(ANY);
+    shape = URL.matcher(shape).replaceAll(ANY);
+    shape = WORD.matcher(shape).replaceAll(word -> ofWord(word.group()));
+    shape = LIST.matcher(shape).replaceAll(ANY);
+    return shape.equals(reason) ? shape : of(shape);
+  }
+
+  private static String ofWord(String word) {
+    if (!VALUE.matcher(word).matches() || word.endsWith("Exception") || word.endsWith("Error")) {
+      return word;
+    }
+    Matcher label = LABEL.matcher(word);
+    return label.lookingAt() ? label.group() + ANY : ANY;
+  }
+}
