@@ -184,7 +184,18 @@ abstract class OtlpScenario extends ClientScenario {
     assertThat(postMixed().text()).isEqualTo("{}");
 
     assertThat(limitCounts().path("overflowed_count").asInt()).isEqualTo(5);
-    awaitChannel("c", "/depth", FLOOD + 6);
+    Await.until(
+        "the partition and the overflow have their messages",
+        () ->
+            broker
+                .http()
+                .get("/topic/describe?topic=" + topic)
+                .json()
+                .path("partitions")
+                .valueStream()
+                .map(each -> each.at("/channels/0/lag_messages").asInt())
+                .toList(),
+        lags -> lags.equals(List.of(FLOOD + 1, 5)));
   }
 
   @Test
