@@ -14,6 +14,9 @@ import akka.serialization.Serialization;
 import akka.serialization.SerializationExtension;
 import akka.serialization.SerializerWithStringManifest;
 import akka.serialization.Serializers;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.dataformat.cbor.CBORGenerator;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.ConnectionMessage.Deliver;
@@ -33,6 +36,7 @@ import io.herald.cluster.node.NodeMessage;
 import io.herald.protocol.name.ChannelName;
 import java.io.IOException;
 import java.io.NotSerializableException;
+import java.lang.reflect.RecordComponent;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -43,6 +47,8 @@ import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class BrokerSerializerTest {
   private static final ActorTestKit KIT = ActorTestKit.create();
@@ -154,6 +160,48 @@ class BrokerSerializerTest {
         .isEqualTo(new SettleMessages(new ChannelName("c"), (byte) 0, List.of(7L), 0, 0));
     assertThat(read("request.ConfigChange", Map.of("values", Map.of())))
         .isEqualTo(new ConfigChange(Optional.empty(), Map.of()));
+  }
+
+  /** A string in an unknown component shifts the numbers by which later strings are repeated. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void everyRecordInAMessageMayHaveUnknownComponents(boolean comeFirst) throws Exception {
+    long seed = seed();
+    RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
+    CBORMapper newer = CBORMapper.builder().enable(CBORGenerator.Feature.STRINGREF).build();
+    for (Class<?> type : TYPES) {
+      for (int n = 0; n < 10 && !StreamLayouts.BY_TYPE.containsKey(type); n++) {
+        Object message = messages.message(type);
+        JsonNode tree = newer.readTree(serializer.toBinary(message));
+        addUnknown(message, tree, comeFirst);
+        Object read =
+            serializer.fromBinary(newer.writeValueAsBytes(tree), serializer.manifest(message));
+        assertThat(Shown.of(read)).as("seed %d", seed).isEqualTo(Shown.of(message));
+      }
+    }
+  }
+
+  private static void addUnknown(Object value, JsonNode tree, boolean comeFirst) throws Exception {
+    if (value instanceof List<?> list) {
+      for (int n = 0; n < list.size(); n++) {
+        addUnknown(list.get(n), tree.get(n), comeFirst);
+      }
+    } else if (value instanceof Record && tree.isArray()) { // with a type tag
+      addUnknown(value, tree.get(1), comeFirst);
+    } else if (value instanceof Record && tree instanceof ObjectNode fields) {
+      for (RecordComponent component : value.getClass().getRecordComponents()) {
+        component.getAccessor().setAccessible(true);
+        addUnknown(component.getAccessor().invoke(value), tree.get(component.getName()), comeFirst);
+      }
+      ObjectNode known = fields.deepCopy();
+      (comeFirst ? fields.removeAll() : fields)
+          .put("newNumber", 7)
+          .put("newText", "some text")
+          .putNull("newEmpty")
+          .putObject("newRecord")
+          .put("newBytes", new byte[9]);
+      fields.setAll(known);
+    }
   }
 
   @Test

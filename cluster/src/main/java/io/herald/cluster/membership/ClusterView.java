@@ -11,6 +11,7 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.AskPattern;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.typesafe.config.Config;
 import io.herald.cluster.leadership.TransferDamper;
@@ -299,7 +300,8 @@ public final class ClusterView {
     /** A placeholder for a node that has not sent its profile yet. */
     static final NodeProfile UNKNOWN = new NodeProfile("", "", "", "", "", -1, -1, List.of());
 
-    private static final ObjectMapper MAPPER = new ObjectMapper();
+    private static final ObjectMapper MAPPER =
+        new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
     /** The profile without the values that change while the node runs. */
     public NodeProfile withoutLoad() {

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class PartSerializerTest {
   private static final NodeId NODE = new NodeId("n", 5);
 
-  /** Pins version P1 of the format, which other nodes of this version read. */
+  /** Pins version P2 of the format, which other nodes of this version read. */
   private static final String GOLDEN =
       "0000000000000007" // horizon
           + "00000001" // one topic
@@ -45,6 +45,12 @@ class PartSerializerTest {
     assertThat(HexFormat.of().formatHex(serializer.toBinary(example()))).isEqualTo(GOLDEN);
     byte[] golden = HexFormat.of().parseHex(GOLDEN);
     assertThat(serializer.fromBinary(golden, "P2")).isEqualTo(example());
+  }
+
+  @Test
+  void everyReleaseKeepsANameInTheSamePart() {
+    assertThat(RegistryParts.index("t")).isEqualTo(291);
+    assertThat(RegistryParts.index(new ProducerId(NODE, 9))).isEqualTo(770);
   }
 
   @Test

@@ -201,12 +201,14 @@ public final class DataDirectory implements AutoCloseable {
       throw DataDirectoryException.compressed(path, FrameCodec.failure().get());
     }
     boolean isUncompressed = format.equals(Optional.of(Integer.toString(UNCOMPRESSED_FORMAT)));
-    if (hasData() && !mayBeCompressed && !isUncompressed) {
+    // A later format may keep its data where this release does not look.
+    boolean isNumbered = format.filter(text -> text.matches("\\d{1,9}")).isPresent();
+    if ((isNumbered || hasData()) && !mayBeCompressed && !isUncompressed) {
       unlock();
       throw DataDirectoryException.ofAnotherFormat(
           path,
           format
-              .map(text -> text.matches("\\d{1,9}") ? "format " + text : "a damaged format file")
+              .map(text -> isNumbered ? "format " + text : "a damaged format file")
               .orElse("data from a development version"));
     }
   }

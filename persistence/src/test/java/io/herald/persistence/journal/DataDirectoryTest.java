@@ -123,6 +123,12 @@ final class DataDirectoryTest {
     assertRefused(path, "format 3");
   }
 
+  @Test
+  void aLaterFormatIsNotMistakenForAnEmptyDirectory() throws Exception {
+    Files.writeString(root.resolve("format"), "3\n");
+    assertRefused(root.toRealPath(), "format 3");
+  }
+
   /** A damaged file may contain part of another file, so the log must not quote it. */
   @ParameterizedTest
   @ValueSource(

@@ -3,6 +3,7 @@ package io.herald.tools.source;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.protocol.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
@@ -279,8 +280,9 @@ public final class FilesInput implements Input {
   }
 
   /** The positions file: one JSON object per line for each file, always rewritten in full. */
-  private static final class Positions implements AutoCloseable {
-    private static final ObjectMapper JSON = new ObjectMapper();
+  static final class Positions implements AutoCloseable {
+    private static final ObjectMapper JSON =
+        new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final String LOCK = ".lock";
     private static final String NEXT = ".new";
 

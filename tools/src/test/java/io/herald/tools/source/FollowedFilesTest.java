@@ -135,6 +135,24 @@ class FollowedFilesTest {
     Files.delete(directory.resolve(from));
   }
 
+  /** The field {@code later} stands for one that a later release has added before a rollback. */
+  @Test
+  void thePositionsFileOfTheFirstReleaseIsRead() throws IOException {
+    Path log = write("app.log", "one\ntwo\nthree\n");
+    String line =
+        """
+        {"path":"%1$s","key":"%2$s","id":"367b9817733a3e28","offset":8,"headBytes":8,\
+        "headCrc":314182630,"complete":false,"born":0,"seen":1798765200000,"log":"%1$s","size":8,\
+        "tail":{"end":8,"bytes":8,"crc":314182630},"gzipTrailer":0,"joined":{},"later":1}
+        """
+            .formatted(log, Files.getAttribute(log, "fileKey"));
+    FollowedFiles files = follow("*.log", false);
+    try (var positions = new FilesInput.Positions(write("positions", line))) {
+      files.restore(positions.read(), lastScan);
+    }
+    assertThat(lines(files)).containsExactly("three");
+  }
+
   @Test
   void linesComeOnceAndTheUnfinishedLastLineWaits() throws IOException {
     FollowedFiles files = follow("*.log", false);

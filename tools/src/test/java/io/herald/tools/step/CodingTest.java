@@ -81,6 +81,21 @@ class CodingTest {
         .hasMessageContaining("cannot be decoded as " + coding);
   }
 
+  @Test
+  void aMessageThatTheFirstReleaseEncodedIsRead() throws Exception {
+    String message =
+        "eyJlbmMiOiJBMjU2R0NNIiwiYWxnIjoiQTEyOEtXIn0."
+            + "wiRRcvowjD2J-hiNUwuNGAyAQpasmyZUhPuqK8BO-Hg0pFkhaud_rQ."
+            + "jfOGkgG5bK3GvyCj."
+            + "yH1ILJGxi_Ar1wPrpOgP_0gIe6_CgqZ413r3U5kjYUMNIAFV_KtcCRq9DEo."
+            + "1f4Yg3bPs_66_nh-_Of29w";
+    String key = keys("old.jwk", "{\"kty\":\"oct\",\"k\":\"GawgguFyGrWKav7AX4VKUg\"}");
+    byte[] body = decode(message.getBytes(UTF_8), "jwe", key);
+    assertThat(decode(decode(decode(body, "base64"), "gzip"), "zstd"))
+        .asString(UTF_8)
+        .isEqualTo("one");
+  }
+
   /** The example of RFC 7516, A.3, written by others. */
   @Test
   void aMessageOfAnotherLibraryIsRead() throws Exception {

@@ -12,6 +12,7 @@ import io.herald.testkit.FreePort;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -19,6 +20,7 @@ import java.security.KeyStore;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -52,6 +54,23 @@ class RaftConnectionsTest {
     assertThatThrownBy(() -> call(caller, "")).hasMessageContaining("nothing was said");
     String large = "x".repeat(3 << 20);
     assertThat(call(caller, large)).isEqualTo(large);
+  }
+
+  @Test
+  void theFramesAreThoseOfTheFirstRelease() throws Exception {
+    start(second);
+    try (Socket socket = new Socket(second.host(), second.port() + 1)) {
+      socket.setSoTimeout(Await.limitMillis());
+      var out = new DataOutputStream(socket.getOutputStream());
+      byte[] hello = StringValue.of(first + " " + second).toByteArray();
+      out.write(0);
+      out.writeInt(hello.length);
+      out.write(hello);
+      out.write(HexFormat.of().parseHex("01" + "00000004" + "0a026869"));
+      out.write(HexFormat.of().parseHex("7f" + "00000000")); // a kind from a later release fails
+      assertThat(HexFormat.of().formatHex(socket.getInputStream().readNBytes(10)))
+          .isEqualTo("00" + "00000004" + "0a026869" + "01");
+    }
   }
 
   @Test
