@@ -1,28 +1,20 @@
 package io.herald.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.herald.multijvm.faults.harness.ClusterProbe;
 import io.herald.multijvm.faults.harness.NodeAddresses;
-import io.herald.multijvm.faults.harness.OwnClock;
 import io.herald.testkit.Await;
-import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,22 +23,20 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Upgrades and then grows a cluster that commit 85935321 created, in which the metadata group still
- * holds messages. {@code -Dherald.previous=PATH}, the {@code herald} script of that commit,
- * regenerates the data directories.
+ * holds messages. {@code -Dherald.legacy=PATH}, the {@code herald} script of that commit, writes
+ * the archive again if it has been deleted.
  */
 @Tag("long")
 @Tag("rotation-4")
 @HeraldOnly("has no replication")
 class ClusterUpgradeTest {
-  private static final String PREVIOUS = "herald.previous";
-  private static final String RESOURCE = "/cluster-85935321.zip";
-  private static final String WRITTEN_AT = "written-at";
+  private static final String LEGACY = "herald.legacy";
+  private static final Path ARCHIVE = StoredData.RESOURCES.resolve("cluster-85935321.zip");
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final Pattern READY = Pattern.compile("(?m)^READY");
   private static final int NODES = 3;
   private static final int MESSAGES = 10;
   private static final int FINISHED = 4;
-  private static final Duration DOWNTIME = Duration.ofMinutes(20);
 
   /** The data directories contain the cluster addresses. These are outside FreePort's range. */
   private static final int FIRST_PORT = 18_590;
@@ -56,18 +46,11 @@ class ClusterUpgradeTest {
       IntStream.range(0, 6).mapToObj(n -> "old" + n).toList();
 
   private final List<NodeAddresses> addresses =
-      IntStream.rangeClosed(0, NODES).mapToObj(ClusterUpgradeTest::addresses).toList();
+      IntStream.rangeClosed(0, NODES)
+          .mapToObj(node -> NodeAddresses.onLoopback(FIRST_PORT + 2 * node))
+          .toList();
   private final List<ChildProcess> processes = new ArrayList<>();
   @TempDir private Path directory;
-
-  private static NodeAddresses addresses(int node) {
-    return new NodeAddresses(
-        FreePort.onLoopback(),
-        FreePort.onLoopback(),
-        FreePort.onLoopback(),
-        FreePort.onLoopback(),
-        new InetSocketAddress(InetAddress.getLoopbackAddress(), FIRST_PORT + 2 * node));
-  }
 
   @AfterEach
   void killAll() {
@@ -76,28 +59,22 @@ class ClusterUpgradeTest {
 
   @Test
   void aClusterKeepsItsDataAndGrows() throws Exception {
-    assumeTrue(OwnClock.obstacle().isEmpty(), "needs g++");
-    OldDataTest.unpack(RESOURCE, directory);
-    // Delays and deduplication keys must not expire as the stored directories age.
-    Instant restart = Instant.parse(Files.readString(directory.resolve(WRITTEN_AT))).plus(DOWNTIME);
-    try (OwnClock clock = OwnClock.create()) {
-      clock.set(Duration.between(Instant.now(), restart));
-      for (int node = 0; node < NODES; node++) {
-        processes.add(BrokerProcess.spawn(options(node).withWrapper(clock.wrapper())));
-      }
-      awaitDataGroups(3);
-      for (String topic : TOPICS) {
-        expectAll(0, topic, "upgraded");
-      }
-
-      processes.add(BrokerProcess.spawn(options(NODES).withWrapper(clock.wrapper())));
-      awaitDataGroups(6);
-      processes.get(0).kill9(); // the other replicas must be complete
-      for (String topic : TOPICS) {
-        expectAll(NODES, topic, "grown");
-      }
-      assertThat(processes).flatMap(ChildProcess::traced).isEmpty();
+    StoredData data = StoredData.unpack(ARCHIVE, directory);
+    for (int node = 0; node < NODES; node++) {
+      processes.add(BrokerProcess.spawn(data.atItsTime(options(node))));
     }
+    awaitDataGroups(3);
+    for (String topic : TOPICS) {
+      expectAll(0, topic, "upgraded");
+    }
+
+    processes.add(BrokerProcess.spawn(data.atItsTime(options(NODES))));
+    awaitDataGroups(6);
+    processes.get(0).kill9(); // the other replicas must be complete
+    for (String topic : TOPICS) {
+      expectAll(NODES, topic, "grown");
+    }
+    assertThat(processes).flatMap(ChildProcess::traced).isEmpty();
   }
 
   private LaunchOptions options(int node) {
@@ -169,16 +146,11 @@ class ClusterUpgradeTest {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = PREVIOUS, matches = ".+")
+  @EnabledIfSystemProperty(named = LEGACY, matches = ".+")
   void writeCluster() throws Exception {
     for (int node = 0; node < NODES; node++) {
-      LaunchOptions options = options(node);
-      List<String> command =
-          new ArrayList<>(
-              List.of(System.getProperty(PREVIOUS), "start", "--data-path=" + options.dataPath()));
-      command.addAll(options.flags());
-      command.addAll(options.heraldFlags());
-      processes.add(ChildProcess.start(command, WorkDirectory.newLog("previous")));
+      processes.add(
+          BrokerProcess.spawn(options(node).withCommand(List.of(System.getProperty(LEGACY)))));
     }
     awaitReady();
     for (String topic : TOPICS) {
@@ -186,20 +158,14 @@ class ClusterUpgradeTest {
     }
     http(0).awaitStoredCursors();
     for (String topic : TOPICS) {
-      publish(0, topic, "due", DOWNTIME.dividedBy(2));
+      publish(0, topic, "due", StoredData.DOWNTIME.dividedBy(2));
       publish(0, topic, "not-due", Duration.ofDays(1));
       for (int n = FINISHED; n < MESSAGES; n++) {
         publish(0, topic, Integer.toString(n), Duration.ZERO);
       }
     }
     killAll(); // the stores may lag behind the Raft logs
-    try (Stream<Path> files = Files.walk(directory)) {
-      for (Path lock : files.filter(file -> file.endsWith("in_use.lock")).toList()) {
-        Files.delete(lock); // contains the host name
-      }
-    }
-    Files.writeString(directory.resolve(WRITTEN_AT), Instant.now().toString());
-    OldDataTest.pack(directory, Path.of("src/test/resources" + RESOURCE));
+    StoredData.pack(directory, ARCHIVE);
   }
 
   private void finishSome(String topic) throws Exception {

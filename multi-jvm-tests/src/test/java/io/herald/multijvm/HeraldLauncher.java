@@ -42,11 +42,11 @@ final class HeraldLauncher {
 
   /**
    * Uses the launcher script's JVM options and disables optimizing compilation. Most nodes exit
-   * before it pays off, and startup uses half the CPU time without it.
+   * before it pays off, and startup uses half the CPU time without it. The last argument is the
+   * class path.
    */
-  private static List<String> command(LaunchOptions options, Path dataPath) throws Exception {
-    List<String> command = new ArrayList<>(options.wrapper());
-    command.addAll(JavaCommand.forHerald());
+  static List<String> java(LaunchOptions options) throws Exception {
+    List<String> command = JavaCommand.forHerald();
     command.add("-Xmx" + options.maxHeapMebibytes() + "m");
     command.add("-XX:+UseG1GC");
     command.addAll(List.of("--add-opens", "java.base/java.nio=ALL-UNNAMED"));
@@ -55,7 +55,17 @@ final class HeraldLauncher {
     String flags = String.join("=", options.heraldFlags()) + options.flags();
     boolean isSharded = flags.contains("--cassandra") || flags.contains("--store=replicated");
     command.addAll(isSharded ? ClassArchive.optionsOnCassandra() : ClassArchive.options());
-    command.addAll(List.of("io.herald.apps.Main", "start"));
+    return command;
+  }
+
+  private static List<String> command(LaunchOptions options, Path dataPath) throws Exception {
+    List<String> command = new ArrayList<>(options.wrapper());
+    command.addAll(options.herald());
+    if (options.herald().isEmpty()) {
+      command.addAll(java(options));
+      command.add("io.herald.apps.Main");
+    }
+    command.add("start");
     for (String address : List.of("tcp", "http", "https", "lookup-tcp", "lookup-http", "console")) {
       addUnlessGiven(command, options, "--" + address + "-address", FREE_PORT);
     }

@@ -5,235 +5,230 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.datastax.oss.driver.api.core.CqlIdentifier;
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.cql.PreparedStatement;
-import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.multijvm.faults.harness.ClusterProbe;
+import io.herald.multijvm.faults.harness.NodeAddresses;
 import io.herald.persistence.cassandra.CassandraContact;
 import io.herald.persistence.cassandra.CassandraSchema;
 import io.herald.testkit.Await;
-import io.herald.testkit.FreePort;
-import io.herald.testkit.NsqConnection;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.FileSystem;
-import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Every later 1.x release must read data stored by 1.0.0, so these data directories never change.
- * Until 1.0.0 is released, {@code -Dherald.data=multi-jvm-tests/src/test/resources/data-1.0.0}
- * regenerates them.
+ * Reads what each release has stored with {@link EveryFeature}. The archives of a release never
+ * change. {@code -Dherald.data=VERSION -Dtest='OldDataTest#write*'} adds those of a new one.
  */
 @HeraldOnly("has other files")
 class OldDataTest {
   private static final String WRITES = "herald.data";
-  private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final int MESSAGES = 20;
-  private static final int FINISHED = 8;
+  private static final Duration LIMIT = Duration.ofMinutes(3);
+  private static final Pattern READY = Pattern.compile("(?m)^READY");
+  private static final int NODES = 3;
 
-  /** Enough events for a snapshot of a cursor. */
-  private static final int PAUSES = 1100;
+  /** The data directories contain the cluster addresses. These are outside FreePort's range. */
+  private static final int FIRST_PORT = 18_570;
 
-  /**
-   * The file with the statements that created the tables. The archive also holds each table's rows
-   * as JSON.
-   */
+  /** The statements that created the tables. The archive also has their rows as JSON. */
   private static final String TABLES = "tables.cql";
 
   private static final String OLD_KEYSPACE = "old_keyspace";
 
+  /** These take a loss of data, a development version, or hundreds of flushes to write. */
+  private static final Set<String> ONLY_IN_GOLDEN_FILES =
+      Set.of(
+          "ChannelPaused",
+          "CursorRewound",
+          "MessagesLost",
+          "PartitionRestored",
+          "SegmentState",
+          "SegmentUnarchived",
+          "Timeline",
+          "TopicRecovered");
+
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
-  private Path directory;
-
-  @BeforeEach
-  void create() throws IOException {
-    directory = WorkDirectory.create();
-  }
+  private final List<NodeAddresses> addresses =
+      IntStream.rangeClosed(0, NODES)
+          .mapToObj(node -> NodeAddresses.onLoopback(FIRST_PORT + 2 * node))
+          .toList();
+  private final HttpProbe http = new HttpProbe(addresses.get(0).http());
+  private final EveryFeature features = new EveryFeature(addresses.get(0).tcp(), http);
+  private final List<ChildProcess> processes = new ArrayList<>();
+  @TempDir private Path directory;
 
   @AfterEach
-  void delete() throws IOException {
-    WorkDirectory.delete(directory);
+  void killAll() {
+    processes.forEach(ChildProcess::kill9);
+    processes.clear();
   }
 
-  private LaunchOptions options(Path data) {
-    return LaunchOptions.defaults().withMaxHeapMebibytes(256).withDataPath(data);
-  }
-
-  @Test
-  void anEmbeddedStoreIsRead() throws Exception {
-    unpack("embedded");
-    expectAll(options(directory));
+  static List<Path> releases() throws IOException {
+    return list(StoredData.RESOURCES, "data-");
   }
 
   @Test
+  void theArchivesContainEveryKindOfRecordAndFile() throws IOException {
+    Set<String> missing = new TreeSet<>(Set.of("MessagesPacked", "HERALDZS", "HERALDOB"));
+    try (Stream<Path> files = Files.walk(Path.of("../persistence").resolve(StoredData.RESOURCES))) {
+      files
+          .map(file -> file.getFileName().toString())
+          .filter(name -> name.endsWith(".hex"))
+          .forEach(name -> missing.add(name.replace(".hex", "")));
+    }
+    missing.removeAll(ONLY_IN_GOLDEN_FILES);
+    for (Path release : releases()) {
+      for (Path archive : list(release, "")) {
+        missing.removeAll(StoredData.find(archive, missing));
+      }
+    }
+    assertThat(missing).as("add a step to EveryFeature, or list the type here").isEmpty();
+  }
+
+  @ParameterizedTest
+  @MethodSource("releases")
+  void anEmbeddedStoreIsReadAfterACrash(Path release) throws Exception {
+    verify(unpack(release, "crashed").atItsTime(embedded()));
+    assertThat(hasMetricsHistory()).isTrue();
+  }
+
+  @ParameterizedTest
+  @MethodSource("releases")
   @Tag("long")
-  void aKeyspaceIsRead() throws Exception {
-    unpack("cassandra");
+  void anEmbeddedStoreIsReadAfterAShutdown(Path release) throws Exception {
+    StoredData data = unpack(release, "embedded");
+    run("verify", "--data-path=" + dataPath(0));
+    verifyAndRestart(data.atItsTime(embedded()));
+  }
+
+  @ParameterizedTest
+  @MethodSource("releases")
+  void aBackupIsRestored(Path release) throws Exception {
+    StoredData data = unpack(release, "backup");
+    run("restore", directory.resolve("backup").toString(), "--data-path=" + dataPath(0));
+    verify(data.atItsTime(embedded()));
+  }
+
+  @ParameterizedTest
+  @MethodSource("releases")
+  @Tag("long")
+  void aKeyspaceIsRead(Path release) throws Exception {
+    StoredData data = unpack(release, "cassandra");
     String keyspace = SharedCassandra.newKeyspace();
     try (CqlSession session = CASSANDRA.process().session()) {
       String tables = Files.readString(directory.resolve(TABLES)).replaceAll("(?m)^--.*$", "");
       Pattern.compile(";\\s*")
           .splitAsStream(tables.replace(OLD_KEYSPACE, keyspace))
           .forEach(statement -> session.execute(statement));
-      try (Stream<Path> files = Files.list(directory)) {
-        for (Path table : files.filter(file -> !file.endsWith(TABLES)).toList()) {
-          String insert = "INSERT INTO %s.%s JSON ?".formatted(keyspace, table.getFileName());
-          PreparedStatement row = session.prepare(insert);
-          Files.readAllLines(table).forEach(json -> session.execute(row.bind(json)));
-          Files.delete(table);
-        }
+      for (Path table : list(directory.resolve("rows"), "")) {
+        // The rows must be older than the node's clock.
+        String insert =
+            "INSERT INTO %s.%s JSON ? USING TIMESTAMP 1".formatted(keyspace, table.getFileName());
+        PreparedStatement row = session.prepare(insert);
+        Files.readAllLines(table).forEach(json -> session.execute(row.bind(json)));
       }
     }
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace); // as an upgrade does
-    expectAll(onKeyspace(keyspace));
+    verifyAndRestart(data.atItsTime(onKeyspace(keyspace)));
   }
 
-  private LaunchOptions onKeyspace(String keyspace) {
-    return SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace)
-        .withMaxHeapMebibytes(256)
-        .withDataPath(directory);
-  }
-
-  /** Includes the Raft logs. */
+  /** Development versions stored a channel's pause in its cursors. */
   @Test
-  void aReplicaIsRead() throws Exception {
-    unpack("replicated");
-    HeraldTool.Result detached =
-        HeraldTool.result(
-            "cluster", "recover", "--standalone", "--data-path", directory.toString());
-    assertThat(detached.exitCode()).as(detached.output()).isZero();
-    expectAll(options(directory));
-  }
-
-  private void expectAll(LaunchOptions options) throws Exception {
-    try (BrokerProcess node = BrokerProcess.start(options)) {
-      HttpProbe http = new HttpProbe(node.http());
-      JsonNode orders = http.topicStats("orders");
-      Map<String, JsonNode> channels =
-          Map.of(
-              orders.at("/channels/0/channel_name").asText(), orders.at("/channels/0"),
-              orders.at("/channels/1/channel_name").asText(), orders.at("/channels/1"));
-      assertThat(channels.get("archive").path("depth").asInt()).isEqualTo(MESSAGES);
-      assertThat(channels.get("archive").path("paused").asBoolean()).isTrue();
-      assertThat(channels.get("billing").path("depth").asInt()).isEqualTo(MESSAGES - FINISHED - 1);
-      String config = http.get("/channel/config?topic=orders&channel=billing").text();
-      assertThat(config).contains("{\"name\":\"max-attempts\",\"value\":\"1\"");
-      String letter = http.get("/channel/peek?topic=orders&channel=billing&state=dead").text();
-      assertThat(letter).contains("\"headers\":{\"tenant\":\"shop\"}", "\"reason\":\"requeued\"");
-      assertThat(http.get("/verify").json().path("consistent").asBoolean()).isTrue();
-      assertThat(http.post("/channel/unpause?topic=orders&channel=archive").status())
-          .isEqualTo(200);
-      assertThat(consume(node, "archive", MESSAGES, true)).containsExactlyElementsOf(bodies());
-      String id =
-          http.get("/channel/peek?topic=orders&channel=billing")
-              .json()
-              .at("/messages/0/id")
-              .asText();
-      assertThat(http.get("/message/trace?topic=orders&id=" + id).text())
-          .contains("\"published_by\":\"127.0.0.1:", "\"channel\":\"billing\",\"state\":\"");
-      node.signalTerminate();
-      assertThat(node.awaitEnd(LIMIT)).isZero();
-    }
-    try (BrokerProcess again = BrokerProcess.start(options)) {
-      JsonNode orders = new HttpProbe(again.http()).topicStats("orders");
-      assertThat(orders.findValuesAsText("paused"))
-          .as("what was stored since")
-          .doesNotContain("true");
-      assertThat(orders.path("channels").findValuesAsText("depth"))
-          .containsExactlyInAnyOrder("0", String.valueOf(MESSAGES - FINISHED - 1));
+  @Tag("long")
+  void aPauseInACursorIsKeptUntilItEnds() throws Exception {
+    Path archive = StoredData.RESOURCES.resolve("paused-in-cursor.zip");
+    LaunchOptions node = StoredData.unpack(archive, dataPath(0)).atItsTime(embedded());
+    for (String paused : List.of("true", "false")) {
+      start(node);
+      http.awaitStoredCursors();
+      Await.until(
+          "paused is " + paused,
+          () -> http.channelStats("orders", "archive").path("paused").asText(),
+          paused::equals);
+      http.change("/channel/unpause?topic=orders&channel=archive");
+      stopLast();
     }
   }
 
-  private static Set<String> bodies() {
-    Set<String> bodies = new TreeSet<>();
-    IntStream.range(0, MESSAGES).forEach(n -> bodies.add("order " + n));
-    return bodies;
+  private void verify(LaunchOptions... nodes) throws Exception {
+    start(nodes);
+    features.verify(directory);
+    assertThat(processes).flatMap(ChildProcess::traced).isEmpty();
   }
 
-  /** Receives messages, and requeues the last one unless {@code finishesAll} is set. */
-  private static Set<String> consume(
-      BrokerProcess node, String channel, int count, boolean finishesAll) throws Exception {
-    Set<String> bodies = new TreeSet<>();
-    try (NsqConnection consumer = NsqConnection.open(node.tcp())) {
-      consumer.readTimeout(LIMIT);
-      consumer.sub("orders", channel);
-      for (int n = 1; n <= count; n++) {
-        consumer.rdy(1);
-        var delivery = consumer.delivery();
-        consumer.rdy(0);
-        bodies.add(delivery.text());
-        if (n < count || finishesAll) {
-          consumer.fin(delivery.id());
-        } else {
-          consumer.req(delivery.id(), Duration.ZERO);
-        }
-      }
-      consumer.cls(); // its response confirms all earlier commands
-    }
-    return bodies;
-  }
-
-  private void unpack(String name) throws IOException {
-    unpack("/data-1.0.0/" + name + ".zip", directory);
-  }
-
-  static void unpack(String resource, Path directory) throws IOException {
-    try (InputStream in = OldDataTest.class.getResourceAsStream(resource);
-        ZipInputStream zip = new ZipInputStream(in)) {
-      for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-        Path file = directory.resolve(entry.getName());
-        if (entry.isDirectory()) {
-          Files.createDirectories(file);
-        } else {
-          Files.copy(zip, file);
-        }
-      }
-    }
+  private void verifyAndRestart(LaunchOptions node) throws Exception {
+    verify(node);
+    stopLast();
+    start(node);
+    features.verifyChanges();
   }
 
   @Test
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
-  void writeStore() throws Exception {
-    try (BrokerProcess node = BrokerProcess.start(options(directory))) {
-      fill(node);
-      node.signalTerminate();
-      assertThat(node.awaitEnd(LIMIT)).isZero();
-    }
-    pack(directory, "embedded");
+  void writeEmbedded() throws Exception {
+    start(embedded());
+    features.write(true);
+    features.writeCursorSnapshot();
+    Await.until(() -> "there is a metrics history", LIMIT, this::hasMetricsHistory);
+    features.record(directory);
+    byte[] backup = http.get("/backup").response().body();
+    killAll(); // the newest events are only in the commit log
+    pack("crashed");
+    start(embedded());
+    http.awaitStoredCursors(); // opens every log
+    stopLast();
+    pack("embedded");
+    WorkDirectory.delete(dataPath(0));
+    Files.write(directory.resolve("backup"), backup);
+    pack("backup");
+  }
+
+  /** A fourth node makes the groups split, and is then removed. */
+  @Test
+  @EnabledIfSystemProperty(named = WRITES, matches = ".+")
+  void writeCluster() throws Exception {
+    start(replica(0), replica(1), replica(2));
+    features.write(true);
+    features.writeSegmentSnapshot();
+    start(replica(NODES));
+    awaitSplitGroups(NODES + 1).remove(NodeAddresses.text(addresses.get(NODES).cluster()));
+    processes.remove(NODES).kill9();
+    WorkDirectory.delete(dataPath(NODES));
+    awaitSplitGroups(NODES);
+    stopLast(); // it must catch up, and both of the others have everything
+    features.record(directory);
+    killAll(); // the stores may lag behind the Raft logs
+    pack("replicated");
   }
 
   @Test
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeKeyspace() throws Exception {
     SharedCassandra.applySchema(CASSANDRA.process(), OLD_KEYSPACE);
-    try (BrokerProcess node = BrokerProcess.start(onKeyspace(OLD_KEYSPACE))) {
-      fill(node);
-      node.signalTerminate();
-      assertThat(node.awaitEnd(LIMIT)).isZero();
-    }
-    Path rows = Files.createDirectory(directory.resolve("rows"));
+    start(onKeyspace(OLD_KEYSPACE));
+    features.write(false);
+    features.record(directory);
+    stopLast();
     CassandraContact contact =
         new CassandraContact(
             List.of(CASSANDRA.process().address()), "datacenter1", OLD_KEYSPACE, "", "");
-    Files.writeString(rows.resolve(TABLES), CassandraSchema.text(contact, 1));
+    Files.writeString(directory.resolve(TABLES), CassandraSchema.text(contact, 1));
+    Path rows = Files.createDirectory(directory.resolve("rows"));
     try (CqlSession session = CASSANDRA.process().session()) {
       for (CqlIdentifier table :
           session.getMetadata().getKeyspace(OLD_KEYSPACE).orElseThrow().getTables().keySet()) {
@@ -244,84 +239,99 @@ class OldDataTest {
         Files.write(rows.resolve(table.toString()), json);
       }
     }
-    pack(rows, "cassandra");
+    pack("cassandra");
   }
 
-  @Test
-  @EnabledIfSystemProperty(named = WRITES, matches = ".+")
-  void writeCopy() throws Exception {
-    List<String> seeds =
-        Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort()).limit(3).toList();
-    List<CompletableFuture<BrokerProcess>> nodes = new ArrayList<>();
-    for (String seed : seeds) {
-      LaunchOptions options =
-          options(directory.resolve("node" + nodes.size()))
-              .withHerald("--store", "replicated")
-              .withHerald("--cluster-address", seed);
-      for (String each : seeds) {
-        options = options.withHerald("--cluster-seed", each);
-      }
-      LaunchOptions all = options;
-      nodes.add(
-          CompletableFuture.supplyAsync(
-              () -> {
-                try {
-                  return BrokerProcess.start(all);
-                } catch (Exception failure) {
-                  throw new AssertionError(failure);
-                }
-              }));
-    }
-    fill(nodes.get(0).join());
-    for (CompletableFuture<BrokerProcess> node : nodes) {
-      node.join().kill9(); // the store may lag behind the Raft log
-    }
-    pack(directory.resolve("node0"), "replicated");
+  /** Only the writer publishes to this topic. */
+  private boolean hasMetricsHistory() throws Exception {
+    return http.get("/stats/history?topic=snapshots")
+        .json()
+        .at("/series/0/published")
+        .valueStream()
+        .anyMatch(rate -> rate.asDouble() > 0);
   }
 
-  /** Stores one example of every kind of data. */
-  private static void fill(BrokerProcess node) throws Exception {
-    HttpProbe http = new HttpProbe(node.http());
-    for (String path :
-        List.of(
-            "/topic/create?topic=orders&partition_num=2",
-            "/channel/create?topic=orders&channel=billing",
-            "/channel/create?topic=orders&channel=archive",
-            "/channel/config?topic=orders&channel=billing&max-attempts=1&trace-one-in=1",
-            "/channel/pause?topic=orders&channel=archive")) {
-      assertThat(http.post(path).status()).as(path).isEqualTo(200);
+  private ClusterProbe awaitSplitGroups(int nodes) throws Exception {
+    ClusterProbe admin = new ClusterProbe(http, new HttpProbe(addresses.get(0).lookupHttp()));
+    admin.awaitDataGroups(2 * NODES);
+    admin.awaitSettled(clusterAddresses(nodes));
+    return admin;
+  }
+
+  private List<String> clusterAddresses(int nodes) {
+    return addresses.stream().limit(nodes).map(each -> NodeAddresses.text(each.cluster())).toList();
+  }
+
+  private Path dataPath(int node) {
+    return directory.resolve("node" + node);
+  }
+
+  private LaunchOptions single(LaunchOptions options) {
+    return EveryFeature.configure(options)
+        .withDataPath(dataPath(0))
+        .with("--tcp-address", NodeAddresses.text(addresses.get(0).tcp()))
+        .with("--http-address", NodeAddresses.text(addresses.get(0).http()));
+  }
+
+  private LaunchOptions withArchive() throws IOException {
+    return LaunchOptions.defaults()
+        .withHerald("--archive", Files.createDirectories(directory.resolve("objects")).toString());
+  }
+
+  private LaunchOptions embedded() throws IOException {
+    return single(withArchive());
+  }
+
+  private LaunchOptions onKeyspace(String keyspace) {
+    return single(SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace));
+  }
+
+  private LaunchOptions replica(int node) throws IOException {
+    LaunchOptions options =
+        EveryFeature.configure(addresses.get(node).in(withArchive()))
+            .withDataPath(dataPath(node))
+            .with("--busy-poll=false")
+            .withHerald("--store", "replicated")
+            .withHerald("--node-name", "node" + node)
+            .withHerald("--cluster-failure-after", "8s");
+    for (String seed : clusterAddresses(NODES)) {
+      options = options.withHerald("--cluster-seed", seed);
     }
-    for (String body : bodies()) {
-      String path = "/pub?topic=orders&ext=%7B%22tenant%22:%22shop%22%7D";
-      assertThat(http.post(path, body).status()).isEqualTo(200);
+    return options;
+  }
+
+  private void start(LaunchOptions... nodes) throws Exception {
+    for (LaunchOptions node : nodes) {
+      processes.add(BrokerProcess.spawn(node));
     }
-    consume(node, "billing", FINISHED + 1, false);
-    Await.until(
-        "there is a dead letter",
-        LIMIT,
-        () -> http.get("/channel/peek?topic=orders&channel=billing&state=dead").text(),
-        letters -> letters.contains("\"reason\":\"requeued\""));
-    for (int n = 0; n < PAUSES; n++) {
-      String path = n % 2 == 0 ? "unpause" : "pause";
-      http.post("/channel/" + path + "?topic=orders&channel=archive");
+    for (ChildProcess process : processes) {
+      process.awaitLine(READY, LIMIT);
     }
   }
 
-  private static void pack(Path store, String name) throws IOException {
-    pack(store, Path.of(System.getProperty(WRITES)).toAbsolutePath().resolve(name + ".zip"));
+  private void stopLast() {
+    ChildProcess last = processes.remove(processes.size() - 1);
+    last.signalTerminate();
+    assertThat(last.awaitEnd(LIMIT)).as(last::logTail).isZero();
   }
 
-  static void pack(Path store, Path archive) throws IOException {
-    Files.deleteIfExists(archive);
-    try (FileSystem zip = FileSystems.newFileSystem(archive, Map.of("create", "true"));
-        Stream<Path> files = Files.walk(store)) {
-      for (Path file : files.filter(Files::isRegularFile).toList()) {
-        Path copy = zip.getPath(store.relativize(file).toString());
-        if (copy.getParent() != null) {
-          Files.createDirectories(copy.getParent());
-        }
-        Files.copy(file, copy);
-      }
+  private static void run(String... arguments) throws Exception {
+    HeraldTool.Result result = HeraldTool.result(arguments);
+    assertThat(result.exitCode()).as(result.output()).isZero();
+  }
+
+  private StoredData unpack(Path release, String name) throws IOException {
+    return StoredData.unpack(release.resolve(name + ".zip"), directory);
+  }
+
+  private void pack(String name) throws IOException {
+    Path release = StoredData.RESOURCES.resolve("data-" + System.getProperty(WRITES));
+    StoredData.pack(directory, release.resolve(name + ".zip"));
+  }
+
+  private static List<Path> list(Path parent, String prefix) throws IOException {
+    try (Stream<Path> files = Files.list(parent)) {
+      return files.filter(file -> file.getFileName().toString().startsWith(prefix)).toList();
     }
   }
 }

@@ -2,6 +2,7 @@ package io.herald.multijvm.faults.harness;
 
 import io.herald.multijvm.LaunchOptions;
 import io.herald.testkit.FreePort;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 
 /** A node's listen addresses, which are stable across restarts. */
@@ -13,12 +14,17 @@ public record NodeAddresses(
     InetSocketAddress cluster) {
   /** Free ports of 127.0.0.1. */
   public static NodeAddresses onLoopback() {
+    return onLoopback(FreePort.pairOnLoopback().getPort());
+  }
+
+  /** Free ports of 127.0.0.1, except for the cluster port. */
+  public static NodeAddresses onLoopback(int clusterPort) {
     return new NodeAddresses(
         FreePort.onLoopback(),
         FreePort.onLoopback(),
         FreePort.onLoopback(),
         FreePort.onLoopback(),
-        FreePort.pairOnLoopback());
+        new InetSocketAddress(InetAddress.getLoopbackAddress(), clusterPort));
   }
 
   public LaunchOptions in(LaunchOptions options) {
