@@ -56,7 +56,6 @@ class OldDataTest {
           "CursorRewound",
           "MessagesLost",
           "PartitionRestored",
-          "SegmentState",
           "SegmentUnarchived",
           "Timeline",
           "TopicRecovered");
@@ -122,6 +121,25 @@ class OldDataTest {
     StoredData data = unpack(release, "backup");
     run("restore", directory.resolve("backup").toString(), "--data-path=" + dataPath(0));
     verify(data.atItsTime(embedded()));
+  }
+
+  @ParameterizedTest
+  @MethodSource("releases")
+  @Tag("long")
+  void aReplicaIsReadByItself(Path release) throws Exception {
+    StoredData data = unpack(release, "replicated");
+    run("cluster", "recover", "--standalone", "--data-path=" + dataPath(0));
+    verify(data.atItsTime(embedded()));
+  }
+
+  @ParameterizedTest
+  @MethodSource("releases")
+  @Tag("long")
+  void aClusterIsRead(Path release) throws Exception {
+    StoredData data = unpack(release, "replicated");
+    verify(data.atItsTime(replica(0)), data.atItsTime(replica(1)), data.atItsTime(replica(2)));
+    awaitSplitGroups(NODES);
+    features.verifyChanges();
   }
 
   @ParameterizedTest

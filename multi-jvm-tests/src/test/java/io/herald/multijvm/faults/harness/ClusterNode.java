@@ -28,7 +28,7 @@ public final class ClusterNode implements AutoCloseable {
 
   private final int index;
   private final NodeAddresses addresses;
-  private final LaunchOptions options;
+  private volatile LaunchOptions options;
   private final Optional<FaultProxy> proxy;
   private final Optional<FaultProxy> wayToCassandra;
   private final Optional<PowerDisk> disk;
@@ -170,6 +170,11 @@ public final class ClusterNode implements AutoCloseable {
     stoppedByTest.add(process);
     lookup().post("/cluster/drain");
     awaitPeace();
+  }
+
+  /** Sets the command that runs Herald from its next start on; empty for this build. */
+  public void install(List<String> herald) {
+    options = options.withCommand(herald);
   }
 
   /** Starts it, and returns when it is ready. */

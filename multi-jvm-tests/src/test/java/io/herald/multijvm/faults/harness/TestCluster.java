@@ -59,16 +59,21 @@ public final class TestCluster implements AutoCloseable {
 
   /** Starts the nodes, with a dedicated Cassandra if needed, and waits until all are ready. */
   public static TestCluster start(ClusterShape shape) throws Exception {
-    return start(shape, Optional.empty());
+    return start(shape, List.of());
+  }
+
+  /** Starts the nodes with another build; see {@link ClusterNode#install}. */
+  public static TestCluster start(ClusterShape shape, List<String> herald) throws Exception {
+    return start(shape, Optional.empty(), herald);
   }
 
   /** Starts the nodes in a new keyspace of a shared Cassandra, which must not be disrupted. */
   public static TestCluster start(ClusterShape shape, SharedCassandra shared) throws Exception {
-    return start(shape, Optional.of(shared.process()));
+    return start(shape, Optional.of(shared.process()), List.of());
   }
 
-  private static TestCluster start(ClusterShape shape, Optional<CassandraProcess> shared)
-      throws Exception {
+  private static TestCluster start(
+      ClusterShape shape, Optional<CassandraProcess> shared, List<String> herald) throws Exception {
     TestCluster cluster = new TestCluster(shape, shared);
     try {
       List<NodeAddresses> addresses = new ArrayList<>();
@@ -76,7 +81,7 @@ public final class TestCluster implements AutoCloseable {
         addresses.add(cluster.addresses(i));
       }
       for (int i = 0; i < shape.nodeCount(); i++) {
-        cluster.add(addresses.get(i), addresses);
+        cluster.add(addresses.get(i), addresses).install(herald);
       }
       cluster.applySchema();
       cluster.recover();

@@ -1,0 +1,166 @@
+package io.herald.multijvm.faults;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.multijvm.HeraldOnly;
+import io.herald.multijvm.HttpProbe;
+import io.herald.multijvm.PreviousBuild;
+import io.herald.multijvm.faults.harness.ClusterNode;
+import io.herald.multijvm.faults.harness.ClusterShape;
+import io.herald.multijvm.faults.harness.TestCluster;
+import io.herald.multijvm.faults.load.Workload;
+import io.herald.testkit.Await;
+import io.herald.testkit.Volume;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
+import org.junit.jupiter.api.parallel.Resources;
+
+/** Upgrades a replicated cluster from the {@link PreviousBuild} under load, with one rollback. */
+@Tag("long")
+@Tag("rotation-5")
+@HeraldOnly("has no replication")
+@ResourceLock(Resources.GLOBAL) // alongside another cluster, both take several times as long
+class RollingUpgradeTest {
+  private static final Duration LIMIT = Duration.ofMinutes(2);
+  private static final List<String> THIS_BUILD = List.of();
+
+  /** One in each data group, so that every request crosses nodes. */
+  private static final int PARTITIONS = 3;
+
+  @Test
+  void nothingIsLostAndEveryNodeServesEveryOperation() throws Exception {
+    Upgrade upgrade = new Upgrade(PreviousBuild.command());
+    long seed = Long.getLong("faults.seed", System.nanoTime());
+    try (TestCluster cluster = TestCluster.start(upgrade.shape(), upgrade.previous())) {
+      RoundResult result = new Round(upgrade, seed, cluster).play(1, 3_000);
+      System.out.println(result.row());
+      FaultsTest.assertKept(result);
+      for (ClusterNode node : cluster.nodes()) {
+        assertThat(node.logOfAllLives().lines()).noneMatch(line -> line.contains("serializ"));
+      }
+    }
+  }
+
+  private record Upgrade(List<String> previous) implements Fault {
+    @Override
+    public String name() {
+      return "rolling upgrade";
+    }
+
+    @Override
+    public ClusterShape shape() {
+      return ClusterShape.THREE_REPLICATED.with(
+          List.of("--busy-poll=false", "--cluster-failure-after=8s"));
+    }
+
+    @Override
+    public Workload.Plan plan() {
+      return new Workload.Plan(PARTITIONS, 1, Volume.of(90, 600), 200, false);
+    }
+
+    @Override
+    public void strike(Stage stage) throws Exception {
+      replace(stage, 0, THIS_BUILD);
+      replace(stage, 1, THIS_BUILD);
+      operate(stage, "upgraded");
+      replace(stage, 1, previous);
+      operate(stage, "rolled-back");
+      replace(stage, 1, THIS_BUILD);
+      replace(stage, 2, THIS_BUILD);
+    }
+  }
+
+  private static void replace(Stage stage, int index, List<String> build) throws Exception {
+    ClusterNode node = stage.cluster().nodes().get(index);
+    stage.during(
+        "new build on " + node,
+        () -> {
+          node.stop();
+          node.install(build);
+          stage.cluster().recover();
+          stage.cluster().awaitSettled();
+        });
+    stage.go(300, 1500);
+  }
+
+  /** Changes a topic through each node, and reads the result through the next one. */
+  private static void operate(Stage stage, String prefix) throws Exception {
+    List<ClusterNode> nodes = stage.cluster().nodes();
+    for (ClusterNode node : nodes) {
+      String topic = "?topic=" + prefix + node.index();
+      String channel = topic + "&channel=c";
+      HttpProbe http = node.http();
+      ClusterNode next = nodes.get((node.index() + 1) % nodes.size());
+      http.change("/topic/create" + topic + "&ordered=true");
+      http.change(
+          "/topic/partition/expand" + topic + "&remap-keys=true&partition_num=" + PARTITIONS);
+      http.change("/channel/create" + channel);
+      http.change("/channel/config" + channel + "&max-attempts=77");
+      for (int key = 0; key < PARTITIONS; key++) {
+        String path = "/pub" + topic + "&header.tenant=shop&key=" + key + "&once=" + key;
+        Await.until(path, LIMIT, () -> http.post(path, "needle").text(), "OK"::equals);
+      }
+      inspect(next, topic, channel);
+      http.change("/channel/empty" + channel);
+      expectMessages(next, "/channel/peek" + channel, 0);
+      http.change("/channel/seek" + channel + "&to=beginning");
+      expectMessages(next, "/channel/peek" + channel, PARTITIONS);
+      http.change("/channel/pause" + channel);
+      expect(
+          next.http(),
+          "/topic/describe" + topic,
+          json -> json.at("/channels/0/paused").asBoolean());
+      Await.until(
+          "the topic is deleted",
+          LIMIT,
+          () -> http.post("/topic/delete" + topic).status(),
+          status -> status == 404);
+    }
+  }
+
+  private static void inspect(ClusterNode node, String topic, String channel) throws Exception {
+    HttpProbe http = node.http();
+    String search = "/message/search" + topic + "&header=tenant%3D";
+    expectMessages(node, search + "other", 0);
+    // A node refuses a search that a partition on an older node would get wrong.
+    Await.until(
+        "a search by text is correct or refused",
+        LIMIT,
+        () -> http.get(search + "shop&contains=needle"),
+        seen -> seen.status() == 503 || seen.text().split("\"needle\"", -1).length > PARTITIONS);
+    for (JsonNode found : expectMessages(node, search + "shop", PARTITIONS)) {
+      String trace = "/message/trace" + topic + "&id=" + found.path("id").asText();
+      expect(http, trace, json -> json.path("key").equals(found.get("key")));
+    }
+    expect(
+        http, "/channel/config" + channel, json -> json.findValuesAsText("value").contains("77"));
+    expect(http, "/channel/keys" + channel, json -> json.has("keys"));
+    expect(http, "/verify" + topic, json -> json.path("consistent").asBoolean());
+    expect(
+        http,
+        "/stats" + topic + "&format=json",
+        json -> json.findValuesAsText("channel_name").contains("c"));
+    expect(
+        node.lookup(),
+        "/lookup" + topic,
+        json -> json.at("/channels/0").asText().equals("c") && !json.path("producers").isEmpty());
+  }
+
+  private static JsonNode expectMessages(ClusterNode node, String path, int count)
+      throws Exception {
+    return expect(
+            node.http(), path, json -> json.has("messages") && json.get("messages").size() == count)
+        .get("messages");
+  }
+
+  /** Retries, because partitions are still moving back to the restarted node. */
+  private static JsonNode expect(HttpProbe http, String path, Predicate<JsonNode> isExpected)
+      throws Exception {
+    return Await.until(path, LIMIT, () -> http.get(path).json(), isExpected);
+  }
+}
