@@ -20,8 +20,8 @@ abstract class BrowseScenario extends ClientScenario {
         .json();
   }
 
-  private void create() throws Exception {
-    broker.http().change("/topic/create?partition_num=3&topic=" + topic);
+  private void create(int partitions) throws Exception {
+    broker.http().change("/topic/create?partition_num=" + partitions + "&topic=" + topic);
     broker.http().change("/channel/create?channel=c&topic=" + topic);
   }
 
@@ -31,7 +31,7 @@ abstract class BrowseScenario extends ClientScenario {
 
   @Test
   void pagesListEveryMatchOnce() throws Exception {
-    create();
+    create(3);
     List<String> numbers = new ArrayList<>();
     String hay = "x".repeat(2000);
     for (int n = 0; n < 12; n++) { // partition 0 gets several index intervals
@@ -55,7 +55,9 @@ abstract class BrowseScenario extends ClientScenario {
       assertThat(found).isEqualTo(newestFirst);
     }
 
-    awaitChannel("c", "/depth", 12 * 51);
+    Await.until(
+        "all partitions list their messages",
+        () -> get("/channel/peek?channel=c&limit=1").path("total").asInt() == 12 * 51);
     String peek = "/channel/peek" + filter + "5&channel=c";
     JsonNode page = get(peek);
     List<String> peeked = new ArrayList<>(page.findValuesAsText("after"));
@@ -68,7 +70,7 @@ abstract class BrowseScenario extends ClientScenario {
 
   @Test
   void oneFilterSelectsTheSameMessagesEverywhere() throws Exception {
-    create();
+    create(1);
     String wanted = "{\"é\":\"Paid\",\"n\":\"7\"}";
     publish("&key=ann&header.tenant=a", wanted + "\n{\"n\":8}");
     publish("&key=ann&header.tenant=b", wanted);
