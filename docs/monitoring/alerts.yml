@@ -41,7 +41,8 @@ groups:
       - alert: HeraldStoreErrors
         expr: |-
           increase(herald_store_errors_total{job="herald"}[5m]) > 0
-          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180)
+          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180
+            and changes(process_start_time_seconds{job="herald"}[1h]) < 4)
         for: 10m
         labels: { severity: critical }
         annotations:
@@ -58,7 +59,8 @@ groups:
       - alert: HeraldTopicsLoading
         expr: |-
           herald_topics_loading{job="herald"} == 1
-          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180)
+          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180
+            and changes(process_start_time_seconds{job="herald"}[1h]) < 4)
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -68,7 +70,8 @@ groups:
       - alert: HeraldSlowPublishes
         expr: |-
           histogram_quantile(0.99, rate(herald_publish_duration_seconds_bucket{job="herald"}[5m])) > 1
-          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180)
+          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180
+            and changes(process_start_time_seconds{job="herald"}[1h]) < 4)
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -118,13 +121,20 @@ groups:
             or label_replace(herald_disk_reclaimable_bytes{job="herald",group=""}, "group", "local", "", "")
             or (0 * herald_raft_term{job="herald"} + on (cluster, namespace, service, group) group_left ()
               max by (cluster, namespace, service, group) (herald_disk_reclaimable_bytes{job="herald"})))
-          unless on (cluster, namespace, service) (herald_topics_loading{job="herald"} == 1)
+          unless on (cluster, namespace, service) (herald_topics_loading{job="herald"} == 1
+            unless herald_topics_loading{job="herald"} offset 5m == 1)
 
       - record: herald:disk_headroom:smoothed
         # Removes the dips from uncompressed segments and failovers.
         expr: |-
           quantile_over_time(0.75, herald:disk_headroom:bytes{job="herald"}[3m])
           and count_over_time(herald:disk_headroom:bytes{job="herald"}[3m]) > 3
+
+      - record: herald:disk_fill:rate1m
+        # Smoothing would delay it, so it pauses after a failover instead.
+        expr: |-
+          (herald:disk_headroom:bytes{job="herald"} offset 1m - herald:disk_headroom:bytes{job="herald"}) / 60
+          unless on (cluster, namespace, service, instance) (changes(herald_raft_term{job="herald"}[2m]) > 0)
 
       - record: herald:disk_fill:rate3m
         expr: |-
@@ -137,8 +147,14 @@ groups:
             - herald:disk_headroom:smoothed{job="herald"}) / 3600
           or 0 * herald:disk_headroom:smoothed{job="herald"}
 
-      - record: herald:disk_full:seconds3m
+      - record: herald:disk_full:seconds1m
         # A rate counts only if it outlasts its own window, so one large file is not a trend.
+        expr: |-
+          herald:disk_headroom:bytes{job="herald"}
+          / clamp_min(min_over_time(herald:disk_fill:rate1m{job="herald"}[105s]), 1)
+          and count_over_time(herald:disk_fill:rate1m{job="herald"}[105s]) > 3
+
+      - record: herald:disk_full:seconds3m
         expr: |-
           herald:disk_headroom:smoothed{job="herald"}
           / clamp_min(min_over_time(herald:disk_fill:rate3m{job="herald"}[4m]), 1)
@@ -149,9 +165,10 @@ groups:
           / clamp_min(min_over_time(herald:disk_fill:rate1h{job="herald"}[75m]), 1)
 
       - alert: HeraldDiskNearlyFull
-        # The second condition needs no history: the node has failed to restore --min-free-space.
+        # The last condition needs no history: the node has failed to restore --min-free-space.
         expr: |-
           min_over_time(herald:disk_full:seconds3m{job="herald"}[15m]) < 3600
+          or min_over_time(herald:disk_full:seconds1m{job="herald"}[15m]) < 900
           or 0 * group by (cluster, namespace, service, job, instance) (
             quantile_over_time(0.25, herald_disk_free_bytes{job="herald"}[5m])
             < 0.75 * herald_disk_min_free_bytes{job="herald"})
@@ -168,14 +185,16 @@ groups:
           description: "Let the largest backlogs drain or delete them, limit their publishers, or add space."
 
   # "unless ... process_start_time_seconds" restarts the wait whenever a node starts, because one
-  # node after another is missing during a rolling restart.
+  # node after another is missing during a rolling restart. A node that keeps restarting does not
+  # count, or it would silence these alerts for the whole cluster.
   - name: herald-cluster
     interval: 30s
     rules:
       - alert: HeraldMemberUnreachable
         expr: |-
           max by (cluster, namespace, service, job) (herald_cluster_unreachable_members{job="herald"}) > 0
-          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180)
+          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180
+            and changes(process_start_time_seconds{job="herald"}[1h]) < 4)
         for: 4m
         labels: { severity: warning }
         annotations:
@@ -196,7 +215,8 @@ groups:
       - alert: HeraldUnderReplicated
         expr: |-
           min by (cluster, namespace, service, job) (herald_in_sync_replicas{job="herald"}) < 3
-          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180)
+          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180
+            and changes(process_start_time_seconds{job="herald"}[1h]) < 4)
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -247,7 +267,8 @@ groups:
         expr: |-
           sum by (cluster, namespace, service, job, topic) (
             increase(herald_rejected_requests_total{job="herald",reason=~"unavailable|outcome_unknown"}[3m])) > 0
-          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180)
+          unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180
+            and changes(process_start_time_seconds{job="herald"}[1h]) < 4)
         for: 4m
         labels: { severity: critical }
         annotations:
@@ -259,7 +280,7 @@ groups:
         expr: |-
           group by (cluster, namespace, service, job, topic, reason) (
             herald_rejected_requests_total{job="herald",port!~"cluster|console",
-              reason=~"too_large|invalid|unauthorized|not_found|rate_limited|internal_error|connection_limit|address_limit|memory"} > 0
+              reason=~"too_large|invalid|unauthorized|not_found|rate_limited|internal_error|tls_handshake|connection_limit|address_limit|memory"} > 0
             and (
               increase(herald_rejected_requests_total{job="herald"}[10m]) > 0
               or (herald_rejected_requests_total{job="herald"} unless herald_rejected_requests_total{job="herald"} offset 10m)

@@ -49,6 +49,13 @@ cases:
       abc up: {0: 0}
 
   - failures:
+      - "Other failures: A node restarts every ten minutes, and never gets in sync"
+    minutes: 45
+    series:
+      a process_start_time_seconds: {0: 900, 10: 1500, 20: 2100, 30: 2700, 40: 3300}
+      abc herald_in_sync_replicas: {0: 2}
+
+  - failures:
       - "Other failures: All targets of one cluster disappear from service discovery"
     series:
       abc up: {0: gone}
@@ -160,10 +167,22 @@ cases:
       a herald_clock_seconds: {0: 4500 1/s}
 
   - failures:
+      - "Disk space: A storm fills 2.4 GB in 4 minutes"
+    minutes: 3
+    series:
+      a herald_disk_free_bytes: {before: 2.4e9, 0: 2.4e9 -9.5e6/s -37e6/s%7}
+
+  - failures:
       - "Disk space: A storm fills 5 GB in 9 minutes"
     minutes: 8
     series:
       a herald_disk_free_bytes: {before: 5e9, 0: 5e9 -9.5e6/s -37e6/s%7}
+
+  - failures:
+      - "Disk space: The same, while another node cannot load its topics"
+    series:
+      a herald_disk_free_bytes: {before: 5e9, 0: 5e9 -9.5e6/s -37e6/s%7}
+      b herald_topics_loading: {-10: 1}
 
   - failures:
       - "Disk space: A storm fills 69 GB in 2 hours"
@@ -361,6 +380,11 @@ cases:
       a herald_rejected_requests_total{port="http",reason="rate_limited",topic="logs"}: {before: 7, 0: 8}
 
   - failures:
+      - "Rejected requests: TLS handshakes fail, as with an expired certificate"
+    series:
+      a herald_rejected_requests_total{port="tcp",reason="tls_handshake"}: {before: 0, 0: 1}
+
+  - failures:
       - "Rejected requests: A connection limit is reached"
     series:
       a herald_rejected_requests_total{port="http",reason="connection_limit"}: {before: 0, 0: 1}
@@ -443,6 +467,23 @@ cases:
     minutes: 90
     series:
       a herald_disk_free_bytes: 5e9 -9.5e6/s%61 -37e6/s%7
+
+  - harmless: two failovers in a row, on disks that are full of finished messages
+    minutes: 12
+    series:
+      abc herald_disk_free_bytes: 2e9
+      abc herald_raft_term{group="1"}: {0: 8}
+      abc herald_raft_term{group="2"}: {before: 7, 1: 8}
+      a herald_disk_reclaimable_bytes{group="1"}: {before: 10e9, 0: gone}
+      a herald_disk_reclaimable_bytes{group="2"}: {before: 50e9, 1: gone}
+      b herald_disk_reclaimable_bytes{group="1"}: {1: 10e9}
+      b herald_disk_reclaimable_bytes{group="2"}: {2: 50e9}
+
+  - harmless: a storm that is consumed, while finished messages are measured once a minute
+    minutes: 6
+    series:
+      a herald_disk_free_bytes: {before: 5e9, 0: 5e9 -9.5e6/s -37e6/s%7}
+      a herald_disk_reclaimable_bytes: {before: 0, 0: 9.5e6/s -9.5e6/s%60}
 
   - harmless: one large file
     minutes: 90
