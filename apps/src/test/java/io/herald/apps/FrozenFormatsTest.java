@@ -56,6 +56,7 @@ class FrozenFormatsTest {
       http.response.ClusterResponse
       http.response.ResponseBodies$ChannelKeys
       http.response.ResponseBodies$DeadLetterReasons
+      http.response.ResponseBodies$Found
       http.response.TopicPublishers
       persistence.journal.StoreCopy$Progress
       persistence.replicated.OperatorRequests$Request
