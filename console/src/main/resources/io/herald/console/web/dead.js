@@ -51,7 +51,7 @@ export function deadLetterCount(page, {topic, channel, dead_lettered: ever}) {
   const read = async () => { // counting reads them all, so it is repeated only after a change
     const {total} = await call(`view/peek?state=dead&limit=1&body=none&${names}`);
     const version = `${ever}/${total}`;
-    if (state.counted?.version !== version) state.counted = {...await call(`view/reasons?${names}`), version};
+    if (state.counted?.version !== version || unanswered(state.counted)) state.counted = {...await call(`view/reasons?${names}`), version};
   };
   if ((ever || page.query.tab === 'dead') && !state.isCountDenied) {
     state.isCountDenied = polled(page, 'count', '', read).failure?.status === 403;

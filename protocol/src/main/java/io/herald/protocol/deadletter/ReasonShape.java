@@ -31,22 +31,39 @@ public final class ReasonShape {
           "[^0-9@]*+.++|/.++|\\p{XDigit}{6,}+|Mon|Tue|Wed|Thu|Fri|Sat|Sun|[AP]M"
               + "|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec");
 
+  /** An HTTP status is a cause: a redrive helps after a 503, but not after a 400. */
+  private static final Pattern STATUS =
+      Pattern.compile(
+          "(?i)(?:status:|(?<=(?:http|http/1\\.1|status|status.?code)[\":= ]{1,4}))[1-5]\\d\\d|http/1\\.1");
+
   private static final Pattern LIST = Pattern.compile("<\\*>(?:[ ,]*+<\\*>)++");
 
   private ReasonShape() {}
 
   /**
    * Replaces quoted values, URLs, paths, email addresses, dates and all words with a digit, which
-   * include numbers, IDs, times and network addresses. The shape of a shape is the same shape.
+   * include numbers, IDs, times and network addresses, but not HTTP statuses. The shape of a shape
+   * is the same shape.
    */
   public static String of(String reason) {
     // In a JSON object, the cause is quoted as well.
     String shape = reason.contains("{\"") ? reason : DOUBLE_QUOTED.matcher(reason).replaceAll(ANY);
     shape = OTHERWISE_QUOTED.matcher(shape).replaceAll(ANY);
     shape = URL.matcher(shape).replaceAll(ANY);
-    shape = WORD.matcher(shape).replaceAll(word -> ofWord(word.group()));
+    shape = ofWords(shape);
     shape = LIST.matcher(shape).replaceAll(ANY);
     return shape.equals(reason) ? shape : of(shape);
+  }
+
+  private static String ofWords(String text) {
+    Matcher status = STATUS.matcher(text).useTransparentBounds(true);
+    return WORD.matcher(text)
+        .replaceAll(
+            word ->
+                Character.isDigit(text.charAt(word.end() - 1))
+                        && status.region(word.start(), word.end()).matches()
+                    ? word.group()
+                    : ofWord(word.group()));
   }
 
   private static String ofWord(String word) {

@@ -18,6 +18,9 @@ class ReasonShapeTest {
       textBlock =
           """
           timed out | timed out
+          HTTP 503 for order 404 | HTTP 503 for order <*>
+          HTTP/1.1 400, status code: 429 | HTTP/1.1 400, status code: 429
+          status:502 or status 50211 | status:502 or status <*>
           order 17 not found. | order <*> not found.
           total -1,234.50 after 30ms | total <*> after <*>
           no user 550e8400-e29b-41d4-a716-446655440000 | no user <*>
