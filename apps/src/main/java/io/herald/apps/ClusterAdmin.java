@@ -70,6 +70,11 @@ final class ClusterAdmin {
     }
   }
 
+  /** See {@link Replicas#restartReason}. */
+  Optional<String> restartReason() {
+    return replicas.flatMap(Replicas::restartReason);
+  }
+
   private ClusterLayout layout() {
     return replicas.map(Replicas::layout).orElse(ClusterLayout.NONE);
   }

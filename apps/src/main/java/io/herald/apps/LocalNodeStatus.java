@@ -47,7 +47,7 @@ record LocalNodeStatus(
 
   @Override
   public CompletionStage<HealthResult> alive() {
-    return health(Map.of());
+    return health(Map.of("replication", admin::restartReason));
   }
 
   private CompletionStage<HealthResult> health(Map<String, Supplier<Optional<String>>> checks) {

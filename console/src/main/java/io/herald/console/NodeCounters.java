@@ -1,6 +1,7 @@
 package io.herald.console;
 
 import static io.herald.broker.stats.Count.*;
+import static io.herald.broker.stats.Count.BLOCKED_DEPTH;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -59,7 +60,9 @@ record NodeCounters(
 
   /** Reads the counters of a topic or channel from its object in {@code /stats}. */
   static Counts counts(JsonNode json) {
-    return Counts.of(count -> json.path(count.field()).asLong());
+    Counts counts = Counts.of(count -> json.path(count.field()).asLong());
+    counts.set(DEPTH, counts.value(DEPTH) + counts.value(BLOCKED_DEPTH));
+    return counts;
   }
 
   /** A topic on one node. */

@@ -1,6 +1,7 @@
 package io.herald.http;
 
 import static io.herald.broker.stats.Count.*;
+import static io.herald.broker.stats.Count.BLOCKED_DEPTH;
 import static io.herald.broker.stats.Count.GAVE_UP;
 import static io.herald.broker.stats.Count.GAVE_UP_AT;
 
@@ -241,8 +242,11 @@ record StatsView(
     private void writeChannel(TopicStats topic, ChannelStats channel) throws IOException {
       List<ClientStats> clients = List.copyOf(channel.clients());
       json.writeStringField("channel_name", channel.name().value());
-      write(channel, DEPTH);
-      json.writeNumberField("backend_depth", channel.backendDepth());
+      long depth = channel.total(DEPTH);
+      long blocked =
+          Math.min(depth, channel.total(BLOCKED_DEPTH)); // they are not updated atomically
+      json.writeNumberField(DEPTH.field(), depth - blocked);
+      json.writeNumberField("backend_depth", Math.max(0, channel.backendDepth() - blocked));
       write(channel, IN_FLIGHT, DEFERRED, MESSAGES);
       writeDeliveries(channel);
       for (Count count : CHANNEL_COUNTERS) {
@@ -260,6 +264,9 @@ record StatsView(
       json.writeNumberField("backlog_bytes", topic.backlogBytes(channel));
       if (channel.partitions(Priority.LOW).findAny().isPresent()) {
         json.writeNumberField("overflow_depth", channel.overflowDepth());
+      }
+      if (blocked > 0) {
+        json.writeNumberField(BLOCKED_DEPTH.field(), blocked);
       }
       if (channel.value(GAVE_UP_AT) > 0) {
         write(channel, GAVE_UP_AT);

@@ -124,13 +124,42 @@ class ChartTest {
   @CsvSource({"0, 3, 0", "3, 3, 0", "3, 5, 0", "5, 3, 1", "3, 1, 1", "0, 1, 0"})
   void anUnresponsiveClusterCanBeUpgradedButNotShrunk(int pods, int replicas, int exitCode)
       throws IOException {
+    hook(exitCode, pods, replicas, "herald() { false; }");
+  }
+
+  @Test
+  void theHookFailsWithoutDns() throws IOException {
+    assertThat(hook(1, 5, 3, "getent() { false; }")).contains("DNS");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, 0, 1", "false, 1, 2"})
+  void theHookFindsNodesThatTheFirstOneDoesNotKnow(boolean succeeds, int exitCode, int attempts)
+      throws IOException {
+    String herald =
+        """
+        herald() {
+          case $2$HERALD_SERVER in
+            remove*) echo "$*" && %s ;;
+            *h-0*) echo '"nodes":[{"address":"h-2.h-nodes:4550"}]' ;;
+            *) echo '"nodes":[{"address":"h-2.h-nodes:4550"},{"address":"h-3.h-nodes:4550"}]' ;;
+          esac
+        }
+        """;
+    assertThat(hook(exitCode, 4, 3, herald.formatted(succeeds)).lines())
+        .filteredOn("cluster remove h-3.h-nodes:4550"::equals)
+        .hasSize(attempts);
+  }
+
+  private static String hook(int exitCode, int pods, int replicas, String functions)
+      throws IOException {
     String script =
         """
         NAME=h DOMAIN=d SCHEME=http PORT=1 REPLICAS=%d
-        herald() { false; }
-        getent() { [ "$(echo "$2" | tr -cd 0-9)" -lt %d ]; }
+        getent() { [ "$2" = kubernetes.default.svc ] || [ "$(echo "$2" | tr -cd 0-9)" -lt %d ]; }
+        %s
         . %s/scale-down.sh
         """;
-    run(exitCode, "sh", "-c", script.formatted(replicas, pods, CHART));
+    return run(exitCode, "sh", "-c", script.formatted(replicas, pods, functions, CHART));
   }
 }

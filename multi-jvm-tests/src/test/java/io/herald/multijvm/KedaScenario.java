@@ -151,7 +151,8 @@ abstract class KedaScenario extends ClientScenario {
       consumer.sub(topic, "c");
       consumer.rdy(1);
       consumer.send("REQ " + consumer.delivery().id() + " 0 dead=broken\n");
-      expect(50, 0);
+      expect(0, 0);
+      awaitChannel("c", "/blocked_depth", 50);
     }
     awaitChannel("c", "/client_count", 0);
   }
@@ -161,11 +162,11 @@ abstract class KedaScenario extends ClientScenario {
     block("key");
     publish(5, "&key=bob");
     publish(5, "&key=eve");
-    expect(60, 1);
+    expect(10, 1);
     try (NsqConnection consumer = broker.connect()) {
       consumer.sub(topic, "c");
       consumer.rdy(10);
-      expect(58, 2);
+      expect(2, 2);
     }
   }
 
@@ -173,7 +174,8 @@ abstract class KedaScenario extends ClientScenario {
   void aBlockedPartitionStartsAConsumerWhenItIsUnblocked() throws Exception {
     block("partition");
     publish(5, "&key=bob");
-    expect(55, 0);
+    awaitChannel("c", "/blocked_depth", 55);
+    expect(0, 0);
     broker.http().change(at("/channel/unblock") + "&action=retry");
     expect(55, 1);
   }

@@ -84,7 +84,7 @@ final class Kubelet implements AutoCloseable {
         pods.values().stream()
             .map(this::names)
             .sorted()
-            .collect(Collectors.joining("", "127.0.0.1 localhost\n", ""));
+            .collect(Collectors.joining("", "127.0.0.1 localhost kubernetes.default.svc\n", ""));
     if (!hosts.equals(Files.readString(files.resolve("hosts")).stripTrailing() + "\n")) {
       // Overwritten in place, because pods have mounted the file and must never find it empty.
       Files.writeString(

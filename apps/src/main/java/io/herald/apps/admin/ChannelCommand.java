@@ -339,7 +339,7 @@ public final class ChannelCommand extends CommandGroup {
       }
       return new ChannelRow(
           name,
-          channel.path("depth").asLong(),
+          channel.path("depth").asLong() + channel.path("blocked_depth").asLong(),
           channel.path("in_flight_count").asLong(),
           channel.path("deferred_count").asLong(),
           counters,

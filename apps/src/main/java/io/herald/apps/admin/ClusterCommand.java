@@ -64,7 +64,13 @@ public final class ClusterCommand extends CommandGroup {
     // All are marked first, so that no replica moves to a node that leaves next.
     Map<String, RemovalProgress> all = new LinkedHashMap<>();
     for (String node : nodes) {
-      all.put(node, requestRemoval(client, node));
+      try {
+        all.put(node, requestRemoval(client, node));
+      } catch (NodeException failure) {
+        all.keySet()
+            .forEach(earlier -> out.println("The removal of " + earlier + " remains in effect."));
+        throw failure;
+      }
     }
     Map<String, String> shown = new HashMap<>();
     int blockedPolls = 0;

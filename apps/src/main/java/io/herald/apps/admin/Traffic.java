@@ -172,7 +172,7 @@ final class Traffic {
           new Channel(
               topic,
               each.getKey(),
-              now.sum("depth"),
+              now.sum("depth") + now.sum("blocked_depth"),
               now.sum("in_flight_count"),
               now.sum("deferred_count"),
               now.consumers(),

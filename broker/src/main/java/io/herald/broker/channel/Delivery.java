@@ -802,7 +802,7 @@ final class Delivery {
     stats.set(DEAD_LETTERED, ledger.deadLetteredCount());
     stats.set(EXPIRED, ledger.expiredCount());
     reportDiscards();
-    monitor.update();
+    monitor.update(depth);
     times.forgetBelow(ledger.ackFloor());
     oldest.update(depth + ledger.inFlightCount() == 0);
     memory.recount(batches.hasUnread());

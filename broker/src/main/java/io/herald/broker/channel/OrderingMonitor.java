@@ -1,6 +1,7 @@
 package io.herald.broker.channel;
 
 import static io.herald.broker.stats.Count.ACTIVE_KEYS;
+import static io.herald.broker.stats.Count.BLOCKED_DEPTH;
 import static io.herald.broker.stats.Count.BLOCKED_KEYS;
 import static io.herald.broker.stats.Count.ORDER_LIMIT;
 import static io.herald.broker.stats.Count.UNKEYED;
@@ -57,7 +58,8 @@ final class OrderingMonitor {
     this.earlierUnkeyed = stats.value(UNKEYED);
   }
 
-  void update() {
+  void update(long depth) {
+    stats.set(BLOCKED_DEPTH, view.blockedDepth(depth));
     stats.set(UNKEYED, earlierUnkeyed + view.unkeyedCount());
     Ordering now = view.ordering();
     if (!now.equals(published)) {

@@ -676,6 +676,16 @@ public final class KeyOrder {
     return isOn && hasOneKey() ? Math.min(1, all) : all;
   }
 
+  /** See {@link LedgerView#blockedDepth}. */
+  long blockedDepth(long depth) {
+    if (blockedCount() == 0) {
+      return 0;
+    }
+    long unread = hasOneKey() || isStopped() ? depth - ledger.waitingCount() : 0;
+    long next = Math.min(waitingCount(), (long) ledger.inFlightCount() + awaited);
+    return unread + stalledCount() - Math.max(next, isLearning() ? 1 : 0);
+  }
+
   /** The number of messages that block their key. */
   public int blockedCount() {
     return messages.count(BLOCKED);

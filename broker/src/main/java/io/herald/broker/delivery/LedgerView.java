@@ -106,6 +106,14 @@ public final class LedgerView {
         : ledger.order.processable(depth - ledger.waitingCount());
   }
 
+  /**
+   * The part of a channel's depth that more consumers could not reduce; 0 unless a key is blocked.
+   * To take constant time, it includes the queues of busy keys, except for one message each.
+   */
+  public long blockedDepth(long depth) {
+    return ledger.order.blockedDepth(depth);
+  }
+
   /** How many new messages had no key while the channel was ordered; redeliveries do not count. */
   public long unkeyedCount() {
     return ledger.newMessages.unkeyedCount();

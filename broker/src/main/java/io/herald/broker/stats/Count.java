@@ -67,6 +67,11 @@ public enum Count {
   WAITING_FOR_KEY("waiting_for_key_count"),
   /** Keys that wait for an operator to retry or skip their failed message. */
   BLOCKED_KEYS("blocked_key_count"),
+  /**
+   * The part of {@link #DEPTH} that blocked keys hold back. The JSON of {@code /stats} leaves it
+   * out of {@code depth}, because autoscalers would start idle consumers for it.
+   */
+  BLOCKED_DEPTH("blocked_depth"),
   /** Partitions in which an ordered channel has stopped reading ahead to limit its memory use. */
   ORDER_LIMIT("order_limit_count"),
   /** Messages that an ordered channel has read and does not order, because they have no key. */

@@ -1315,12 +1315,13 @@ schemas:
       finish_count: int64
       oldest_timestamp: int64 When the oldest unfinished message was published, in nanoseconds since 1970; 0 if there is none.
       backlog_bytes: int64
+      blocked_depth?: int64 Messages that blocked keys hold back. They are not part of `depth`.
       overflow_depth?: int64 The part of `depth` that has low priority; present if the topic's overflow is on this node.
       expires_timestamp?: int64 When the channel will be deleted if it stays unused, in nanoseconds since 1970.
       finish_delay?: Latency The time from when a message is published or due until it is finished.
       order_by?: string The effective `order-by` setting. This field and the next four are present if the channel is ordered.
       active_key_count?: int64 Keys that have an unfinished message.
-      waiting_for_key_count?: int64 The part of `depth` that waits for an earlier message with the same key.
+      waiting_for_key_count?: int64 The part of `depth` and `blocked_depth` that waits for an earlier message with the same key.
       blocked_key_count?: int64 Keys that wait for `/channel/unblock`.
       order_limit_count?: int64 Partitions that have stopped reading ahead, because too many messages wait for their keys.
       unkeyed_count?: int64 Messages that the channel does not order, because they have no key.

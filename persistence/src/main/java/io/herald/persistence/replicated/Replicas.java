@@ -770,6 +770,16 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return stopReason;
   }
 
+  /** Present if this node was removed while it was running, and would rejoin after a restart. */
+  public Optional<String> restartReason() {
+    return settings.rejoins() && stopReason.isPresent()
+        ? identity
+            .current()
+            .rejection()
+            .map(any -> "this node has been removed, and must restart to rejoin")
+        : Optional.empty();
+  }
+
   /** The reason why writes are currently impossible; empty if they are possible. */
   public Optional<String> unavailableReason() {
     if (stopReason.isPresent()) {

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -95,7 +96,17 @@ class ReplicaMembersTest extends ThreeMachines {
     awaitAll();
     awaitEvents(machines[0], "one", "two");
 
-    try (Machine returned = Machine.rejoining(old, gone, before, changeBytesMax)) {
+    Await.Probe<Optional<Machine>, IOException> rejoin =
+        () -> {
+          try {
+            return Optional.of(Machine.rejoining(old, gone, before, changeBytesMax));
+          } catch (IllegalStateException tooFewResponses) {
+            return Optional.empty();
+          }
+        };
+    try (Machine returned =
+        Await.until("it starts", LIMIT, rejoin, Optional::isPresent).orElseThrow()) {
+      assertThat(returned.replicas().restartReason()).isEmpty();
       assertThat(returned.replicas().whenComplete()).succeedsWithin(Await.scaled(LIMIT));
       remove(1, members.get(2));
       awaitEvents(returned, "one", "two");

@@ -72,7 +72,7 @@ public final class CountsReader {
         node.toString(),
         topic,
         channel,
-        stats.path("depth").asLong(),
+        stats.path("depth").asLong() + stats.path("blocked_depth").asLong(),
         stats.path("in_flight_count").asLong(),
         stats.path("deferred_count").asLong(),
         stats.path("message_count").asLong());

@@ -91,10 +91,14 @@ public record StartupDiskCheck(
     DiskIdentity own = stored.learning(others);
     if (own.rejection().isPresent()) {
       own.write(settings.directory());
-      if (settings.rejoins() && own.obsoleteAmong(others)) {
+      if (settings.rejoins() && own.obsoleteAmong(others, !store.ids().isEmpty())) {
         return renewed(own);
       }
-      throw new IllegalStateException(own.rejection().get());
+      throw new IllegalStateException(
+          own.rejection().get()
+              + (settings.rejoins()
+                  ? ". --cluster-rejoin keeps the data, because a Raft group is unavailable or has been recovered"
+                  : ""));
     }
     return own;
   }

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.membership;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.config.Endpoint;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
 import java.io.IOException;
@@ -187,14 +188,21 @@ public record DiskIdentity(
   }
 
   /**
-   * Whether this disk has been removed from a running cluster that has all of its data. After a
-   * recovery, it may have the only copy of some messages.
+   * Whether this disk has been removed from a running cluster that has all of its data. While a
+   * group has no quorum, and after a recovery, it may have the only copy of some messages.
+   *
+   * @param hasLogs whether the store has any; during a recovery, they outlast their claim
    */
-  public boolean obsoleteAmong(Collection<NodeStatus> others) {
-    return rejection().isPresent()
-        && others.stream().anyMatch(this::trusts)
-        && (claims.isEmpty()
-            || map.orElseThrow().groups().stream().allMatch(group -> group.recoveredMillis() == 0));
+  public boolean obsoleteAmong(Collection<NodeStatus> others, boolean hasLogs) {
+    Map<Endpoint, NodeStatus> trusted = new HashMap<>();
+    others.stream().filter(this::trusts).forEach(other -> trusted.put(other.self().node(), other));
+    if (rejection().isEmpty() || trusted.isEmpty()) {
+      return false;
+    }
+    var survey = new Survey(map.orElseThrow(), trusted);
+    return (claims.isEmpty() && !hasLogs)
+        || survey.map().groups().stream()
+            .allMatch(group -> group.recoveredMillis() == 0 && survey.hasQuorum(group.number()));
   }
 
   /** Whether a status comes from this cluster, and not from a disk that has been removed. */

@@ -46,15 +46,24 @@ class RecoveryTest {
   }
 
   @Test
-  void aRemovedDiskIsObsoleteUnlessARecoveryMayHaveLostItsMessages() {
+  void aRemovedDiskIsObsoleteUnlessItMayHaveTheOnlyCopy() {
     DiskIdentity disk = cluster.identity(member(1));
+    var healthy = List.copyOf(cluster.survey().statuses().values());
+    DiskIdentity removed = disk.learning(cluster.map.without(List.of(member(1))));
+    assertThat(removed.obsoleteAmong(healthy, true)).isTrue();
+    assertThat(removed.obsoleteAmong(List.of(), true)).isFalse();
+    assertThat(disk.obsoleteAmong(healthy, true)).isFalse();
+
     cluster.lose(1, 3);
     var others = cluster.survey().statuses().values();
-    DiskIdentity removed = disk.learning(cluster.map.without(List.of(member(1))));
-    assertThat(removed.obsoleteAmong(others)).isTrue();
-    assertThat(removed.obsoleteAmong(List.of())).isFalse();
-    assertThat(disk.obsoleteAmong(others)).isFalse();
-    assertThat(disk.learning(recover(1, 3).map()).obsoleteAmong(others)).isFalse();
+    assertThat(removed.obsoleteAmong(others, true)).as("without a quorum").isFalse();
+    DiskIdentity lost = disk.learning(recover(1, 3).map());
+    assertThat(lost.obsoleteAmong(others, true)).isFalse();
+    for (int group : disk.claims().keySet()) {
+      lost = lost.releasing(group);
+    }
+    assertThat(lost.obsoleteAmong(others, true)).as("logs without a claim").isFalse();
+    assertThat(lost.obsoleteAmong(others, false)).isTrue();
   }
 
   @Test
