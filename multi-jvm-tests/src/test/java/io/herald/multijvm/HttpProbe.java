@@ -119,7 +119,7 @@ public final class HttpProbe {
     return base + path;
   }
 
-  Response postWith(Map<String, String> headers, String path, byte[] body)
+  public Response postWith(Map<String, String> headers, String path, byte[] body)
       throws IOException, InterruptedException {
     HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path));
     headers.forEach(request::header);

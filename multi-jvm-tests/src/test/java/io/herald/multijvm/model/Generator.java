@@ -71,6 +71,16 @@ final class Generator {
               "{CLS T/C|inspect T/C|probe T/C|wait millis={300|1200}|{settle|wait millis=100}}"),
           feature("otlp", 20, "", "/v1/logs T count={1|5|40} " + POISON),
           feature(
+              "events",
+              15,
+              "{/channel/config a/c envelope=cloudevents|}",
+              "/pub T {event=structured|event=binary " + KEY + "} {once=true|} " + POISON),
+          feature(
+              "oversized",
+              10,
+              "",
+              "/mpub T count={1|5} oversized=true {gzip=true|} {once=true|} " + KEY + " " + POISON),
+          feature(
               "consumers",
               25,
               "",

@@ -30,7 +30,8 @@ import java.util.zip.GZIPOutputStream;
  * Runs the steps that publish. The verb is a TCP command or an HTTP path, and the options are
  * {@code batches}, {@code count} per batch, {@code size} in bytes, {@code key}, {@code defer} in
  * milliseconds, {@code partition}, and the flags {@code poison} (the first message), {@code once},
- * {@code low} priority, {@code gzip} and {@code compressible}.
+ * {@code low} priority, {@code gzip} and {@code compressible}. {@code event} is the mode of a
+ * CloudEvent, and {@code oversized} adds a line that the node must skip.
  */
 final class Publisher {
   static final List<String> VERBS =
@@ -47,6 +48,14 @@ final class Publisher {
           "/mpub",
           "/pub_ext",
           "/v1/logs");
+
+  private static final Map<String, String> BINARY_EVENT =
+      Map.of(
+          "Content-Type", "application/json",
+          "ce-specversion", "1.0",
+          "ce-id", "1",
+          "ce-source", "/m",
+          "ce-type", "t");
 
   private static final Duration RETRY_LIMIT = Duration.ofSeconds(10);
 
@@ -180,15 +189,35 @@ final class Publisher {
     Stream.of("defer", "partition")
         .filter(step.options()::containsKey)
         .forEach(each -> options.add(each + "=" + step.text(each)));
+    List<String> lines = new ArrayList<>(batch.messages().stream().map(Message::body).toList());
+    if (step.is("oversized")) {
+      options.add("skip_oversized=true");
+      lines.add(lines.size() / 2, "x".repeat((1 << 20) + 1));
+    }
     options.add(0, step.verb() + Run.query(batch.topic()));
     String path = String.join("&", options);
-    String lines = batch.messages().stream().map(Message::body).collect(joining("\n"));
     HttpProbe http = run.node(step).http();
     Run.Reply reply =
         run.request(
             path + " from m" + batch.first().number,
-            () -> step.is("gzip") ? http.postGzip(path, gzip(lines)) : http.post(path, lines));
+            () -> post(http, step, path, String.join("\n", lines)));
     return new Result(reply.outcome(), reply.id());
+  }
+
+  /** A structured event supports no key, because the JSON path would be inside its data. */
+  private static HttpProbe.Response post(HttpProbe http, Step step, String path, String body)
+      throws IOException, InterruptedException {
+    return switch (step.text("event")) {
+      case "binary" -> http.postWith(BINARY_EVENT, path, body.getBytes(UTF_8));
+      case "structured" ->
+          http.postWith(
+              Map.of("Content-Type", "application/cloudevents+json"),
+              path,
+              "{\"data\":%s,\"specversion\":\"1.0\",\"id\":\"1\",\"source\":\"/m\",\"type\":\"t\"}"
+                  .formatted(body)
+                  .getBytes(UTF_8));
+      default -> step.is("gzip") ? http.postGzip(path, gzip(body)) : http.post(path, body);
+    };
   }
 
   /** Supports no key, because a record cannot have the same one for every value of order-by. */
