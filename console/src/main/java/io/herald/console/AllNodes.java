@@ -59,7 +59,8 @@ public final class AllNodes {
     return new HttpSite() {
       @Override
       public CompletionStage<HttpResponse> handle(HttpRequest request) {
-        if (isForAll(request)) {
+        // OTLP rejects the parameter itself, in its own error format.
+        if (isForAll(request) && !request.getUri().getPathString().startsWith("/v1/")) {
           return console.get().askAll(request);
         }
         return topicOfStats(request).filter(runsElsewhere).isPresent()

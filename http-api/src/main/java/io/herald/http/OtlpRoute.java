@@ -9,6 +9,7 @@ import io.herald.broker.request.Published;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
+import io.herald.http.access.Caller;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
@@ -109,6 +110,15 @@ final class OtlpRoute {
     return exchange.topic();
   }
 
+  private static String sender(Exchange exchange) {
+    return exchange.caller().map(Caller::name).orElse("") + " " + exchange.peer();
+  }
+
+  /** A topic's publish counters identify it, because they are dropped when it is deleted. */
+  private Object incarnation(TopicName topic) {
+    return broker.stats().traffic().find(topic);
+  }
+
   private static HttpError tooBig(String reason) {
     return new HttpError(413, "BODY_TOO_BIG", reason + "; send smaller batches");
   }
@@ -147,6 +157,7 @@ final class OtlpRoute {
 
     // Guarded by this.
     private final BitSet stored;
+    private Object incarnation; // null until the topic is open
     private long firstId = MessageId.NONE;
     private Throwable failure; // null = none
     private String failedService;
@@ -155,8 +166,9 @@ final class OtlpRoute {
       this.exchange = exchange;
       this.topic = topic;
       this.messages = messages;
-      this.key = new Lazy<>(() -> PartialExports.key(topic, body));
-      this.stored = partial.take(key, System.nanoTime());
+      this.key = new Lazy<>(() -> PartialExports.key(topic, sender(exchange), body));
+      this.incarnation = incarnation(topic);
+      this.stored = partial.take(key, incarnation, System.nanoTime());
     }
 
     CompletionStage<HttpResponse> publish(OtlpEncoding encoding) {
@@ -195,6 +207,7 @@ final class OtlpRoute {
 
     private synchronized void onStored(int batch, Published published) {
       stored.set(batch);
+      incarnation = incarnation == null ? incarnation(topic) : incarnation;
       firstId = batch == 0 ? published.firstId() : firstId;
     }
 
@@ -232,6 +245,7 @@ final class OtlpRoute {
       if (!stored.isEmpty()) {
         partial.put(
             key.get(),
+            incarnation,
             stored,
             System.nanoTime() + TimeUnit.SECONDS.toNanos(error.retryAfterSeconds()));
       }

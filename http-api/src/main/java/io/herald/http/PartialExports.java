@@ -8,6 +8,7 @@ import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 
 /**
@@ -21,14 +22,16 @@ final class PartialExports {
   /** How long an entry is kept after its retry is due. */
   static final Duration RETENTION = Duration.ofMinutes(10);
 
-  private record Progress(BitSet stored, long expiresNanos) {}
+  private record Progress(BitSet stored, Object incarnation, long expiresNanos) {}
 
   private final Map<String, Progress> byRequest = new LinkedHashMap<>(); // oldest first
 
-  /** Identifies a request. */
-  static String key(TopicName topic, byte[] body) {
+  /** Identifies a request. The same body from another sender is not a retry. */
+  static String key(TopicName topic, String sender, byte[] body) {
     try {
       return topic
+          + " "
+          + sender
           + " "
           + HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(body));
     } catch (NoSuchAlgorithmException impossible) {
@@ -41,25 +44,28 @@ final class PartialExports {
    * in full.
    *
    * @param key not evaluated while there are no entries, which is the normal case
+   * @param incarnation changes when the topic is deleted, and with it the stored batches
    */
-  BitSet take(Supplier<String> key, long nowNanos) {
+  BitSet take(Supplier<String> key, Object incarnation, long nowNanos) {
     synchronized (this) {
       byRequest.values().removeIf(each -> nowNanos - each.expiresNanos() > 0);
       if (byRequest.isEmpty()) {
         return new BitSet();
       }
     }
-    return remove(key.get());
+    return remove(key.get(), incarnation);
   }
 
-  private synchronized BitSet remove(String key) {
+  private synchronized BitSet remove(String key, Object incarnation) {
     Progress progress = byRequest.remove(key);
-    return progress == null ? new BitSet() : progress.stored();
+    return progress == null || !Objects.equals(progress.incarnation(), incarnation)
+        ? new BitSet()
+        : progress.stored();
   }
 
   /** Records a failed request, whose retry is due at the given time. */
-  synchronized void put(String key, BitSet stored, long dueNanos) {
-    byRequest.put(key, new Progress(stored, dueNanos + RETENTION.toNanos()));
+  synchronized void put(String key, Object incarnation, BitSet stored, long dueNanos) {
+    byRequest.put(key, new Progress(stored, incarnation, dueNanos + RETENTION.toNanos()));
     if (byRequest.size() > ENTRIES_MAX) {
       byRequest.remove(byRequest.keySet().iterator().next());
     }

@@ -4,10 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.UnknownFieldSet;
+import io.herald.broker.limit.PublishTraffic;
 import io.herald.broker.request.BrokerException;
 import io.herald.config.Endpoint;
+import io.herald.config.TopicSettings;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.http.response.HeraldJson;
+import io.herald.protocol.name.TopicName;
 import io.herald.protocol.otlp.LogEntry;
 import io.herald.protocol.otlp.OtlpEncoding;
 import io.herald.testkit.Await;
@@ -43,6 +46,7 @@ class OtlpRouteTest {
     callers =
         new Callers(directory)
             .token("shop", "publish", "own", "second")
+            .token("till", "publish", "own")
             .token("monitor", "read")
             .write();
     node = TestNode.start(callers.flags());
@@ -178,6 +182,27 @@ class OtlpRouteTest {
     assertThat(node.broker.publishes)
         .map(it -> it.topic() + " " + it.bodies().size())
         .containsExactly("own 2", "second 2", "second 1", "own 1", "own 2", "own 1");
+  }
+
+  @Test
+  void nothingIsSkippedForAnotherSenderOrARecreatedTopic() {
+    TopicName own = new TopicName("own");
+    PublishTraffic traffic = node.broker.stats().traffic();
+    traffic.opened(own, TopicSettings.DEFAULTS);
+    byte[] request = request(List.of("x"), "a", "b");
+    node.broker.refusePublish = BrokerException.notStored("the disk is full");
+    node.broker.publishesBeforeRefusal = 1;
+    assertThat(post(OWN, request, PROTOBUF).code()).isEqualTo(503);
+    node.broker.refusePublish = null;
+
+    node.probe().send("POST", OWN, request, PROTOBUF, callers.header("till"));
+    traffic.closed(own);
+    traffic.opened(own, TopicSettings.DEFAULTS);
+    post(OWN, request, PROTOBUF);
+
+    assertThat(node.broker.publishes)
+        .map(MemoryBroker.Publish::key)
+        .containsExactly("a", "a", "b", "a", "b");
   }
 
   @Test
