@@ -231,7 +231,7 @@ record ConsumeRoutes(Broker broker) {
     return client;
   }
 
-  private CompletionStage<Outcome> requeue(
+  private CompletionStage<HttpResponse> requeue(
       Exchange exchange, Predicate<TopicName> hasAmbiguousIds) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
@@ -269,7 +269,9 @@ record ConsumeRoutes(Broker broker) {
             Map.of(new Holding(MessageId.partition(id.get(0)), FailMessages.TCP_CONSUMER), id),
             (holder, ids) ->
                 new FailMessages(channel, ids, holder, timestamp, delay, reason, isDenied))
-        .thenApply(outcome -> ifAny(outcome, "this message is not in flight to a TCP consumer"));
+        .thenApplyAsync(
+            outcome -> ifAny(outcome, "this message is not in flight to a TCP consumer"),
+            exchange.runtime().executor());
   }
 
   private static void refuse(QueryParameters query, String parameter, String problem) {
@@ -300,7 +302,7 @@ record ConsumeRoutes(Broker broker) {
         .toMillis();
   }
 
-  private CompletionStage<Outcome> settle(Exchange exchange, byte kind) {
+  private CompletionStage<HttpResponse> settle(Exchange exchange, byte kind) {
     ChannelName channel = exchange.channel();
     long delay = delayMillis(exchange.query());
     return settle(exchange, (holder, ids) -> new SettleMessages(channel, kind, ids, delay, holder));
@@ -311,7 +313,7 @@ record ConsumeRoutes(Broker broker) {
    *
    * @param requests creates the request for a holder and its IDs from one partition
    */
-  private CompletionStage<Outcome> settle(
+  private CompletionStage<HttpResponse> settle(
       Exchange exchange, BiFunction<Long, List<Long>, TopicRequest> requests) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
@@ -322,9 +324,10 @@ record ConsumeRoutes(Broker broker) {
             exchange.holding(
                     heapBytes(idsOf(exchange.query(), body)) + body.length,
                     () -> settle(topic, channel, idsOf(exchange.query(), body), requests)))
-        .thenApply(
+        .thenApplyAsync(
             outcome ->
-                ifAny(outcome, "no message with this receipt is in flight to an HTTP consumer"));
+                ifAny(outcome, "no message with this receipt is in flight to an HTTP consumer"),
+            exchange.runtime().executor());
   }
 
   private CompletionStage<Outcome> settle(
@@ -363,11 +366,14 @@ record ConsumeRoutes(Broker broker) {
             });
   }
 
-  private static Outcome ifAny(Outcome outcome, String problem) {
+  /** Fails if no message was in flight. If only some were, that also counts as a rejection. */
+  private static HttpResponse ifAny(Outcome outcome, String problem) {
+    HttpError late = new HttpError(404, "MESSAGE_NOT_IN_FLIGHT", problem);
     if (outcome.done() == 0) {
-      throw new HttpError(404, "MESSAGE_NOT_IN_FLIGHT", problem);
+      throw late;
     }
-    return outcome;
+    HttpResponse ok = Responses.json(outcome);
+    return outcome.notInFlight().isEmpty() ? ok : ok.addAttribute(Responses.REJECTION, late);
   }
 
   private static long heapBytes(Map<Holding, List<Long>> ids) {

@@ -228,8 +228,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   CompletionStage<HttpResponse> mpub(Exchange exchange) {
     HttpError tooBig = new HttpError(413, "BODY_TOO_BIG");
     long bytes = exchange.expectedBytes(upTo(limits.maxBodySize()));
-    boolean skips =
-        !exchange.queryOrEmpty(SKIP_OVERSIZED).isEmpty() && exchange.query().isTrue(SKIP_OVERSIZED);
+    boolean skips = // nsqd checks the size before it rejects a malformed query
+        !exchange.queryOrEmpty("topic").isEmpty() && exchange.query().isTrue(SKIP_OVERSIZED);
     long extraBytes = skips ? SKIPPED_BYTES_MAX : 0;
     if (bytes > limits.maxBodySize() + extraBytes) {
       throw tooBig;

@@ -33,6 +33,7 @@ class FastPathTest {
   private static final String HOST = "Host: x\r\n";
   private static final String PUB = "POST /pub?topic=t HTTP/1.1\r\n" + HOST;
   private static final String MPUB = "POST /mpub?topic=t HTTP/1.1\r\n" + HOST;
+  private static final String SKIPPING = MPUB.replace("=t", "=t&skip_oversized=true");
   private static final String BINARY = "POST /mpub?topic=t&binary=true HTTP/1.1\r\n" + HOST;
 
   /** Without this request, timing would determine whether the previous response is the last. */
@@ -131,6 +132,9 @@ class FastPathTest {
             publish(MPUB, "", "a\n"),
             publish(MPUB, "", "\n\n"),
             publish(MPUB, "", ""),
+            publish(SKIPPING, "", "a\nb"),
+            publish(SKIPPING, "", "a\n" + "x".repeat(1001)),
+            publish(SKIPPING, "", "a\n" + "x".repeat(3001)),
             publish(MPUB, "", "a\n" + "x".repeat(1000)),
             publish(MPUB, "", "a\n" + "x".repeat(1001)),
             publish(MPUB, "", "a\n".repeat(1500)),
@@ -216,8 +220,9 @@ class FastPathTest {
             "POST /pub?topic=t HTTP/1.0\r\nConnection: Keep-Alive\r\nContent-type: text/plain\r\n",
             HOST + "User-Agent: ApacheBench/2.3\r\nAccept: */*\r\n",
             "x"));
+    exchange(node.port(), publish(SKIPPING, "", "x"));
     assertThat(node.broker.publishes)
-        .hasSize(9)
+        .hasSize(10)
         .allSatisfy(publish -> assertThat(publish.thread()).startsWith("herald-http-"));
   }
 

@@ -113,6 +113,8 @@ class SkipOversizedTest {
     assertThat(NODE.probe().post("/mpub?topic=t", "a\n!" + LARGEST).text()).contains("MSG_TOO_BIG");
     assertThat(NODE.probe().post("/mpub?topic=t&skip-oversized=true", "a").text())
         .contains("did you mean");
+    assertThat(NODE.probe().post("/mpub?topic=t&skip_oversized", "a").text())
+        .contains("must be true or false");
     assertThat(stored()).isEmpty();
   }
 }

@@ -89,6 +89,34 @@ class RejectedRequestsTest {
   }
 
   @Test
+  void aLateFinishOverHttpIsNotAMissingTopic() throws Exception {
+    String query = "?topic=late&channel=c";
+    BROKER.http().post("/mpub?topic=late", "a\nb");
+    String finish = "POST /channel/finish" + query + receipt(query);
+    String end = END + "Content-Length: 0\r\n\r\n";
+    InetSocketAddress port = BROKER.process().http();
+    assertCounts(port, finish + end);
+    assertCounts(port, finish + end, "http not_in_flight late");
+    assertCounts(port, finish + receipt(query) + end, "http not_in_flight late");
+  }
+
+  private static String receipt(String query) throws Exception {
+    return "&receipt="
+        + BROKER
+            .http()
+            .post("/channel/receive" + query + "&max=1")
+            .json()
+            .at("/messages/0/receipt")
+            .asText();
+  }
+
+  @Test
+  void otlpIsNotForwardedToOtherNodes() throws Exception {
+    assertThat(BROKER.http().postJson("/v1/logs?topic=o&cluster=true", "{}").text())
+        .contains("INVALID_ARG: cluster: unknown parameter");
+  }
+
+  @Test
   void aPublishLimitOnTcpAndOnTheFastPath() throws Exception {
     BROKER.http().change("/topic/create?topic=limited");
     BROKER.http().change("/topic/config?topic=limited&publish-rate=1&when-limited=refuse");

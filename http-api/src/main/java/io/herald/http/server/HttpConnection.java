@@ -340,7 +340,10 @@ public final class HttpConnection {
     Reason reason =
         switch (error.status()) {
           case 401, 403 -> Reason.UNAUTHORIZED;
-          case 404 -> Reason.NOT_FOUND;
+          case 404 ->
+              error.code().equals("MESSAGE_NOT_IN_FLIGHT")
+                  ? Reason.NOT_IN_FLIGHT
+                  : Reason.NOT_FOUND;
           case 413, 414, 431 -> Reason.TOO_LARGE;
           case 429 -> Reason.RATE_LIMITED;
           case 500 -> Reason.INTERNAL_ERROR;

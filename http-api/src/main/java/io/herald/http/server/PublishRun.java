@@ -276,6 +276,7 @@ final class PublishRun {
     private static final byte[] PUB = "pub?topic=".getBytes(US_ASCII);
     private static final byte[] MPUB = "mpub?topic=".getBytes(US_ASCII);
     private static final byte[] BINARY = "&binary=true".getBytes(US_ASCII);
+    private static final byte[] SKIP_OVERSIZED = "&skip_oversized=true".getBytes(US_ASCII);
     private static final byte[] VERSION = " HTTP/1.".getBytes(US_ASCII);
     private static final byte[] CLOSE = "close".getBytes(US_ASCII);
     private static final byte[] KEEP_ALIVE = "keep-alive".getBytes(US_ASCII);
@@ -379,6 +380,7 @@ final class PublishRun {
         return false;
       }
       isBinary = isBatch && take(BINARY);
+      var unused = isBatch && take(SKIP_OVERSIZED); // an oversized message causes a fallback anyway
       if (!take(VERSION)) {
         return false;
       }
