@@ -11,6 +11,7 @@ import io.herald.broker.stats.Discards;
 import io.herald.broker.stats.Stuck;
 import io.herald.cluster.node.Rejections;
 import io.herald.config.Incident;
+import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -149,7 +150,7 @@ class AlertRulesTest {
   @Tag("rotation-2")
   void eachFailureRaisesItsAlertInTimeAndNothingElseRaisesAny(@TempDir Path directory)
       throws Exception {
-    Optional<Path> promtool = ChildProcess.find("promtool");
+    Optional<Path> promtool = Programs.find("promtool");
     assumeTrue(promtool.isPresent(), "no promtool: apt-get install prometheus");
     Map<String, List<String>> table = failures("reference/alerts.md");
     JsonNode groups = AlertCase.readYaml(RULES).path("groups");

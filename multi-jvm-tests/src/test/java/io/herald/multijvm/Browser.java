@@ -6,6 +6,7 @@ import com.microsoft.playwright.Page;
 import com.microsoft.playwright.Playwright;
 import com.microsoft.playwright.assertions.PlaywrightAssertions;
 import io.herald.testkit.Await;
+import io.herald.testkit.Programs;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -43,7 +44,7 @@ final class Browser implements AutoCloseable {
     if (!given.isEmpty()) {
       return Optional.of(Path.of(given));
     }
-    return ChildProcess.find("chromium", "chromium-browser", "google-chrome");
+    return Programs.find("chromium", "chromium-browser", "google-chrome");
   }
 
   /** Opens a console page in a fresh session without cookies, and closes the previous page. */

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,7 +30,7 @@ class ChartTest {
 
   @BeforeAll
   static void needsHelm() {
-    assumeTrue(ChildProcess.find("helm").isPresent(), "needs Helm");
+    assumeTrue(Programs.find("helm").isPresent(), "needs Helm");
   }
 
   private static String run(int exitCode, String... command) throws IOException {

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -38,7 +39,7 @@ final class ControlPlane implements AutoCloseable {
   static boolean isInstalled() {
     return Stream.of(
             "helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager", "openssl")
-        .allMatch(name -> ChildProcess.find(name).isPresent());
+        .allMatch(name -> Programs.find(name).isPresent());
   }
 
   /** Creates tls.crt and tls.key, for the API server and for further subject alternative names. */

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.herald.testkit.Await;
 import io.herald.testkit.JavaCommand;
+import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -55,7 +56,7 @@ class ExamplesTest {
   void theTutorialWorks(String language, String channel, String install, String test, String run)
       throws Exception {
     String tool = install.substring(0, install.indexOf(' '));
-    assumeTrue(ChildProcess.find(tool).isPresent(), tool + " is not installed");
+    assumeTrue(Programs.find(tool).isPresent(), tool + " is not installed");
     for (Path file : files(language)) {
       Files.copy(file, directory.resolve(file.getFileName()));
     }

@@ -9,6 +9,7 @@ import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
 import io.herald.testkit.Await;
 import io.herald.testkit.JavaCommand;
+import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -142,7 +143,7 @@ class KeyOrderFailoverTest {
 
   /** Builds a program in {@code src/test/go}, or skips the test if its client is unavailable. */
   private List<String> buildGo(String name, String client) throws Exception {
-    assumeTrue(ChildProcess.find("go").isPresent(), "go is not installed");
+    assumeTrue(Programs.find("go").isPresent(), "go is not installed");
     Path sources = Path.of("src/test/go").toAbsolutePath();
     shell("cp -R '%1$s/accounts' '%1$s/%2$s' .".formatted(sources, name), true);
     shell("go mod init example.com/keyorder", true);

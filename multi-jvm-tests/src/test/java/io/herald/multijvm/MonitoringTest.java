@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
+import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryType;
@@ -167,7 +168,7 @@ class MonitoringTest {
    */
   static void assertPrometheusWatches(Collection<BrokerProcess> nodes, Set<String> absent)
       throws Exception {
-    Optional<Path> program = ChildProcess.find("prometheus");
+    Optional<Path> program = Programs.find("prometheus");
     assumeTrue(program.isPresent(), "no Prometheus: apt-get install prometheus");
     HttpProbe first = new HttpProbe(nodes.iterator().next().http());
     first.change("/topic/create?topic=monitored&ordered=true");

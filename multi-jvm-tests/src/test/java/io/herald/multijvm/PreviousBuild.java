@@ -3,6 +3,7 @@ package io.herald.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +35,7 @@ public final class PreviousBuild {
     Path home = WorkDirectory.target().resolve("previous-" + COMMIT);
     if (Files.notExists(home)) {
       assumeTrue(
-          ChildProcess.find("git").isPresent()
+          Programs.find("git").isPresent()
               && start("git", "cat-file", "-e", COMMIT).awaitEnd(LIMIT) == 0,
           "needs commit " + COMMIT + " in the Git history, or -Dherald.previous=DIR");
       Path partial = WorkDirectory.create();

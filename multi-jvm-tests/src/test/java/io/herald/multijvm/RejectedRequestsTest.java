@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
+import io.herald.testkit.Programs;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
@@ -148,7 +149,7 @@ class RejectedRequestsTest {
   @Tag("long")
   void syslogNgGetsPastAnOversizedLineWithTheGuidesConfiguration(@TempDir Path directory)
       throws Exception {
-    Optional<Path> program = ChildProcess.find("syslog-ng");
+    Optional<Path> program = Programs.find("syslog-ng");
     assumeTrue(program.isPresent(), "syslog-ng is not installed");
     String guide = Files.readString(Path.of("../docs/guide/log-shippers.md"));
     int start = guide.indexOf("destination d_herald");

@@ -3,6 +3,7 @@ package io.herald.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.herald.testkit.Programs;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +29,7 @@ class TypeScriptClientTest {
 
   @Test
   void aGeneratedClientPublishesAndConsumes(@TempDir Path project) throws Exception {
-    assumeTrue(ChildProcess.find("npm").isPresent(), "needs Node.js and npm");
+    assumeTrue(Programs.find("npm").isPresent(), "needs Node.js and npm");
     for (String file :
         List.of("package.json", "package-lock.json", "tsconfig.json", "fetch.js", "client.ts")) {
       Files.copy(Path.of("typescript", file), project.resolve(file));

@@ -3,6 +3,7 @@ package io.herald.multijvm.faults.harness;
 import io.herald.multijvm.ChildProcess;
 import io.herald.multijvm.WorkDirectory;
 import io.herald.testkit.Cores;
+import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,7 +20,7 @@ public final class CpuHogs implements AutoCloseable {
   /** Starts the processes. If this JVM is killed, they exit within 15 minutes. */
   public static CpuHogs start() throws IOException {
     CpuHogs hogs = new CpuHogs();
-    if (ChildProcess.find("stress-ng").isPresent()) {
+    if (Programs.find("stress-ng").isPresent()) {
       hogs.run("stress-ng", "--cpu", Integer.toString(COUNT), "--timeout", "15m");
     } else {
       for (int i = 0; i < COUNT; i++) {
