@@ -121,11 +121,12 @@ class AllNodesTest {
     JsonNode found = json("search orders");
     assertThat(found.path("messages"))
         .extracting(message -> message.path("body").asText())
-        .containsExactly("first", "second", "third");
-    JsonNode third = found.path("messages").get(2);
+        .containsExactly("third", "second", "first");
+    JsonNode third = found.path("messages").get(0);
     assertThat(third.path("node").asText()).isEqualTo(http(1));
     assertThat(text("trace orders " + third.path("id").asText())).contains("\"third\"");
-    assertThat(text("search orders --limit=1").replace('\n', ' '))
+    assertThat(text("search orders --limit=1")).contains("third", "continue with --to=");
+    assertThat(text("search orders --limit=1 --order=oldest").replace('\n', ' '))
         .contains("--this-node --server=" + http(1));
     assertThat(text("verify orders")).contains(http(1)).contains("no differences in 2 channels");
   }
