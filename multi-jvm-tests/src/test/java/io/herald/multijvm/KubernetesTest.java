@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /** Installs and scales the chart with Helm, on a {@link ControlPlane} whose pods are real nodes. */
 @Tag("long")
-@Tag("rotation-3")
+@Tag("rotation-7")
 @HeraldOnly("has no chart")
 class KubernetesTest {
   private static final String UPGRADE =

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.parallel.Resources;
 
 /** Upgrades a replicated cluster from the {@link PreviousBuild} under load, with one rollback. */
 @Tag("long")
-@Tag("rotation-5")
+@Tag("rotation-8")
 @HeraldOnly("has no replication")
 @ResourceLock(Resources.GLOBAL) // alongside another cluster, both take several times as long
 class RollingUpgradeTest {
