@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -52,7 +53,9 @@ class JoinRefusalTest {
   @CsvSource({"cluster-name, blue, herald", "default-partitions, 8, 1"})
   void aNodeWithDifferentSettingsIsRejectedOnBothSides(String key, String here, String there)
       throws Exception {
-    try (Fork node = start(directory, "--" + key + "=" + here, "--cluster-seed=" + seedAddress)) {
+    try (Fork node =
+        reachSeed(
+            () -> start(directory, "--" + key + "=" + here, "--cluster-seed=" + seedAddress))) {
       expectOneLine(
           node, "this node's settings differ from the cluster's: " + difference(key, here, there));
     }
@@ -72,7 +75,7 @@ class JoinRefusalTest {
     List<String> command = JavaCommand.shortLived();
     command.addAll(List.of("-cp", classPath, Main.class.getName()));
     command.addAll(arguments("--cluster-seed=" + seedAddress));
-    try (Fork node = Fork.start(directory, Map.of(), command)) {
+    try (Fork node = reachSeed(() -> Fork.start(directory, Map.of(), command))) {
       expectOneLine(
           node,
           "this node's settings differ from the cluster's: version is 9.7 here and %s there"
@@ -155,6 +158,18 @@ class JoinRefusalTest {
             List.of("--cluster-address=" + seedAddress, "--data-path=" + directory), Map.of());
     assertThatThrownBy(() -> Node.start(settings)).hasMessageContaining("cannot listen");
     DataDirectory.open(directory).close();
+  }
+
+  /** On a starved machine, a node may stop waiting for its seed and start alone. */
+  private static Fork reachSeed(Callable<Fork> start) throws Exception {
+    for (int attempt = 1; ; attempt++) {
+      Fork node = start.call().awaitError();
+      if (attempt == 3 || node.errors().get(0).startsWith("herald: cannot start")) {
+        return node;
+      }
+      node.close();
+      node.exitCode(); // releases the data directory
+    }
   }
 
   private static String difference(String key, String here, String there) {
