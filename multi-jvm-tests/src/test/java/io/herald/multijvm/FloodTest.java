@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Quiet publishers reach a slow consumer with a large ready count during a flood. Prints their
+ * Quiet publishers reach a slow consumer during a flood. Prints their
  * latency. {@code -Dherald.overflow.backlog=N} sets the backlog that the flood builds first.
  */
 @Tag("long")
@@ -32,7 +32,7 @@ class FloodTest {
   private static final int BACKLOG = Integer.getInteger("herald.overflow.backlog", 100_000);
   private static final int QUIET_PUBLISHERS = 20;
   private static final int QUIET_MESSAGES = 5 * QUIET_PUBLISHERS;
-  private static final int READY = 2500;
+  private static final int READY = 20;
   private static final Duration HANDLING = Duration.ofMillis(20);
   private static final int BATCH = 10_000;
   private static final String LINE = "f".repeat(100);
@@ -112,7 +112,7 @@ class FloodTest {
           millis.add(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - Long.parseLong(sent[1])));
           overtookMax = Math.max(overtookMax, handled - Integer.parseInt(sent[0]));
         }
-        assertThat(handled).as("messages handled").isLessThan(READY);
+        assertThat(handled).as("messages handled").isLessThan(BACKLOG / 20);
         LockSupport.parkNanos(HANDLING.toNanos());
         consumer.fin(message.id());
       }

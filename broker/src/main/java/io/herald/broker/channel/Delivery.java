@@ -38,7 +38,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
-import java.util.function.LongSupplier;
 
 /**
  * Delivers the messages of a channel: offers unread messages to the ledger and sends each to the
@@ -85,7 +84,6 @@ final class Delivery {
   private final ConsumerFilters filters = new ConsumerFilters();
   private final WorkSlice work;
 
-  private final LongSupplier unread = this::deliverableUnread;
   private long filtersApplied;
   private long filteredSinceMillis;
   private boolean isFinishingUnwanted;
@@ -162,9 +160,6 @@ final class Delivery {
   void add(Subscriber consumer, LongConsumer delivered) {
     outboxes.add(consumer, delivered);
     ledger.filter(consumer.id(), filters.add(consumer));
-    if (!consumer.filter().tag().isEmpty()) {
-      ledger.tagged(consumer.id());
-    }
     filtersMayHaveChanged();
   }
 
@@ -436,7 +431,7 @@ final class Delivery {
     }
     memory.limit();
     batches.skipLost();
-    if (ledger.limitConsumers(unread, now)) {
+    if (ledger.limitConsumers(now)) {
       publishConsumerStats();
     }
     if (!isCaughtUp()) {
@@ -533,14 +528,6 @@ final class Delivery {
 
   private boolean isRateLimited() {
     return Math.min(messagesPerSecond.nextMillis(), bytesPerSecond.nextMillis()) != Long.MAX_VALUE;
-  }
-
-  /** The backlog that waits only for consumers. Under a rate limit, that is what it allows now. */
-  private long deliverableUnread() {
-    long count = (batches.isStalled() ? 0 : batches.unread()) + parkedDue();
-    return messagesPerSecond.isSet()
-        ? Math.min(count, messagesPerSecond.left(NodeClock.millis()))
-        : count;
   }
 
   /** Whether any of the waiting messages may be for this consumer. */

@@ -145,7 +145,7 @@ final class Settlements {
           notInFlight(consumer, kind, offset, failures);
         }
       }
-      case Settlement.BUSY -> ledger.busy(consumer);
+      case Settlement.BUSY -> {}
       default -> {
         if (argument == Settlement.ELSEWHERE) {
           ledger.readyElsewhere(consumer);
@@ -191,7 +191,7 @@ final class Settlements {
 
   /** Adds the error for a command, unless its message was dead-lettered over HTTP. */
   private void notInFlight(long consumer, byte kind, long offset, List<Failure> failures) {
-    ledger.busy(consumer);
+    ledger.respondedLate(consumer);
     if (!ledger.deadLetters().takeAnswer(consumer, offset, kind != Settlement.TOUCH)) {
       failures.add(Failure.notInFlight(kind, offset < 0 ? -1 : MessageId.of(partition, offset)));
     }

@@ -1,10 +1,8 @@
 package io.herald.broker.connection;
 
-import io.herald.broker.delivery.ConsumerSpeed;
 import io.herald.protocol.message.MessageId;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.IntConsumer;
 
 /**
  * Divides a connection's ready count (RDY) among the partitions it consumes from, so that it never
@@ -23,15 +21,14 @@ import java.util.function.IntConsumer;
  *       │ ◄─── 7 in flight, more waits ─── │  bound: 7, and 5 once two are finished
  * </pre>
  *
- * <p>Shares start out equal and then shift to partitions with a backlog: each may grow to about
- * twice what it uses, up to an equal part of the ready count. Only what none of them needs is
- * spread over all partitions, which saves the next message a round trip. If there are more busy
- * partitions than the ready count, they take turns.
+ * <p>Shares start out equal. A partition is <em>starved</em> if its share is full and more messages
+ * wait. Its share then doubles with each reply, up to an equal part of the ready count, and the
+ * other partitions report what each FIN frees. Unused RDY thus reaches a waiting message within a
+ * few round trips. What no partition needs is spread over all of them, which saves the next message
+ * those round trips. If there are more busy partitions than the ready count, they take turns.
  *
  * <p>The overflow partition has low priority. While other partitions have messages waiting, it gets
- * only its {@link OverflowShare}. Otherwise, it gets what the consumer finishes quickly ({@link
- * ConsumerSpeed}), because whatever a client has buffered delays the next normal message. The other
- * partitions divide the rest.
+ * only its {@link OverflowShare}. Otherwise, it is a partition like any other.
  *
  * <p>This class has no clock; its owner calls {@link #tick} every 100 ms. Not thread-safe.
  */
@@ -39,23 +36,16 @@ public final class ReadyShares {
   /** Ticks after which an unconfirmed ready count is resent. */
   private static final int TIMEOUT_TICKS = 100;
 
-  private static final long TICK_MILLIS = 100;
-
-  /** Until a low-priority message is finished, their limit doubles at this interval. */
-  private static final long DOUBLING_MILLIS = 1000;
+  /** Ticks after which a partition is queried, because its messages may have timed out. */
+  private static final int QUIET_TICKS = 10;
 
   private final Output output;
   private final List<Share> shares = new ArrayList<>(); // the overflow is last
   private final OverflowShare guaranteed = new OverflowShare();
-  private ConsumerSpeed speed; // for low-priority messages; null until there is an overflow
-  private int unmeasured; // low-priority messages in flight that queue behind a normal backlog
-  private int overflowLimit = 1;
-  private long nowMillis; // advances with the ticks
   private Share overflow; // null if there is none
   private boolean isOneRequest;
+  private boolean isUneven; // shares have moved to a backlog, and were not spread again since
   private int readyCount;
-  private int normalReadyCount; // what the overflow leaves
-  private int wanting; // number of normal shares that need more
   private int first; // the share that is served first if there is not enough for all
 
   /** Sends ready counts to channels. */
@@ -74,13 +64,11 @@ public final class ReadyShares {
     int used; // the most that it is known to have used at once since the last tick
     int usedBefore; // the same for the tick before
     int unanswered;
-    int turnsUnanswered;
+    int quietTicks; // since its last query or reply
     boolean isAsked; // must be queried at least once, or it never reports waiting messages
     boolean isKnown; // has reported whether messages are waiting
     boolean wants; // has messages waiting for capacity
-    boolean hasNoneWaiting; // has since reported that none are waiting
-    boolean hasResponses; // since the last call to reportBusy
-    boolean isTouched; // had deliveries or settlements since the last query
+    boolean isSettled; // had settlements since the last query
 
     Share(int partition) {
       this.partition = partition;
@@ -90,8 +78,17 @@ public final class ReadyShares {
       return bound > given;
     }
 
+    boolean isStarved() {
+      return wants && inFlight >= given;
+    }
+
+    /** Whether to ask what its settlements have freed, because another share can use that. */
+    boolean mayHaveFreed(int starvedCount) {
+      return isSettled && unanswered == 0 && (isDraining() || starvedCount > (isStarved() ? 1 : 0));
+    }
+
     boolean mayHaveBacklog() {
-      return !isKnown || (wants && !hasNoneWaiting);
+      return !isKnown || wants;
     }
   }
 
@@ -106,14 +103,12 @@ public final class ReadyShares {
         share.isAsked = false;
         share.isKnown = false;
       }
-      speed = speed == null ? new ConsumerSpeed(TICK_MILLIS) : speed;
       overflow = new Share(partition);
       shares.add(overflow);
     } else {
       shares.add(normalCount(), new Share(partition));
     }
-    shareOut();
-    apply();
+    rebalance();
   }
 
   /** Removes a partition and its in-flight messages. */
@@ -121,13 +116,9 @@ public final class ReadyShares {
     Share gone = find(partition);
     if (gone != null) {
       shares.remove(gone);
-      if (gone.wants) {
-        unwant(gone);
-      }
       overflow = gone.equals(overflow) ? null : overflow;
       first = 0;
-      shareOut();
-      apply();
+      rebalance();
     }
   }
 
@@ -137,8 +128,8 @@ public final class ReadyShares {
   }
 
   /**
-   * Sets the ready count of a consumer that makes a single request, so that its speed is unknown.
-   * The overflow may fill whatever the other partitions leave.
+   * Sets the ready count of a consumer that makes a single request, which cannot wait for its
+   * shares to grow.
    *
    * @param overflowCount the number of messages that the overflow is guaranteed
    */
@@ -162,51 +153,38 @@ public final class ReadyShares {
     if (isSingle()) {
       sendWhole(shares.get(0));
     } else {
-      shareOut();
-      apply();
+      rebalance();
     }
   }
 
   public void delivered(int partition, int count) {
-    Share share = isSingle() ? null : touch(partition);
-    if (share != null) {
-      share.used = Math.max(share.used, count);
-    }
-    if (share == null || overflow == null) {
+    Share share = isSingle() ? null : find(partition);
+    if (share == null) {
       return;
     }
+    share.used = Math.max(share.used, count);
+    if (overflow == null) {
+      return;
+    }
+    int turn = guaranteed.readyCount(readyCount);
     if (share.equals(overflow)) {
-      if (guaranteed.readyCount(readyCount) > 0 && hasNormalBacklog()) {
-        unmeasured += count;
-      } else {
-        speed.delivered(count, nowMillis);
-      }
       guaranteed.spend(count, !hasNormalBacklog(), readyCount);
     } else if (overflow.mayHaveBacklog() && hasNormalBacklog()) {
       guaranteed.earn(count, readyCount);
     }
-    apply();
+    if (turn != guaranteed.readyCount(readyCount)) {
+      rebalance();
+    }
   }
 
-  /**
-   * Called before a settlement is sent to the partition.
-   *
-   * @param finished the number of messages that it finishes or requeues
-   */
-  public void settling(int partition, int finished) {
-    Share share = isSingle() ? null : touch(partition);
-    if (share == null) {
-      return;
-    }
-    share.hasResponses |= finished > 0;
-    int measured = share.equals(overflow) ? releaseOverflow(finished) : 0;
-    if (measured > 0) {
-      speed.responded(measured, nowMillis);
-    }
-    boolean blocksOverflow =
-        overflow != null && overflow.wants && !share.equals(overflow) && share.mayHaveBacklog();
-    if ((share.isDraining() || blocksOverflow) && share.unanswered == 0) {
-      sendReady(share, share.given);
+  /** Called before FINs, REQs or TOUCHes are sent to the partition. */
+  public void settling(int partition) {
+    Share share = isSingle() ? null : find(partition);
+    if (share != null) {
+      share.isSettled = true;
+      if (share.mayHaveFreed(starvedCount())) {
+        sendReady(share, share.given);
+      }
     }
   }
 
@@ -220,21 +198,6 @@ public final class ReadyShares {
     share.isAsked = !isSingle(); // with a single partition, the reply is ignored
   }
 
-  /** Counts low-priority messages that are no longer in flight; returns how many were measured. */
-  private int releaseOverflow(int count) {
-    int skipped = Math.min(count, unmeasured);
-    unmeasured -= skipped;
-    return Math.min(count - skipped, speed.held());
-  }
-
-  private Share touch(int partition) {
-    Share share = find(partition);
-    if (share != null) {
-      share.isTouched = true;
-    }
-    return share;
-  }
-
   /**
    * Handles a channel's reply.
    *
@@ -246,79 +209,44 @@ public final class ReadyShares {
       return;
     }
     share.unanswered--;
-    share.turnsUnanswered = 0;
+    share.quietTicks = 0;
     if (share.unanswered > 0 || isSingle()) {
       return; // stale: a newer ready count has been sent
     }
+    if (share.wants && !moreWaits && share.target > 0 && !share.equals(overflow)) {
+      first = (shares.indexOf(share) + 1) % normalCount(); // its turn is over
+    }
     share.isKnown = true;
+    share.wants = moreWaits;
     share.inFlight = inFlight;
     share.bound = Math.max(share.given, inFlight);
     share.used = Math.max(share.used, inFlight);
-    if (share.equals(overflow)) {
-      int timedOut = Math.max(0, unmeasured + speed.held() - inFlight);
-      speed.withdrawn(releaseOverflow(timedOut), nowMillis);
-    }
-    if (moreWaits) {
-      want(share);
-      if (inFlight >= share.target) {
-        shareOut();
-      }
+    if (starvedCount() > 0) {
+      rebalance();
     } else {
-      noneWaits(share);
+      apply(); // only a tick spreads the shares again, to prevent flapping
     }
-    apply();
   }
 
   /** Records that the partition now has messages waiting for capacity. */
   public void moreWaits(int partition) {
     Share share = find(partition);
-    if (share != null) {
-      share.used = share.wants ? share.used : Math.max(share.used, share.given);
-      want(share);
-      apply();
-    }
-  }
-
-  private void want(Share share) {
-    share.hasNoneWaiting = false;
-    if (!share.wants) {
+    if (share != null && !share.wants) {
       share.wants = true;
-      wanting += share.equals(overflow) ? 0 : 1;
-      shareOut();
+      share.inFlight = Math.max(share.inFlight, share.given);
+      share.used = Math.max(share.used, share.given);
+      rebalance();
     }
-  }
-
-  /**
-   * Records that a partition has no waiting messages. If the ready count is large enough for all
-   * partitions, shares are rebalanced only on a tick, to prevent flapping. A single request cannot
-   * wait for that.
-   */
-  private void noneWaits(Share share) {
-    share.hasNoneWaiting = true;
-    if (share.wants && !share.equals(overflow) && (isScarce() || isOneRequest)) {
-      if (share.target > 0) {
-        first = (shares.indexOf(share) + 1) % normalCount();
-      }
-      unwant(share);
-      shareOut();
-    }
-  }
-
-  private void unwant(Share share) {
-    share.wants = false;
-    wanting -= share.equals(overflow) ? 0 : 1;
   }
 
   /** Whether {@link #tick} must be called on the next tick. */
   public boolean needsTick() {
-    return !isSingle()
-        && readyCount > 0
-        && (wanting > 0 || isShort() || (overflow != null && (overflow.wants || speed.held() > 0)));
+    return !isSingle() && readyCount > 0 && (isUneven || isShort());
   }
 
   private boolean isShort() {
     for (Share share : shares) {
-      if (share.given < share.target) {
+      if (share.wants || share.given < share.target) {
         return true;
       }
     }
@@ -329,56 +257,24 @@ public final class ReadyShares {
     if (isSingle()) {
       return;
     }
-    nowMillis += TICK_MILLIS;
-    boolean wasAnyWanting = wanting > 0;
     for (Share share : shares) {
       share.usedBefore = share.used;
       share.used = share.inFlight;
-      if (share.wants && share.hasNoneWaiting) {
-        unwant(share);
-      }
     }
-    if (overflow != null && overflow.wants && readyCount > 0) {
-      tickOverflow();
-    }
-    if (wanting > normalReadyCount) {
-      rotate();
-    }
-    if (wasAnyWanting) {
-      shareOut();
-    }
-    apply();
-    shares.forEach(this::askAgain);
-  }
-
-  /**
-   * Lists the partitions whose messages have queued in the client behind those of others since the
-   * last call. Unless they are told, they assume that the client waits for a full batch.
-   */
-  public void reportBusy(IntConsumer toPartition) {
-    boolean isBusy = shares.stream().anyMatch(share -> share.hasResponses);
-    for (Share share : shares) {
-      if (isBusy && !share.hasResponses && share.wants && share.inFlight > 0) {
-        toPartition.accept(share.partition);
-      }
-      share.hasResponses = false;
-    }
-  }
-
-  private void tickOverflow() {
-    overflowLimit =
-        speed.responses() > 0 ? speed.quickCount() : speed.trialCount(DOUBLING_MILLIS, nowMillis);
     // Its messages may be unreadable for now, which must not hold up the others.
-    if (!overflow.isTouched && overflow.inFlight < overflow.given) {
+    if (overflow != null && overflow.wants && overflow.usedBefore < overflow.given) {
       guaranteed.forfeit();
     }
+    rotate();
+    rebalance();
+    boolean isAnyStarved = starvedCount() > 0;
+    shares.forEach(share -> askAgain(share, isAnyStarved));
   }
 
-  /** Gives priority to the partitions that were not served. */
+  /** Gives priority to the busy partitions that were not served. */
   private void rotate() {
-    int served = 0;
     for (int n = 0; n < normalCount(); n++) {
-      if (at(n).wants && served++ == normalReadyCount) {
+      if (at(n).wants && at(n).target == 0) {
         first = (first + n) % normalCount();
         return;
       }
@@ -386,21 +282,19 @@ public final class ReadyShares {
   }
 
   /** Queries a partition's state if it may have changed. */
-  private void askAgain(Share share) {
-    if (share.unanswered > 0) {
-      if (++share.turnsUnanswered < TIMEOUT_TICKS) {
-        return;
-      }
+  private void askAgain(Share share, boolean isAnyStarved) {
+    share.quietTicks++;
+    if (share.unanswered > 0 && share.quietTicks < TIMEOUT_TICKS) {
+      return;
+    }
+    boolean mayHaveChanged =
+        share.isDraining()
+            || (share.wants && (share.isSettled || share.inFlight < share.given))
+            || (share.given > 0 && share.quietTicks > QUIET_TICKS && isAnyStarved);
+    if (share.unanswered > 0 || mayHaveChanged) {
       share.unanswered = 0;
       sendReady(share, share.given);
-    } else if (share.isDraining()
-        || (share.wants && (share.isTouched || share.inFlight < share.given))) {
-      sendReady(share, share.given);
     }
-  }
-
-  private boolean isScarce() {
-    return normalReadyCount < normalCount();
   }
 
   /** Whether there is nothing to divide. */
@@ -412,6 +306,14 @@ public final class ReadyShares {
     return shares.size() - (overflow == null ? 0 : 1);
   }
 
+  private int starvedCount() {
+    int count = 0;
+    for (Share share : shares) {
+      count += share.isStarved() ? 1 : 0;
+    }
+    return count;
+  }
+
   private boolean hasNormalBacklog() {
     for (int n = 0; n < normalCount(); n++) {
       if (shares.get(n).mayHaveBacklog()) {
@@ -421,48 +323,44 @@ public final class ReadyShares {
     return false;
   }
 
-  private int overflowTarget() {
-    if (hasNormalBacklog()) {
-      return overflow.mayHaveBacklog() ? guaranteed.readyCount(readyCount) : 0;
+  /** Computes all targets and applies them. */
+  private void rebalance() {
+    int count = shares.size();
+    int rest = readyCount;
+    if (overflow != null && hasNormalBacklog()) {
+      overflow.target = overflow.mayHaveBacklog() ? guaranteed.readyCount(readyCount) : 0;
+      rest -= overflow.target;
+      count--;
     }
-    if (!overflow.wants) {
-      return 0;
-    }
-    return isOneRequest ? readyCount : Math.min(readyCount, overflowLimit);
-  }
-
-  private void shareOut() {
-    normalReadyCount = readyCount;
-    if (overflow != null) {
-      overflow.target = overflowTarget();
-      normalReadyCount -= overflow.target;
-    }
-    int count = normalCount();
-    if (count == 0) {
-      return;
-    }
-    int rest = shareAmongBusy();
-    for (int n = 0; n < count && wanting > 0; n++) { // what is in flight cannot be reassigned
+    rest = shareAmongBusy(count, rest);
+    isUneven = rest < readyCount || count < shares.size();
+    for (int n = 0; n < shares.size() && isUneven; n++) { // what is in flight cannot be reassigned
       Share share = at(n);
       int held = Math.min(rest, Math.max(0, share.inFlight - share.target));
-      share.target += held;
+      share.target += n < count ? held : 0;
       rest -= held;
     }
     for (int n = 0; n < count; n++) {
       at(n).target += rest / count + (n < rest % count ? 1 : 0);
     }
+    apply();
   }
 
-  /** Gives the busy partitions equal targets, but none more than it needs; returns the rest. */
-  private int shareAmongBusy() {
-    for (int n = 0; n < normalCount(); n++) {
+  /**
+   * Gives the busy ones among the first {@code count} shares equal targets, but none more than it
+   * needs; returns the rest.
+   */
+  private int shareAmongBusy(int count, int available) {
+    int takers = 0;
+    for (int n = 0; n < count; n++) {
       at(n).target = 0;
+      takers += at(n).wants ? 1 : 0;
     }
-    int rest = normalReadyCount;
-    for (int takers = wanting; takers > 0 && rest > 0; ) {
+    int rest = available;
+    while (takers > 0 && rest > 0) {
       int each = Math.max(1, rest / takers);
       takers = 0;
-      for (int n = 0; n < normalCount(); n++) {
+      for (int n = 0; n < count; n++) {
         Share share = at(n);
         int more = (int) Math.min(Math.min(each, rest), need(share) - share.target);
         share.target += more;
@@ -488,15 +386,13 @@ public final class ReadyShares {
 
   /** Lowers shares immediately and raises others as far as the bounds allow. */
   private void apply() {
-    if (overflow != null && overflow.target != overflowTarget()) {
-      shareOut();
-    }
     if (isSingle()) {
       if (shares.get(0).given != readyCount) {
         sendWhole(shares.get(0));
       }
       return;
     }
+    int starved = starvedCount();
     int free = readyCount;
     for (Share share : shares) {
       if (share.given > share.target) {
@@ -511,7 +407,7 @@ public final class ReadyShares {
         free -= Math.max(0, count - share.bound);
         share.bound = Math.max(share.bound, count);
         sendReady(share, count);
-      } else if (!share.isAsked) {
+      } else if (!share.isAsked || share.mayHaveFreed(starved)) {
         sendReady(share, share.given);
       }
     }
@@ -520,8 +416,8 @@ public final class ReadyShares {
   private void sendReady(Share share, int count) {
     share.given = count;
     share.isAsked = true;
-    share.isTouched = false;
-    share.unanswered++;
+    share.isSettled = false;
+    share.quietTicks = share.unanswered++ == 0 ? 0 : share.quietTicks;
     output.ready(share.partition, count, true);
   }
 

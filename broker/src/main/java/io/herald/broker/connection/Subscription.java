@@ -112,7 +112,6 @@ public final class Subscription {
 
     Settlement settlement = new Settlement();
     boolean isSettling; // whether the settlement has more than a ready count
-    int finished; // the number of FINs and REQs in the settlement
     long writtenBytes; // not reported to the channel yet
     long unrequestedBytes; // size of the commands since the last acknowledgment request
 
@@ -307,7 +306,6 @@ public final class Subscription {
     link.channel = null;
     link.gone = channel;
     link.settlement = new Settlement();
-    link.finished = 0;
     forgetUnacknowledged(link);
     unsubscribed++;
     shares.leave(partition);
@@ -403,7 +401,6 @@ public final class Subscription {
     } else {
       add(link, kind, MessageId.offset(messageId), argument, why);
       link.isSettling = true;
-      link.finished += kind == Settlement.TOUCH ? 0 : 1;
     }
   }
 
@@ -494,7 +491,6 @@ public final class Subscription {
   void tick() {
     readOverflowShare();
     shares.tick();
-    shares.reportBusy(partition -> add(link(partition), Settlement.BUSY, 0, 0, ""));
     if (needsAnswers()) {
       requestAnswers();
     }
@@ -521,7 +517,7 @@ public final class Subscription {
     for (Link link : links) {
       if (link != null && link.settlement.size() > 0) {
         if (link.isSettling) {
-          shares.settling(link.partition, link.finished);
+          shares.settling(link.partition);
         }
         sendSettlement(link);
       }
@@ -537,7 +533,6 @@ public final class Subscription {
     }
     link.settlement = new Settlement();
     link.isSettling = false;
-    link.finished = 0;
     link.writtenBytes = 0;
   }
 

@@ -18,7 +18,6 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Collections;
 import java.util.SortedSet;
 import java.util.function.BooleanSupplier;
-import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
 
@@ -135,8 +134,8 @@ public final class ChannelLedger {
   // ---- consumers
 
   /**
-   * Adds a consumer with ready count 0. It receives messages only if no nearer consumer has
-   * capacity.
+   * Adds a consumer with ready count 0. In an unordered channel, it receives new messages only if
+   * no nearer consumer has capacity.
    *
    * @param sampleRate percentage of messages that it receives, 1..99; 0 = all
    */
@@ -148,12 +147,20 @@ public final class ChannelLedger {
   /**
    * Adds a consumer that may be one request of a polling client.
    *
-   * @param poller equal for all requests of that client, which share one estimate of its speed;
-   *     null for a connection
+   * @param poller equal for all requests of that client, which are measured together; null for a
+   *     connection
    */
   public void addConsumer(
       long consumer, long msgTimeoutMillis, int sampleRate, Proximity proximity, Object poller) {
     dispatcher.add(consumer, msgTimeoutMillis, sampleRate, proximity, poller);
+  }
+
+  /**
+   * Gives the next turn to a different consumer in each partition. Otherwise, consecutive messages
+   * in different partitions would all go to the same one. Call this after adding a connection.
+   */
+  public void staggerTurns(int partition) {
+    dispatcher.staggerTurns(partition);
   }
 
   /**
@@ -202,11 +209,6 @@ public final class ChannelLedger {
     dispatcher.find(consumer).filter = filter;
   }
 
-  /** Records that consumers without a filter do not receive the messages that this one accepts. */
-  public void tagged(long consumer) {
-    dispatcher.find(consumer).hasTag = true;
-  }
-
   /** Whether any waiting messages may match this consumer's filter. */
   public boolean isAnyWaitingFor(long consumer) {
     return redeliveries.isAnyFor(dispatcher.find(consumer).filter);
@@ -226,41 +228,23 @@ public final class ChannelLedger {
 
   /** Sets the time of the FINs and REQs that follow, which measure their consumer's speed. */
   public void respondingAt(long nowMillis) {
-    dispatcher.limits.timeIs(nowMillis);
+    dispatcher.slow.timeIs(nowMillis);
+  }
+
+  /** Records a FIN, REQ or TOUCH for a message that the consumer no longer holds. */
+  public void respondedLate(long consumer) {
+    dispatcher.slow.alive(dispatcher.find(consumer).client);
   }
 
   /**
-   * Records that a consumer responds to messages that have timed out or are in another partition.
-   */
-  public void busy(long consumer) {
-    dispatcher.limits.busy(dispatcher.find(consumer).client);
-  }
-
-  /**
-   * Limits each consumer to what it can finish. Call this before each round of deliveries.
+   * Finds the {@link SlowConsumers} and limits their keys. Call this before each round of
+   * deliveries.
    *
-   * @param unread supplies the number of unread messages that can be delivered
-   * @return whether {@link #isSlow} has changed for any consumer
+   * @return whether {@link #isSlow} may have changed for any consumer
    */
-  public boolean limitConsumers(LongSupplier unread, long nowMillis) {
-    dispatcher.limits.timeIs(nowMillis);
-    return dispatcher.limits.isRevisionDue() && dispatcher.limits.revise(work(unread.getAsLong()));
-  }
-
-  private ConsumerLimits.Work work(long unread) {
-    long known = (long) inFlightCount() + readyCount() + order.awaitedCount();
-    boolean hasSpareAttempt = redeliveries.hasSpareAttempt();
-    if (order.hasOneKey()) {
-      return new ConsumerLimits.Work(
-          1, readyCount(), Math.min(1, unread), unread, true, hasSpareAttempt);
-    }
-    return new ConsumerLimits.Work(
-        known,
-        readyCount(),
-        order.stopsReading() ? 0 : unread,
-        order.waitingCount(),
-        order.isOn(),
-        hasSpareAttempt);
+  public boolean limitConsumers(long nowMillis) {
+    dispatcher.slow.timeIs(nowMillis);
+    return dispatcher.slow.revise(dispatcher, inFlightCount(), redeliveries.hasFailed());
   }
 
   /**
@@ -269,13 +253,13 @@ public final class ChannelLedger {
    */
   public long scheduleLimits(boolean hasUnread) {
     boolean isAnyWaiting = readyCount() > 0 || (hasUnread && !order.stopsReading());
-    return dispatcher.limits.schedule(isAnyWaiting && !isPaused(), inFlightCount() > 0);
+    return dispatcher.slow.roundEnded(isAnyWaiting && !isPaused());
   }
 
   /** Whether a consumer is much slower than another, or has not responded since a timeout. */
   public boolean isSlow(long consumer) {
     ConsumerShare share = dispatcher.find(consumer);
-    return share != null && share.client.isSlow;
+    return share != null && share.client.isSlow();
   }
 
   /** Stops deliveries to a consumer while its output buffer is full. */
@@ -491,11 +475,9 @@ public final class ChannelLedger {
       newMessages.unwantedCount++;
       return Redelivery.UNWANTED;
     }
-    dispatcher.limits.timeIs(nowMillis);
+    dispatcher.slow.timeIs(nowMillis);
     ConsumerShare consumer =
-        window.isClosed()
-            ? null
-            : dispatcher.pick(offset, isFirstDelivery, wanted, messages.isAbandoned(slot));
+        window.isClosed() ? null : dispatcher.pick(offset, isFirstDelivery, wanted);
     if (consumer == null && (!dispatcher.isFiltering() || window.isClosed())) {
       redeliveries.putBack(offset, slot);
       return Redelivery.PUT_BACK;
@@ -714,7 +696,7 @@ public final class ChannelLedger {
    * @return the number of messages requeued
    */
   public int expire(long nowMillis) {
-    dispatcher.limits.timeIs(nowMillis);
+    dispatcher.slow.timeIs(nowMillis);
     return redeliveries.promoteDue(nowMillis) + window.expire(nowMillis);
   }
 

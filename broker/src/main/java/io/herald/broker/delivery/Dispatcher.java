@@ -1,6 +1,7 @@
 package io.herald.broker.delivery;
 
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
@@ -8,11 +9,11 @@ import java.util.function.BooleanSupplier;
 /**
  * Distributes messages among the consumers that have capacity.
  *
- * <p>A batch is divided into one contiguous run per consumer, in proportion to their capacities.
- * Each batch starts with a different consumer, so that single messages are distributed round-robin.
- * If the channel is ordered, or a consumer samples or filters, messages are distributed one by one,
- * to the consumer that holds the fewest. The nearest consumers come first. A consumer's capacity is
- * bounded by its ready count and by {@link ConsumerLimits}.
+ * <p>As in nsqd, they take turns, the nearest ones first, so a batch is divided into equal runs.
+ * Three preferences apply to single messages: a redelivery goes to the consumer that has failed
+ * least recently, the key of an ordered channel to the one that holds the fewest, and any other
+ * message to an idle one. A consumer's capacity is its unused ready count, unless {@link
+ * SlowConsumers} limits it in an ordered channel.
  */
 @SuppressWarnings("EnumOrdinal") // only an index, in the order of preference
 final class Dispatcher {
@@ -25,14 +26,13 @@ final class Dispatcher {
   /** The number of consumers that are compared for a single message. */
   private static final int CHOICES = 4;
 
-  final ConsumerLimits limits = new ConsumerLimits(this);
+  final SlowConsumers slow = new SlowConsumers();
+  boolean isOrdered;
   private final long sampleSeed; // determines which messages sampling consumers receive
   private final Map<Long, ConsumerShare> byId = new HashMap<>();
   private ConsumerShare[] bySlot = new ConsumerShare[8];
   private final Ring[] rings = {new Ring(), new Ring(), new Ring()}; // indexed by proximity
   private long spare; // capacity of all consumers
-  private long trustedSpare; // capacity for abandoned messages
-  private long unusedReady; // what the capacity would be without limits
   private int sampling; // number of sampling consumers
   private int sampleRateMax;
   private ChannelLedger.Filters filters = ChannelLedger.Filters.NONE;
@@ -46,7 +46,8 @@ final class Dispatcher {
   /** The consumers with the same proximity. */
   static final class Ring {
     private long[] open = new long[1]; // one bit per slot, set if its consumer has capacity
-    private int next; // the slot to start with
+    private int openCount;
+    private int next; // the slot whose turn it is
     private long spare; // capacity of all its consumers
   }
 
@@ -57,13 +58,11 @@ final class Dispatcher {
     final int sampleRate; // percent; 0 = no sampling
     final Ring ring; // the consumers with the same proximity
 
-    ConsumerLimits.Client client;
+    SlowConsumers.Client client;
     int filter; // filter number; 0 = none
-    boolean hasTag; // consumers without a filter do not receive its messages
     int readyCount; // RDY: the upper limit for inFlight
     boolean isReadyElsewhere; // other partitions have all of its ready count
-    int limit = ConsumerLimits.NONE; // another upper limit for inFlight
-    boolean isTrusted = true; // whether it may receive abandoned messages
+    int limit = SlowConsumers.NO_LIMIT; // another upper limit for inFlight
     int inFlight;
     boolean held; // whether its output buffer is full
 
@@ -76,12 +75,7 @@ final class Dispatcher {
     }
 
     int spare() {
-      return Math.min(room(), Math.max(0, limit - inFlight));
-    }
-
-    /** The unused part of its ready count. */
-    int room() {
-      return held ? 0 : Math.max(0, readyCount - inFlight);
+      return held ? 0 : Math.max(0, Math.min(readyCount, limit) - inFlight);
     }
   }
 
@@ -109,15 +103,22 @@ final class Dispatcher {
         new ConsumerShare(id, slot, msgTimeoutMillis, sampleRate, rings[proximity.ordinal()]);
     byId.put(id, consumer);
     bySlot[slot] = consumer;
-    limits.add(consumer, poller);
+    consumer.client = slow.add(poller);
     countSampling();
     return consumer;
+  }
+
+  /** See {@link ChannelLedger#staggerTurns}. */
+  void staggerTurns(int partition) {
+    for (Ring ring : rings) {
+      ring.next = partition % byId.size();
+    }
   }
 
   void remove(ConsumerShare consumer) {
     update(consumer, 0, consumer.inFlight, true);
     byId.remove(consumer.id);
-    limits.remove(consumer);
+    slow.remove(consumer.client);
     bySlot[consumer.slot] = null;
     countSampling();
   }
@@ -173,15 +174,16 @@ final class Dispatcher {
   }
 
   /** How many messages the consumers with this filter could receive. */
-  int spare(int filter, boolean mustBeTrusted) {
+  int spare(int filter) {
     int sum = 0;
     for (ConsumerShare consumer : byId.values()) {
-      sum +=
-          consumer.filter == filter && (consumer.isTrusted || !mustBeTrusted)
-              ? consumer.spare()
-              : 0;
+      sum += consumer.filter == filter ? consumer.spare() : 0;
     }
     return sum;
+  }
+
+  Collection<ConsumerShare> consumers() {
+    return byId.values();
   }
 
   int consumerCount() {
@@ -192,19 +194,9 @@ final class Dispatcher {
     return spare;
   }
 
-  boolean hasTrustedSpare() {
-    return trustedSpare > 0;
-  }
-
-  /** Whether the limits may keep a message from a consumer that is ready for it. */
-  boolean isWithholding() {
-    return trustedSpare < unusedReady;
-  }
-
-  void limit(ConsumerShare consumer, int limit, boolean isTrusted) {
+  void limit(ConsumerShare consumer, int limit) {
     count(consumer, -1);
     consumer.limit = limit;
-    consumer.isTrusted = isTrusted;
     count(consumer, 1);
   }
 
@@ -223,21 +215,14 @@ final class Dispatcher {
     }
   }
 
-  /** Counts a FIN or REQ. */
-  void responded(ConsumerShare consumer, boolean isFinished) {
-    limits.responded(consumer.client, isFinished);
-    update(consumer, consumer.readyCount, consumer.inFlight - 1, consumer.held);
-  }
-
   private void delivered(ConsumerShare consumer, int count) {
-    limits.delivered(consumer.client, count);
+    slow.held(consumer.client, count);
     update(consumer, consumer.readyCount, consumer.inFlight + count, consumer.held);
   }
 
-  /** Counts a message that is taken from a consumer without its response. */
+  /** Counts a message that a consumer no longer holds. */
   void released(ConsumerShare consumer) {
-    limits.withdrawn(consumer.client);
-    update(consumer, consumer.readyCount, consumer.inFlight - 1, consumer.held);
+    delivered(consumer, -1);
   }
 
   /**
@@ -270,39 +255,56 @@ final class Dispatcher {
    * matching consumer has capacity.
    *
    * @param wanted see {@link #wanted}
-   * @param isAbandoned whether its last consumer timed out or left
    */
-  ConsumerShare pick(long offset, boolean firstDelivery, long wanted, boolean isAbandoned) {
+  ConsumerShare pick(long offset, boolean firstDelivery, long wanted) {
+    ConsumerShare inTurn = null;
+    ConsumerShare best = null;
     for (Ring ring : rings) {
-      ConsumerShare best = null;
-      int first = nextOpen(ring, ring.next);
       int choices = 0;
-      for (int slot = first; slot >= 0 && choices < CHOICES; ) {
+      int slot = ring.next - 1;
+      for (int left = ring.openCount; left > 0 && choices < CHOICES; left--) {
+        slot = nextOpen(ring, slot + 1);
         ConsumerShare consumer = bySlot[slot];
         if ((wanted >> consumer.filter & 1) != 0
-            && (consumer.isTrusted || !isAbandoned)
             && (!firstDelivery || takesSample(consumer.sampleRate, offset))) {
+          inTurn = inTurn == null ? consumer : inTurn;
           best = best == null || isBetter(consumer, best, firstDelivery) ? consumer : best;
-          choices++;
+          choices += !firstDelivery && consumer.client.hasFailed() ? 0 : 1;
         }
-        int next = nextOpen(ring, slot + 1);
-        slot = next == first ? -1 : next;
       }
-      if (best != null) {
-        ring.next = best.slot + 1;
-        delivered(best, 1);
-        return best;
+      if (choices > 0 && !isOrdered) {
+        break;
       }
     }
-    return null;
+    if (best != null) {
+      // An idle consumer that goes first does not cost the others their turn.
+      if (best.equals(inTurn) || isOrdered || !firstDelivery) {
+        best.ring.next = best.slot + 1;
+      }
+      delivered(best, 1);
+    }
+    return best;
   }
 
   /** Whether a consumer should receive a message instead of one whose turn comes earlier. */
-  private static boolean isBetter(ConsumerShare one, ConsumerShare earlier, boolean firstDelivery) {
-    if (!firstDelivery && one.client.mayFail() != earlier.client.mayFail()) {
-      return earlier.client.mayFail();
+  private boolean isBetter(ConsumerShare one, ConsumerShare earlier, boolean firstDelivery) {
+    if (!firstDelivery && one.client.failedMillis != earlier.client.failedMillis) {
+      return one.client.failedMillis < earlier.client.failedMillis;
     }
-    return one.inFlight < earlier.inFlight && !one.client.isFailing();
+    // A consumer that requeues everything is always idle.
+    return load(one) < load(earlier) && !one.client.hasFailed();
+  }
+
+  /**
+   * Without keys, only idleness counts, because the consumer that holds the most messages may also
+   * have the most free handlers.
+   */
+  private int load(ConsumerShare consumer) {
+    if (!isOrdered) {
+      return Math.min(1, consumer.inFlight);
+    }
+    boolean isLastResort = consumer.client.isSlow() && consumer.limit == SlowConsumers.NO_LIMIT;
+    return isLastResort ? Integer.MAX_VALUE : 3 * consumer.inFlight + consumer.client.tieBreak();
   }
 
   /** Whether a message is finished without delivery, because no consumer would accept it. */
@@ -343,29 +345,23 @@ final class Dispatcher {
     return Long.remainderUnsigned(mixed ^ (mixed >>> 31), 100);
   }
 
-  private void shareRuns(Ring ring, long firstOffset, int room, Allotment allotment) {
-    int left = room;
-    long spareLeft = ring.spare;
-    int slot = nextOpen(ring, ring.next);
-    ring.next = slot + 1;
-    while (true) {
-      ConsumerShare consumer = bySlot[slot];
-      int spareHere = consumer.spare();
-      // Rounded up, so that batches smaller than the number of consumers are also distributed.
-      long product = (long) left * spareHere;
-      int share = (int) ((product + spareLeft - 1) / spareLeft);
-      delivered(consumer, share);
-      allotment.give(consumer, firstOffset + room - left, share);
-      if (share * spareLeft != product) {
-        ring.next =
-            slot + 1; // the next batch starts after the last consumer that received a message
+  /** Gives a ring's consumers equal numbers of messages, as far as their capacities allow. */
+  private void shareRuns(Ring ring, long firstOffset, int count, Allotment allotment) {
+    long offset = firstOffset;
+    long end = firstOffset + count;
+    while (offset < end && end - offset >= ring.openCount) {
+      long each = end - offset == ring.spare ? ring.spare : (end - offset) / ring.openCount;
+      for (int left = ring.openCount; left > 0; left--) {
+        int slot = nextOpen(ring, ring.next);
+        ring.next = slot + 1;
+        int run = (int) Math.min(each, bySlot[slot].spare());
+        delivered(bySlot[slot], run);
+        allotment.give(bySlot[slot], offset, run);
+        offset += run;
       }
-      left -= share;
-      spareLeft -= spareHere;
-      if (left == 0) {
-        return;
-      }
-      slot = nextOpen(ring, slot + 1);
+    }
+    for (; offset < end; offset++) {
+      allotment.give(pick(offset, true, ChannelLedger.Filters.ALL), offset, 1);
     }
   }
 
@@ -382,7 +378,7 @@ final class Dispatcher {
         allotment.drop(offset);
         continue;
       }
-      ConsumerShare consumer = given < room ? pick(offset, true, wanted, false) : null;
+      ConsumerShare consumer = given < room ? pick(offset, true, wanted) : null;
       if (consumer != null) {
         given++;
         allotment.give(consumer, offset, 1);
@@ -405,10 +401,9 @@ final class Dispatcher {
   private void count(ConsumerShare consumer, int sign) {
     int change = sign * consumer.spare();
     spare += change;
-    trustedSpare += consumer.isTrusted ? change : 0;
-    unusedReady += (long) sign * consumer.room();
     Ring ring = consumer.ring;
     ring.spare += change;
+    ring.openCount += Integer.signum(change);
     if (change > 0) {
       ring.open[consumer.slot >> 6] |= 1L << consumer.slot;
     } else {

@@ -128,8 +128,10 @@ final class InFlightWindow {
     if (changes.isObserved()) {
       observe(MessageEvent.FINISHED, offset, consumer, messages.attempts(slot));
     }
+    dispatcher.slow.finished(
+        holder.client, messages.slots(slot).delivered[UnfinishedMessages.index(slot)]);
+    dispatcher.released(holder);
     messages.finish(slot);
-    dispatcher.responded(holder, true);
     changes.finished(offset);
     finishes++;
     return true;
@@ -173,6 +175,7 @@ final class InFlightWindow {
     }
     MessageSlots slots = messages.slots(slot);
     int i = UnfinishedMessages.index(slot);
+    dispatcher.slow.alive(holder.client);
     long cap = slots.delivered[i] + limits.maxMsgTimeoutMillis();
     slots.time[i] = Math.min(now + holder.msgTimeoutMillis, cap);
     deadlineBound = Math.min(deadlineBound, slots.time[i]);
@@ -194,7 +197,7 @@ final class InFlightWindow {
           }
           if (slots.time[i] <= now) {
             timeouts++;
-            dispatcher.limits.timedOut(dispatcher.at(slots.consumer[i]));
+            dispatcher.slow.timedOut(dispatcher.at(slots.consumer[i]));
             release(offset, slots, i, DeadLetterReason.TIMED_OUT, now);
           } else {
             deadlineBound = Math.min(deadlineBound, slots.time[i]);
@@ -300,11 +303,9 @@ final class InFlightWindow {
     ConsumerShare holder = dispatcher.at(slots.consumer[i]);
     observe(eventOf(reason), offset, holder.id, slots.attempts[i]);
     if (reason == DeadLetterReason.REQUEUED) {
-      dispatcher.responded(holder, false);
-    } else {
-      dispatcher.released(holder);
-      slots.consumer[i] = MessageSlots.ABANDONED;
+      dispatcher.slow.requeued(holder.client);
     }
+    dispatcher.released(holder);
     slots.time[i] = 0;
     if (reason != DeadLetterReason.NOT_FINISHED) {
       slots.failures[i] = (char) Math.min(slots.failures[i] + 1, slots.attempts[i]);

@@ -122,7 +122,7 @@ public final class KeyOrder {
   private void apply(Order next) {
     rule = next;
     isOn = next.by().isSet();
-    redeliveries.isOrdered = isOn;
+    ledger.dispatcher.isOrdered = isOn;
   }
 
   /** Whether the channel is ordered. */

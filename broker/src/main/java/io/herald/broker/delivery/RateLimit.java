@@ -31,11 +31,6 @@ public final class RateLimit {
     left = Math.min(left, saved());
   }
 
-  /** Whether there is a limit. */
-  public boolean isSet() {
-    return perSecond != 0;
-  }
-
   private double saved() {
     return Math.max(1, perSecond * burstMillis / MILLIS_PER_SECOND);
   }

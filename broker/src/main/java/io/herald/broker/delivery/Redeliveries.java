@@ -75,7 +75,6 @@ final class Redeliveries {
   final RequeuedQueue unreadable = new RequeuedQueue();
 
   MemoryPressure pressure = MemoryPressure.NONE;
-  boolean isOrdered;
   private long nowMillis; // the latest known time
   private int untriedDeferred; // deferred messages that were never delivered
   private long delayMaxMillis = Long.MAX_VALUE;
@@ -92,7 +91,7 @@ final class Redeliveries {
 
   /** Restores the unfinished messages. Most of an ordered channel's wait without a slot. */
   void recover(CursorState cursor, KeyOrder order) {
-    int slotsLeft = isOrdered ? 0 : RECOVERED_MAX;
+    int slotsLeft = dispatcher.isOrdered ? 0 : RECOVERED_MAX;
     OffsetRanges unfinished = cursor.unfinished();
     PendingMessages pending = cursor.pending();
     int next = 0;
@@ -409,22 +408,21 @@ final class Redeliveries {
    * waiting, every second call takes nothing.
    */
   long[] takeFiltered(int max, boolean newWaiting, long now) {
-    IntUnaryOperator trustedCapacity = filter -> dispatcher.spare(filter, true);
     boolean newWait = newWaiting && !newStuck;
     isTurnOfNew = newWait && !isTurnOfNew;
     if (newWait && !isTurnOfNew) {
       return NOTHING;
     }
-    long[] wanted = owed > 0 ? NOTHING : failed.aside.take(max, trustedCapacity);
+    long[] wanted = owed > 0 ? NOTHING : failed.aside.take(max, dispatcher::spare);
     if (wanted.length == 0) {
-      wanted = untried.aside.take(max, filter -> dispatcher.spare(filter, false));
+      wanted = untried.aside.take(max, dispatcher::spare);
       if (owed > 0 && wanted.length > 0) {
         paid(wanted.length);
         return fetching(wanted);
       }
     }
     if (wanted.length == 0 && !newWait && untried.queue.size() == 0) {
-      wanted = failed.aside.take(max, trustedCapacity);
+      wanted = failed.aside.take(max, dispatcher::spare);
     }
     return fetching(fill(wanted, max, newWait, now));
   }
@@ -451,26 +449,15 @@ final class Redeliveries {
     long untriedSince = hasUntried ? waitingSince(untried) : Long.MAX_VALUE;
     long failedSince = owed > 0 || !hasFailed() ? Long.MAX_VALUE : waitingSince(failed);
     long since = Math.min(untriedSince, failedSince);
-    long newSince = isOrdered ? Long.MAX_VALUE : readMillis;
+    long newSince = dispatcher.isOrdered ? Long.MAX_VALUE : readMillis;
     if (newWait && since >= newSince && since > now - WAIT_MILLIS_MAX) {
       return null;
     }
     return failedSince < untriedSince ? failed : untried;
   }
 
-  /** Whether the oldest failed message can fail again without reaching the attempt limit. */
-  boolean hasSpareAttempt() {
-    if (failed.queue.size() + failed.aside.size() == 0) {
-      return false;
-    }
-    long next = failed.aside.size() > 0 ? failed.aside.first(1)[0] : failed.queue.peek();
-    return !deadLetters.isExhausted(messages.failures(messages.find(next)) + 1);
-  }
-
-  private boolean hasFailed() {
-    return failed.queue.size() > 0
-        && (dispatcher.hasTrustedSpare()
-            || !messages.isAbandoned(messages.find(failed.queue.peek())));
+  boolean hasFailed() {
+    return failed.queue.size() > 0;
   }
 
   private boolean hasUntried() {

@@ -122,11 +122,6 @@ final class UnfinishedMessages {
     return slots(slot).attempts[index(slot)];
   }
 
-  /** Whether the last consumer of a waiting message timed out or left. */
-  boolean isAbandoned(int slot) {
-    return slots(slot).consumer[index(slot)] == MessageSlots.ABANDONED;
-  }
-
   int failures(int slot) {
     return slots(slot).failures[index(slot)];
   }
@@ -327,9 +322,6 @@ final class UnfinishedMessages {
     static final byte DEAD_LETTERING = 6; // is being published to the dead-letter topic
     static final byte BLOCKED = 7; // would be dead-lettered, but holds its key instead
     static final byte WAITING_FOR_KEY = 8; // rare: most such messages have no slot
-
-    /** In place of the consumer of a waiting message: the last one timed out or left. */
-    static final int ABANDONED = -2;
 
     private static final int STATES = 9;
     private static final int BYTES = 25; // size of one slot across all arrays

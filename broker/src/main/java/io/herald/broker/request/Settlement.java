@@ -31,7 +31,7 @@ public final class Settlement {
    */
   public static final byte READY_ANSWERED = 4;
 
-  /** The client has responded to messages of other partitions. */
+  /** Has no effect. Only earlier builds send it, during a rolling upgrade. */
   public static final byte BUSY = 5;
 
   /**

@@ -98,7 +98,7 @@ class OverflowDeliveryTest {
       if (count > 0) {
         channel.finished += count;
         inTransit.add(() -> channel.inFlight -= count);
-        shares.settling(channel.partition, count);
+        shares.settling(channel.partition);
         inTransit.add(() -> deliver(channel));
       }
     }
@@ -138,35 +138,20 @@ class OverflowDeliveryTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1,20", "2,20", "10,20", "200,20", "2500,20", "2500,2", "2500,70", "2500,150"})
-  void aSlowConsumerGetsNormalMessagesWithinASecondAndIsNeverIdle(int ready, int millis) {
+  @CsvSource({"1,20", "2,20", "10,20", "200,20", "2500,2"})
+  void aNormalMessageWaitsOnlyBehindTheReadyCountAndTheConsumerIsNeverIdle(int ready, int millis) {
     World world = new World(ready, millis);
-    int low = world.run(60_000, 5 * millis + 1);
-    assertThat(world.latencyMax).isLessThan(700);
+    int low = world.run(20_000, 5 * millis + 1);
+    assertThat(world.latencyMax).isLessThanOrEqualTo((ready + 1) * millis);
     assertThat(world.normal.waiting).isLessThanOrEqualTo(1);
-    assertThat(low + world.normal.finished).isGreaterThan(60_000 / (millis + 1) * 95 / 100);
+    assertThat(low + world.normal.finished).isGreaterThan(20_000 / (millis + 1) * 95 / 100);
   }
 
   @Test
-  void aConsumerThatStallsDoesNotCollectOverflow() {
-    World world = new World(2500, 20);
-    world.run(5000, ENDLESS);
-    world.handlers = 0;
-    world.run(30_000, ENDLESS);
-    assertThat(world.low.inFlight).isLessThan(30);
-  }
-
-  @Test
-  void aConsumerThatBecomesSlowIsNotRefilled() {
-    World world = new World(500, 1);
-    world.handlers = 100;
-    world.run(2000, ENDLESS);
-    assertThat(world.low.inFlight).isGreaterThan(300);
-    world.handlers = 1;
-    world.handlerMillis = 20;
-    world.run(13_000, ENDLESS);
-    world.run(20_000, 101);
-    assertThat(world.latencyMax).isLessThan(700);
+  void theOverflowFillsTheReadyCountAtOnce() {
+    World world = new World(2500, 20_000);
+    world.run(1, ENDLESS);
+    assertThat(world.low.inFlight).isEqualTo(2500);
   }
 
   @Test
@@ -178,21 +163,12 @@ class OverflowDeliveryTest {
     assertThat(world.latencyMax).isLessThan(20);
   }
 
-  @Test
-  void slowHandlersThatRunInParallelAreKeptBusy() {
-    World world = new World(200, 1000);
-    world.handlers = 50;
-    world.run(15_000, 700);
-    assertThat(world.run(30_000, 700)).isGreaterThan(30 * 50 * 6 / 10);
-  }
-
   @ParameterizedTest
   @CsvSource({"200,10", "170,10", "200,600"})
   void aConsumerThatFinishesOnlyFullBatchesGetsThem(int batch, int millis) {
     World world = new World(200, millis);
     world.handlers = 200;
     world.batch = batch;
-    world.run(10_000, 500);
     assertThat(world.run(15_000, 500)).isGreaterThan(15_000 / millis * batch * 8 / 10);
   }
 

@@ -157,7 +157,7 @@ class ReadySharesModelTest {
         channel.stale = Math.max(0, channel.stale - 1);
         channel.atClient -= finished;
         channel.toChannel.add(new Told(-1, false, finished));
-        shares.settling(index(partition), finished); // may query again, after the finished messages
+        shares.settling(index(partition)); // may query again, after the finished messages
       }
     }
 

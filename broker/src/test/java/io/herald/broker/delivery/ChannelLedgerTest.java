@@ -66,11 +66,12 @@ class ChannelLedgerTest extends LedgerFixture {
   }
 
   @Test
-  void aBatchIsSplitIntoContiguousRunsByCapacity() {
+  void aBatchIsSplitIntoEqualRunsAsFarAsTheReadyCountsAllow() {
     consumer(1, 100);
-    consumer(2, 300);
-    assertThat(offer(40)).isEqualTo(40);
-    assertThat(delivered).containsExactly("1:0+10", "2:10+30");
+    consumer(2, 2);
+    consumer(3, 300);
+    assertThat(offer(30)).isEqualTo(30);
+    assertThat(delivered).containsExactly("1:0+10", "2:10+2", "3:12+10", "1:22+4", "3:26+4");
   }
 
   @Test

@@ -1,0 +1,239 @@
+package io.herald.broker.delivery;
+
+import io.herald.broker.delivery.Dispatcher.ConsumerShare;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Finds the slow consumers of a channel, and keeps the keys of an ordered channel from them while a
+ * faster consumer has room (decision 56). It never limits the consumers of an unordered channel.
+ *
+ * <p>A consumer is <em>slow</em> if each of its last {@value #SAMPLES} messages took {@value
+ * #SLOW_FACTOR} times as long as any of the last {@value #SAMPLES} of another ready consumer with
+ * the same filter. One long job therefore proves nothing, unless it has timed out and the consumer
+ * has shown no sign of life since.
+ *
+ * <p>Times are in milliseconds. Not thread-safe.
+ */
+final class SlowConsumers {
+  static final int NO_LIMIT = Integer.MAX_VALUE;
+
+  private static final int SAMPLES = 4;
+  private static final int SLOW_FACTOR = 4;
+
+  /** Shorter latencies are scheduling noise. Also the interval between revisions. */
+  private static final long RESOLUTION_MILLIS = 20;
+
+  /**
+   * The time for a faster consumer to make room: by a FIN, by its next HTTP request, or by moving
+   * its ready count from another partition.
+   */
+  private static final long ROOM_MILLIS = 250;
+
+  /** On average, probes of a slow consumer hold up one in this many of the keys in flight. */
+  private static final int PROBE_FACTOR = 16;
+
+  /** The recent responses of a connection, or of all requests of one polling client. */
+  static final class Client {
+    private final Object poller; // null for a connection
+    private final long[] latencies = new long[SAMPLES];
+    private long samples;
+    private int consumers;
+    private int held;
+    private long changedMillis; // when a delivery last ended, or it stopped being idle
+    private boolean hasTimedOut; // and has shown no sign of life since
+    private boolean isSlow;
+    private boolean wasLate; // with its last message, and no probe is due
+
+    /**
+     * When a message last timed out or was requeued here; 0 after a FIN, and 1 for a new client.
+     * Redeliveries prefer the lowest value.
+     */
+    long failedMillis = 1;
+
+    private Client(Object poller) {
+      this.poller = poller;
+    }
+
+    boolean hasFailed() {
+      return failedMillis > 1;
+    }
+
+    /**
+     * Decides between consumers that hold equally many keys; 0 to 2, the lowest wins. A new client
+     * wins, or one in another zone would never be measured.
+     */
+    int tieBreak() {
+      return samples == 0 ? 0 : wasLate ? 2 : 1;
+    }
+
+    boolean isSlow() {
+      return isSlow || hasTimedOut;
+    }
+
+    private long latest() {
+      return latencies[(int) (samples % SAMPLES)];
+    }
+
+    private long shortest() {
+      long shortest = latest();
+      for (long latency : latencies) {
+        shortest = Math.min(shortest, latency);
+      }
+      return hasTimedOut ? latest() : shortest;
+    }
+
+    /** Includes the time for which its next response has been outstanding. */
+    private long longest(long now) {
+      long longest = held == 0 ? 0 : now - changedMillis;
+      for (long latency : latencies) {
+        longest = Math.max(longest, latency);
+      }
+      return longest;
+    }
+  }
+
+  private final Map<Object, Client> pollers = new HashMap<>();
+  private long now;
+  private long revisedMillis;
+  private boolean isStale;
+  private boolean isAnyLimited;
+  private long waitingSinceMillis = Long.MAX_VALUE; // every round since has left messages waiting
+
+  /** Sets the wall-clock time of the calls that follow. */
+  void timeIs(long millis) {
+    now = millis;
+  }
+
+  /** See {@link ChannelLedger#addConsumer(long, long, int, Proximity, Object)}. */
+  Client add(Object poller) {
+    Client client =
+        poller == null ? new Client(null) : pollers.computeIfAbsent(poller, Client::new);
+    client.consumers++;
+    isStale = true;
+    return client;
+  }
+
+  void remove(Client client) {
+    if (--client.consumers == 0) {
+      pollers.remove(client.poller);
+    }
+    isStale = true;
+  }
+
+  /** Counts messages that a client has received (positive) or no longer holds (negative). */
+  void held(Client client, int change) {
+    if (change < 0 || client.held == 0) {
+      client.changedMillis = now;
+    }
+    client.held += change;
+  }
+
+  void finished(Client client, long deliveredMillis) {
+    measure(client, now - deliveredMillis);
+    client.failedMillis = 0;
+    alive(client);
+  }
+
+  /** Records a REQ. It is not measured, because failing fast must not attract messages. */
+  void requeued(Client client) {
+    client.failedMillis = now;
+    alive(client);
+  }
+
+  void timedOut(ConsumerShare consumer) {
+    measure(consumer.client, consumer.msgTimeoutMillis);
+    consumer.client.failedMillis = now;
+    consumer.client.hasTimedOut = true;
+    isStale = true;
+  }
+
+  /** Records any FIN, REQ or TOUCH, even for a message that has timed out. */
+  void alive(Client client) {
+    isStale |= client.hasTimedOut;
+    client.hasTimedOut = false;
+  }
+
+  private static void measure(Client client, long latency) {
+    client.latencies[(int) (++client.samples % SAMPLES)] = latency;
+  }
+
+  /**
+   * Records the end of a round of deliveries, and returns when {@link #revise} must be called next;
+   * Long.MAX_VALUE = not before the next event.
+   */
+  long roundEnded(boolean isAnyWaiting) {
+    waitingSinceMillis = isAnyWaiting ? Math.min(waitingSinceMillis, now) : Long.MAX_VALUE;
+    return isAnyWaiting && isAnyLimited ? now + RESOLUTION_MILLIS : Long.MAX_VALUE;
+  }
+
+  /**
+   * Sets the consumers' limits if a revision is due; returns whether a client has become slow or is
+   * no longer slow.
+   */
+  boolean revise(Dispatcher dispatcher, int inFlight, boolean isAnyFailedWaiting) {
+    if (!isStale && Math.abs(now - revisedMillis) < RESOLUTION_MILLIS) {
+      return false;
+    }
+    revisedMillis = now;
+    isStale = false;
+    isAnyLimited = false;
+    Map<Integer, Long> measured = fastestByFilter(dispatcher.consumers(), false);
+    Map<Integer, Long> orNew = fastestByFilter(dispatcher.consumers(), true);
+    boolean hasChanged = false;
+    for (ConsumerShare consumer : dispatcher.consumers()) {
+      Client client = consumer.client;
+      Long other = (client.hasTimedOut ? orNew : measured).get(consumer.filter);
+      long usualMax =
+          other == null ? Long.MAX_VALUE : Math.max(RESOLUTION_MILLIS, SLOW_FACTOR * other);
+      boolean isSlow = client.shortest() > usualMax;
+      boolean isProbeDue =
+          client.held == 0
+              && now - client.changedMillis
+                  >= PROBE_FACTOR * client.latest() / Math.max(1, inFlight);
+      client.wasLate = client.latest() > usualMax && !isProbeDue;
+      hasChanged |= isSlow != client.isSlow;
+      client.isSlow = isSlow;
+      int limit =
+          isSlow && dispatcher.isOrdered
+              ? limit(consumer, isProbeDue, isAnyFailedWaiting)
+              : NO_LIMIT;
+      isAnyLimited |= limit != NO_LIMIT;
+      dispatcher.limit(consumer, limit);
+    }
+    return hasChanged;
+  }
+
+  /** The lowest {@link Client#longest} latency among the consumers that can take over a key. */
+  private Map<Integer, Long> fastestByFilter(Collection<ConsumerShare> consumers, boolean orNew) {
+    Map<Integer, Long> fastest = new HashMap<>();
+    for (ConsumerShare consumer : consumers) {
+      Client client = consumer.client;
+      boolean isReady =
+          consumer.readyCount > 0 || consumer.isReadyElsewhere || client.poller != null;
+      if (isReady
+          && !client.hasFailed()
+          && (orNew || client.samples > 0)
+          && consumer.sampleRate == 0) {
+        fastest.merge(consumer.filter, client.longest(now), Math::min);
+      }
+    }
+    return fastest;
+  }
+
+  /**
+   * A slow consumer gets its ready count if the others have not made room in time. Otherwise, it
+   * gets only an occasional probe, which shows whether it has recovered. The others have more time
+   * for messages that have failed, so that it does not use up their attempts.
+   */
+  private int limit(ConsumerShare consumer, boolean isProbeDue, boolean isAnyFailedWaiting) {
+    Client client = consumer.client;
+    long waitMillis =
+        client.hasFailed() && isAnyFailedWaiting ? consumer.msgTimeoutMillis : ROOM_MILLIS;
+    if (now - Math.max(waitingSinceMillis, client.failedMillis) >= waitMillis) {
+      return NO_LIMIT;
+    }
+    return isProbeDue && now - client.changedMillis >= waitMillis ? 1 : 0;
+  }
+}
