@@ -22,10 +22,15 @@ public record HeaderFilter(
   public static final String TAG = "##client_dispatch_tag";
 
   /** Accepts all messages. */
-  public static final HeaderFilter NONE = new HeaderFilter("", List.of(), false, false);
+  public static final HeaderFilter NONE = ofTag("");
 
   /** Estimated memory of a condition's objects, excluding its characters. */
   private static final int CONDITION_BYTES = 256;
+
+  /** A filter without conditions. */
+  public static HeaderFilter ofTag(String tag) {
+    return new HeaderFilter(tag, List.of(), false, false);
+  }
 
   public enum Kind {
     EQUAL,
@@ -55,7 +60,7 @@ public record HeaderFilter(
      * </code>.
      */
     private static String regex(String glob) {
-      StringBuilder regex = new StringBuilder();
+      StringBuilder regex = new StringBuilder("(?s)"); // wildcards match line breaks
       boolean isInBraces = false;
       for (int at = 0; at < glob.length(); at++) {
         char next = glob.charAt(at);

@@ -14,6 +14,7 @@ import io.herald.config.BrokerSettings;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.text.RegexSet;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -106,14 +107,20 @@ record NegotiatedSettings(
 
   /**
    * The filter for a SUB. Compilation is delayed until now, after the client has authenticated.
+   * Youzan's nsqd ignores a pattern with unknown syntax, and its Java client then filters by
+   * itself.
    *
-   * @throws ProtocolException E_BAD_BODY if its pattern is invalid or too large
+   * @throws ProtocolException E_BAD_BODY if another client's pattern is invalid, or any is or too
+   *     large
    */
   HeaderFilter validFilter() throws ProtocolException {
     try {
       var unused = filter.compile();
       return filter;
     } catch (PatternSyntaxException wrong) {
+      if (headers == Headers.Layout.ALWAYS && !RegexSet.isOverLimit(wrong)) {
+        return HeaderFilter.ofTag(filter.tag());
+      }
       throw ExtFilter.invalid("filter_data: " + wrong.getDescription());
     }
   }
@@ -173,7 +180,7 @@ record NegotiatedSettings(
       @JsonProperty("msg_timeout") long msgTimeout,
       @JsonProperty("topology_zone") String topologyZone,
       @JsonProperty("topology_region") String topologyRegion,
-      @JsonProperty("extend_support") boolean extendSupport,
+      @JsonProperty("extend_support") Boolean extendSupport,
       @JsonProperty("headers") boolean headers,
       @JsonProperty("partition_keys") boolean partitionKeys,
       @JsonProperty("message_ids") boolean messageIds,
@@ -278,15 +285,15 @@ record NegotiatedSettings(
     private HeaderFilter filter() throws ProtocolException {
       String tag = orElse(desiredTag, "");
       inRange("desired tag length", tag.length(), 0, TAG_LENGTH_MAX);
-      return extFilter == null || extFilter.isNone()
-          ? new HeaderFilter(tag, List.of(), false, false)
+      return extFilter == null || extFilter.isNone(extendSupport != null)
+          ? HeaderFilter.ofTag(tag)
           : extFilter.toFilter(tag);
     }
 
     private Headers.Layout headerLayout() {
       Headers.Layout ifAny = headers ? Headers.Layout.IF_ANY : Headers.Layout.NONE;
       Headers.Layout own = partitionKeys ? Headers.Layout.WITH_KEY : ifAny;
-      return extendSupport ? Headers.Layout.ALWAYS : own;
+      return Boolean.TRUE.equals(extendSupport) ? Headers.Layout.ALWAYS : own;
     }
 
     /**
@@ -341,9 +348,14 @@ record NegotiatedSettings(
     record Pair(
         @JsonProperty("filter_ext_key") String key, @JsonProperty("filter_data") String data) {}
 
-    /** Whether the filter is empty. Youzan's Java client always sends a filter. */
-    boolean isNone() {
-      return type == 0 || (type < LIST && orElse(key, "").isEmpty() && orElse(data, "").isEmpty());
+    /**
+     * Whether the filter is empty. Youzan's nsqd also ignores one that lacks only its key or data,
+     * and its Java client relies on that: it sends a list as type 3, and filters by itself.
+     */
+    boolean isNone(boolean isYouzan) {
+      boolean noKey = orElse(key, "").isEmpty();
+      boolean noData = orElse(data, "").isEmpty();
+      return type == 0 || (type < LIST && (isYouzan ? noKey || noData : noKey && noData));
     }
 
     HeaderFilter toFilter(String tag) throws ProtocolException {

@@ -53,6 +53,12 @@ class HeaderFilterTest {
   }
 
   @Test
+  void aWildcardMatchesALineBreak() {
+    var glob = new HeaderFilter("", List.of(new Condition(Kind.GLOB, "a", "x*")), false, false);
+    assertThat(glob.compile().test(Map.of("a", "x\ny"))).isTrue();
+  }
+
+  @Test
   void multipleConditionsCanRequireAllOrAny() {
     List<Condition> two =
         List.of(new Condition(Kind.EQUAL, "a", "1"), new Condition(Kind.EQUAL, "b", "2"));

@@ -172,6 +172,36 @@ class NegotiatedSettingsTest {
     assertThat(identify("{\"ext_filter\":" + sent + "}").filter()).isEqualTo(HeaderFilter.NONE);
   }
 
+  /** Youzan's nsqd ignores these, and its Java client applies them by itself. */
+  @Test
+  void aFilterThatYouzansServerIgnoresSelectsAllMessages() throws ProtocolException {
+    String list = "\"filter_data_list\":[{\"filter_ext_key\":\"a\",\"filter_data\":\"1\"}]";
+    String multi = "{\"type\":3,\"inverse\":true,\"filter_ext_key\":\"any\"," + list + "}";
+    assertThat(ofYouzan(false, multi)).isEqualTo(HeaderFilter.ofTag("blue"));
+    for (String filter :
+        List.of(
+            multi,
+            "{\"type\":1,\"filter_ext_key\":\"a\",\"filter_data\":null}",
+            "{\"type\":2,\"filter_ext_key\":\"a\",\"filter_data\":\"\"}",
+            "{\"type\":3,\"filter_ext_key\":\"\",\"filter_data\":\"*\"}",
+            "{\"type\":2,\"filter_ext_key\":\"a\",\"filter_data\":\"(?!red).*\"}",
+            "{\"type\":2,\"filter_ext_key\":\"a\",\"filter_data\":\"a++\"}")) {
+      assertThat(ofYouzan(true, filter)).as(filter).isEqualTo(HeaderFilter.ofTag("blue"));
+    }
+  }
+
+  /** Youzan's nsqd applies it, so a client may rely on it. */
+  @Test
+  void aPatternOverTheLimitsIsNeverIgnored() {
+    String filter = "{\"type\":2,\"filter_ext_key\":\"a\",\"filter_data\":\"a{0,300}\"}";
+    assertThatThrownBy(() -> ofYouzan(true, filter)).hasMessageContaining("it may compile to");
+  }
+
+  private static HeaderFilter ofYouzan(boolean isExtended, String filter) throws ProtocolException {
+    String json = "{\"extend_support\":%s,\"desired_tag\":\"blue\",\"ext_filter\":%s}";
+    return identify(json.formatted(isExtended, filter)).validFilter();
+  }
+
   private static void refuses(String filter, String reason) {
     assertThatThrownBy(() -> identify("{\"ext_filter\":" + filter + "}"))
         .hasMessage("E_BAD_BODY IDENTIFY ext_filter: " + reason);

@@ -134,6 +134,11 @@ public final class RegexSet {
     }
   }
 
+  /** Whether a regex was rejected for a limit. A syntax error quotes a part of it. */
+  public static boolean isOverLimit(PatternSyntaxException rejection) {
+    return rejection.getPattern().isEmpty();
+  }
+
   private static PatternSyntaxException refused(String reason) {
     return new PatternSyntaxException(reason, "");
   }
