@@ -149,12 +149,12 @@ final class StatCommand extends Tool {
   }
 
   /** A line with the sums over all brokers. */
-  private static String line(List<JsonNode> before, List<JsonNode> now, double seconds) {
-    long depth = sum(now, "depth");
+  static String line(List<JsonNode> before, List<JsonNode> now, double seconds) {
+    long depth = depth(now);
     long onDisk = sum(now, "backend_depth");
     long messages = sum(now, "message_count");
     long in = messages - sum(before, "message_count");
-    long out = in - (depth - sum(before, "depth"));
+    long out = in - (depth - depth(before));
     return "%7d %7d | %7d %7d %7d %5d %5d | %7d %7d %12d %7d"
         .formatted(
             (long) (in / seconds),
@@ -168,6 +168,10 @@ final class StatCommand extends Tool {
             sum(now, "timeout_count"),
             messages,
             sum(now, "client_count"));
+  }
+
+  private static long depth(List<JsonNode> channels) {
+    return sum(channels, "depth") + sum(channels, "blocked_depth");
   }
 
   private static long sum(List<JsonNode> channels, String field) {
