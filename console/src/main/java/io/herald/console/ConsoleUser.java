@@ -63,6 +63,11 @@ record ConsoleUser(HttpRequest request, Caller caller) {
     return request.getHeader(AUTHORIZATION).map(HttpHeader::value).orElse("");
   }
 
+  /** The credentials for other nodes; empty unless they are ASCII, which the HTTP client needs. */
+  String forwardedCredentials() {
+    return credentials().chars().allMatch(each -> each < 128) ? credentials() : "";
+  }
+
   /** The account that node responses for this user are charged to. */
   ResponseMemory memory() {
     return ResponseMemory.of(request);

@@ -594,7 +594,7 @@ final class Nodes {
    * register as an nsqd, and nsqds need no tokens.
    */
   String credentials(Node node, ConsoleUser user) {
-    return place.self().isPresent() && node.isHerald() ? user.credentials() : "";
+    return place.self().isPresent() && node.isHerald() ? user.forwardedCredentials() : "";
   }
 
   /**

@@ -64,15 +64,22 @@ final class EventBinding {
     for (HttpHeader header : request.getHeaders()) {
       if (header.lowercaseName().startsWith(EventHeaders.PREFIX)) {
         String name = header.lowercaseName().substring(EventHeaders.PREFIX.length());
-        if (attributes.put(name, decoded(name, header.value())) != null) {
+        if (attributes.put(name, decoded(name, intact(name, header.value()))) != null) {
           throw new EventMessage.Invalid(name, "appears twice");
         }
       }
     }
     if (!contentType.isEmpty()) {
-      attributes.putIfAbsent("datacontenttype", contentType);
+      attributes.putIfAbsent("datacontenttype", intact("datacontenttype", contentType));
     }
     return attributes;
+  }
+
+  private static String intact(String name, String value) throws EventMessage.Invalid {
+    if (!EventHeaders.isIntact(value)) {
+      throw new EventMessage.Invalid(name, "must be UTF-8");
+    }
+    return value;
   }
 
   /**

@@ -19,6 +19,7 @@ import io.herald.http.response.Responses;
 import io.herald.http.route.BodyBuffer;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.server.EventHeaders;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
@@ -185,10 +186,11 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     for (HttpHeader header : exchange.request().getHeaders()) {
       String name = header.lowercaseName();
       if (name.equals(IDEMPOTENCY_KEY)) {
-        parameters.addIdempotencyKey(header.value());
+        parameters.addIdempotencyKey(intact(header, "BAD_KEY"));
       } else if (name.startsWith(FastPath.HEADER_PREFIX)) {
-        headers.put(name.substring(FastPath.HEADER_PREFIX.length()), header.value());
-      } else if (isTraced && TRACE.contains(name)) {
+        headers.put(
+            name.substring(FastPath.HEADER_PREFIX.length()), intact(header, "INVALID_JSON_HEADER"));
+      } else if (isTraced && TRACE.contains(name) && EventHeaders.isIntact(header.value())) {
         trace.put(name, header.value());
       }
     }
@@ -200,6 +202,13 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     }
     EventBinding.requireUnchanged(ofEvent, json);
     return json;
+  }
+
+  private static String intact(HttpHeader header, String code) {
+    if (!EventHeaders.isIntact(header.value())) {
+      throw new HttpError(400, code + " - " + header.name() + ": must be UTF-8");
+    }
+    return header.value();
   }
 
   /** The message headers in Youzan's {@code ext} parameter. */

@@ -181,6 +181,31 @@ class FastPathTest {
     }
   }
 
+  /** The first request of each connection takes the fast path, and the second one leaves it. */
+  @Test
+  void headersThatAPublishDoesNotUseMayHaveAnyValue() throws IOException {
+    String names =
+        "X-Cashier User-Agent Cookie Referer Accept Content-Type X-Forwarded-For Authorization"
+            + " Connection Upgrade Tracestate";
+    List<String> values =
+        List.of(
+            "Zo\u00eb",
+            "\u0080\u00ff",
+            "a\u00e2\u0082",
+            "a/b; c=\"\u00f0\"",
+            "(;\"",
+            "a/b",
+            "\u00e9".repeat(20_000));
+    for (String name : names.split(" ", -1)) {
+      StringBuilder requests = new StringBuilder(publish(PUB, "", "x"));
+      for (String value : values) {
+        requests.append(publish(PUB, name + ": " + value + "\r\n" + name + ": c/d\r\n", "x"));
+      }
+      assertThat(answers(node.port(), requests + LAST)).as(name).doesNotContain("HTTP/1.1 4");
+      assertThat(takePublished()).as(name).hasSize(1 + values.size()).containsOnly("t 0 x");
+    }
+  }
+
   @Test
   void nearlyValidRequestsGetTheSameResponseOnBothPaths() throws IOException {
     Random random = new Random(20261220);

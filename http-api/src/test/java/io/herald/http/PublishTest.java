@@ -19,6 +19,7 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -77,6 +78,29 @@ class PublishTest {
     http.send("POST", "/pub?topic=t", body, own, "Traceparent: 00-1-2-01");
     assertThat(onlyPublish().metadata().headers().of(0))
         .isEqualTo("{\"traceparent\":\"00-3-4-01\"}");
+  }
+
+  @Test
+  void textThatIsNotUtf8IsNeverStoredWithAMessage() {
+    byte[] body = "hello".getBytes(UTF_8);
+    String event = "Ce-Specversion: 1.0\r\nCe-Id: 1\r\nCe-Source: s\r\nCe-Type: t\r\n";
+    Map.of(
+            "Idempotency-Key: ",
+            "BAD_KEY - Idempotency-Key",
+            "X-Nsqext-Cashier: ",
+            "INVALID_JSON_HEADER - X-Nsqext-Cashier",
+            event + "Ce-Subject: ",
+            "INVALID_EVENT - subject",
+            event + "Content-Type: a/b; c=",
+            "INVALID_EVENT - datacontenttype")
+        .forEach(
+            (header, error) ->
+                assertThat(http.send("POST", "/pub?topic=t", body, header + "Zo\u00eb").text())
+                    .contains(error + ": must be UTF-8"));
+    assertThat(http.post("/pub?topic=t&key=Zo\u00eb", "x").text()).contains("key: must be UTF-8");
+    http.send("POST", "/pub?topic=t", body, "Traceparent: 00-1-2-01", "Tracestate: a=Zo\u00eb");
+    assertThat(onlyPublish().metadata().headers().of(0))
+        .isEqualTo("{\"traceparent\":\"00-1-2-01\"}");
   }
 
   @Test

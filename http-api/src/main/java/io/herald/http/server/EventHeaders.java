@@ -4,7 +4,7 @@ import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpRequest;
 import java.util.Optional;
 
-/** Recognizes the requests that carry CloudEvents. */
+/** Reads what {@link RequestFraming} found in the headers: CloudEvents and invalid UTF-8. */
 public final class EventHeaders {
   /** The prefix of the headers that carry attributes in binary mode. */
   public static final String PREFIX = "ce-";
@@ -23,5 +23,10 @@ public final class EventHeaders {
   /** The Content-Type as it was sent, which may be blank; empty if the request has no event. */
   public static Optional<String> contentType(HttpRequest request) {
     return request.getHeader(EXACT_TYPE).map(HttpHeader::value);
+  }
+
+  /** Whether a header value arrived as UTF-8. Other values must not be stored with a message. */
+  public static boolean isIntact(String value) {
+    return value.indexOf('\ufffd') < 0;
   }
 }

@@ -1,5 +1,6 @@
 package io.herald.http.server;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -34,6 +35,9 @@ import javax.net.ssl.SSLSession;
  * Akka. Heads are forwarded once they are complete. Bodies are forwarded as they arrive, and chunks
  * in pieces, so that Akka never holds a whole chunk; chunk extensions and trailers are dropped.
  * {@link PublishRun} accepts only requests that follow these rules.
+ *
+ * <p>Header values may contain any byte above 127. Invalid UTF-8 is replaced with U+FFFD, because
+ * Akka would reject it, or take the line ending for the rest of a character.
  */
 final class RequestFraming {
   /** Maximum size of a head, and of all trailers of a body. */
@@ -111,7 +115,7 @@ final class RequestFraming {
 
   private Part part = Part.HEAD;
   private ByteArrayOutputStream line = new ByteArrayOutputStream(); // the current partial line
-  private StringBuilder head = new StringBuilder(); // complete lines
+  private StringBuilder head = new StringBuilder(); // complete lines, one character per byte
   private long contentLength = UNKNOWN;
   private boolean isChunked;
   private String contentType = "";
@@ -218,7 +222,7 @@ final class RequestFraming {
     if (head.length() + line.size() > headBytesMax()) {
       refuse(part == Part.HEAD ? TOO_LARGE : MALFORMED_CHUNK);
     } else if (end < bytes.length) {
-      String text = line.toString(UTF_8);
+      String text = line.toString(ISO_8859_1);
       line.reset();
       if (!text.endsWith("\r") || !handle(text.substring(0, text.length() - 1))) {
         refuse(part == Part.HEAD ? MALFORMED : MALFORMED_CHUNK);
@@ -264,14 +268,11 @@ final class RequestFraming {
     }
   }
 
-  /**
-   * Whether the text is free of control characters and invalid UTF-8. Akka would treat the line
-   * ending as part of an incomplete character.
-   */
+  /** Whether the text is free of ASCII control characters other than tabs. */
   private static boolean isText(String text) {
     for (int i = 0; i < text.length(); i++) {
       char character = text.charAt(i);
-      if ((character < ' ' && character != '\t') || character == 0x7f || character == '\ufffd') {
+      if ((character < ' ' && character != '\t') || character == 0x7f) {
         return false;
       }
     }
@@ -300,14 +301,10 @@ final class RequestFraming {
             + BAD_ESCAPE.matcher(requestLine.substring(query)).replaceAll(";");
   }
 
-  /** Percent-encodes raw UTF-8, which curl sends and nsqd accepts, but Akka rejects. */
+  /** Percent-encodes bytes above 127, which curl sends and nsqd accepts, but Akka rejects. */
   private static String escaped(String requestLine) {
-    byte[] bytes = requestLine.getBytes(UTF_8);
-    if (bytes.length == requestLine.length()) {
-      return requestLine;
-    }
-    StringBuilder ascii = new StringBuilder();
-    for (byte each : bytes) {
+    StringBuilder ascii = new StringBuilder(requestLine.length());
+    for (byte each : requestLine.getBytes(ISO_8859_1)) {
       if (each < 0) {
         ascii.append('%').append(HexFormat.of().withUpperCase().toHexDigits(each));
       } else {
@@ -335,7 +332,7 @@ final class RequestFraming {
     }
     String name = text.substring(0, valueAt - 1);
     isEvent |= startsWith(name, EventHeaders.PREFIX);
-    if (name.equalsIgnoreCase("content-type")) {
+    if (name.equalsIgnoreCase("content-type") && contentType.isEmpty()) {
       contentType = text.substring(valueAt).trim();
       isEvent |= startsWith(contentType, EventHeaders.MEDIA_TYPE);
     }
@@ -371,7 +368,7 @@ final class RequestFraming {
     if (isEvent) {
       head.insert(head.indexOf("\r\n"), "\r\n" + EventHeaders.EXACT_TYPE + ": " + contentType);
     }
-    passed.writeBytes(head.toString().getBytes(UTF_8));
+    passed.writeBytes(new String(head.toString().getBytes(ISO_8859_1), UTF_8).getBytes(UTF_8));
     passedHeads++;
     left = Math.max(0, contentLength);
     begin(isChunked ? Part.SIZE : left > 0 ? Part.BODY : Part.HEAD);

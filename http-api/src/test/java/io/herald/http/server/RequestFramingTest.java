@@ -40,8 +40,9 @@ public class RequestFramingTest {
           POST + "X: y\nContent-Length: 5\r\n\r\n",
           POST + "X: y\rContent-Length: 5\r\n\r\n",
           POST + "X: y\0\r\nContent-Length: 5\r\n\r\n",
-          POST + "X: \u00e9\r\nContent-Length: 5\r\n\r\n",
-          POST + "X: \u00f0\r\nContent-Length: 5\r\n\r\n",
+          POST + "X\u00e9: y\r\nContent-Length: 5\r\n\r\n",
+          POST + "Content-Length: 5\u00a0\r\n\r\n",
+          POST + "Transfer-Encoding: chun\u00e2\u0084\u00aaed\r\n\r\n", // the Kelvin sign
           POST + "Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n",
           POST + "Transfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n",
           POST + "Transfer-Encoding: \"chunked\"\r\nContent-Length: 5\r\n\r\n",
@@ -134,6 +135,18 @@ public class RequestFramingTest {
             "OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n")) {
       assertThat(passed(request + NEXT)).as(request).isEqualTo(request + NEXT);
     }
+  }
+
+  @Test
+  void invalidUtf8NeverReachesAkka() {
+    for (String invalid : List.of("\u00eb", "\u0085", "\u00ff", "\u00f0", "\u00e2\u0082")) {
+      assertThat(passed(POST + "X: a" + invalid + "\r\nContent-Length: 1\r\n\r\n\u00eb"))
+          .isEqualTo(POST + "X: a\u00ef\u00bf\u00bd\r\nContent-Length: 1\r\n\r\n\u00eb");
+      assertThat(passed(CHUNKED + "0;a=" + invalid + "\r\nX: " + invalid + "\r\n\r\n"))
+          .isEqualTo(CHUNKED + "0\r\n\r\n");
+    }
+    assertThat(passed(NEXT.replace("ping", "ping?a=\u00eb&b=\u00c3\u00ab")))
+        .isEqualTo(NEXT.replace("ping", "ping?a=%EB&b=%C3%AB"));
   }
 
   @Test

@@ -1,0 +1,22 @@
+package io.herald.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.http.javadsl.model.HttpRequest;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("fast")
+class ConsoleUserTest {
+  /** Without --http-auth, the header is unused and must not fail the requests to other nodes. */
+  @Test
+  void onlyAsciiCredentialsAreForwarded() {
+    assertThat(forwarded("secret")).isEqualTo("Bearer secret");
+    assertThat(forwarded("Zo\ufffd")).isEmpty();
+  }
+
+  private static String forwarded(String token) {
+    HttpRequest request = ConsoleUser.withToken(HttpRequest.create("/"), token);
+    return new ConsoleUser(request, null).forwardedCredentials();
+  }
+}
