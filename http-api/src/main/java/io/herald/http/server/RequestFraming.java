@@ -82,7 +82,10 @@ final class RequestFraming {
   private static final byte[] LINE_END = {'\r', '\n'};
   private static final byte[] LAST_CHUNK = "0\r\n\r\n".getBytes(US_ASCII);
 
-  private static final Pattern REQUEST_LINE = Pattern.compile("[^ \t]+ [^ \t]+ [^ \t]+");
+  /** Akka would log an error for a target with another scheme. */
+  private static final Pattern REQUEST_LINE =
+      Pattern.compile("[^ \t]+ (?:[/*]|(?i:https?):)[^ \t]* [^ \t]+");
+
   private static final Pattern HEADER_NAME = Pattern.compile("[-!#$%&'*+.^_`|~0-9A-Za-z]+");
   private static final Pattern BAD_ESCAPE = Pattern.compile("%(?![0-9A-Fa-f]{2})");
   private static final Pattern LENGTH = Pattern.compile("[0-9]{1,18}");

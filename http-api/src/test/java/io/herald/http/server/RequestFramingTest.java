@@ -63,6 +63,7 @@ public class RequestFramingTest {
           "POST /pub?topic=t\tHTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n",
           "POST /pub?topic=t\nHTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n",
           "POST /pub?topic=t HTTP/1.1\nHost: x\nContent-Length: 5\n\n",
+          "POST ftp://x/pub?topic=t HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n",
           "POST " + "/a".repeat(65) + " HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n",
           "\r\n" + POST + "Content-Length: 5\r\n\r\n");
 
@@ -132,6 +133,7 @@ public class RequestFramingTest {
             POST + "TRANSFER-Encoding:CHUNKED \r\n\r\n0\r\n\r\n",
             CHUNKED + "1\r\nx\r\na\r\n0123456789\r\n0\r\n\r\n",
             "GET /ping HTTP/1.0\r\n\r\n",
+            "GET http://x/ping HTTP/1.1\r\nHost: x\r\n\r\n",
             "OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n")) {
       assertThat(passed(request + NEXT)).as(request).isEqualTo(request + NEXT);
     }
