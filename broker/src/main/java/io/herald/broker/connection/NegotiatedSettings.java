@@ -110,7 +110,7 @@ record NegotiatedSettings(
    * Youzan's nsqd ignores a pattern with unknown syntax, and its Java client then filters by
    * itself.
    *
-   * @throws ProtocolException E_BAD_BODY if another client's pattern is invalid, or any is or too
+   * @throws ProtocolException E_BAD_BODY if another client's pattern is invalid, or any is too
    *     large
    */
   HeaderFilter validFilter() throws ProtocolException {
