@@ -22,7 +22,6 @@ class ManyTopicsTest {
     LaunchOptions small =
         LaunchOptions.defaults()
             .withMaxHeapMebibytes(64)
-            .withJavaOption("-Dherald.topic-idle-timeout=10h") // idle topics take less
             .withHerald("--first-command-timeout", "1h");
     try (BrokerProcess node = BrokerProcess.start(small);
         NsqConnection publisher = NsqConnection.open(node.tcp());

@@ -124,7 +124,7 @@ final class Passivation {
       long asked = commands + 1;
       // Any command in between may have given a channel new work.
       log.when(
-          channels.nextChannelWork(mayForget()),
+          channels.nextChannelWork(),
           (due, failure) ->
               decide(
                   command, failure == null && (command.isQuery() || commands == asked) ? due : 0));
@@ -148,15 +148,7 @@ final class Passivation {
   }
 
   private boolean isQuiet() {
-    return partition.isQuiet()
-        && log.isQuiet()
-        && channels.areQuiet()
-        && (log.deferrals().isEmpty() || mayForget());
-  }
-
-  /** Details that are only in memory must not keep other topics from starting. */
-  private boolean mayForget() {
-    return log.shared.heap().isOverdrawn();
+    return partition.isQuiet() && log.isQuiet() && channels.areQuiet() && log.deferrals().isEmpty();
   }
 
   private long nextWork(long channelsDue) {
@@ -189,7 +181,6 @@ final class Passivation {
         () -> {
           log.shared.activity().passivated(key, idle);
           stats.partition(key.partition()).idle(true);
-          log.shared.heap().release(log.id.topic());
           log.shared.stats().passivated();
           reply(command, true);
         });

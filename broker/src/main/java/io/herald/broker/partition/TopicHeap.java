@@ -15,7 +15,6 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -27,9 +26,10 @@ import org.slf4j.LoggerFactory;
  * unused, and clients can create any number of them. Without a limit, they could fill the heap and
  * crash the node, and crash it again whenever it starts and opens them all.
  *
- * <p>A passivated topic takes less, so it needs room to start again. A {@code Topic} reserves heap
- * before it grows. With a shared store, it reserves on its own node even though its partitions can
- * run on any node, because they are spread evenly. Thread-safe.
+ * <p>A topic is charged as if it were running even while it is passivated, so it never needs memory
+ * to start. A {@code Topic} reserves heap before it grows. With a shared store, it reserves on its
+ * own node even though its partitions can run on any node, because they are spread evenly.
+ * Thread-safe.
  */
 public final class TopicHeap {
   /**
@@ -39,17 +39,6 @@ public final class TopicHeap {
 
   /** Heap size of one channel, per partition. */
   static final long CHANNEL_BYTES = 15 << 10;
-
-  /** What remains of a passivated partition: its statistics, lookup entry and open logs. */
-  static final long IDLE_PARTITION_BYTES = 6 << 10;
-
-  static final long IDLE_CHANNEL_BYTES = 3 << 10;
-
-  /**
-   * A passivated topic gives up at most one in this many bytes of the budget, so that a large one
-   * can always start again.
-   */
-  private static final int RELEASED_ONE_IN = 64;
 
   /** Recounts become rarer with every this many topics, because they take longer. */
   private static final int TOPICS_PER_RECOUNT = 5_000;
@@ -74,7 +63,7 @@ public final class TopicHeap {
   private final BrokerStats stats;
   private final HeapBudget budget;
   private final int weight;
-  private final Map<TopicName, Charge> counted = new HashMap<>(); // charged to the budget
+  private final Map<TopicName, Long> counted = new HashMap<>(); // charged to the budget
 
   /** By topic, and then by channel; the empty key stands for the partitions themselves. */
   private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
@@ -84,18 +73,6 @@ public final class TopicHeap {
 
   private long unopenedBytes; // charged to the budget
   private OptionalLong countedAt = OptionalLong.empty();
-  private long spareBytes; // of all topics
-  private long releasableBytes;
-
-  /**
-   * What a topic is charged.
-   *
-   * @param spareBytes the part that is kept for the topics of a failed node
-   * @param releasableBytes the heap that passivating it would free
-   */
-  private record Charge(long bytes, long spareBytes, long releasableBytes) {
-    static final Charge NONE = new Charge(0, 0, 0);
-  }
 
   /**
    * Heap reserved for a topic or channel that may not have started yet.
@@ -182,66 +159,16 @@ public final class TopicHeap {
                 channel,
                 new Grant(partitions(running, channel) + count, now),
                 (old, fresh) -> old.partitions() > fresh.partitions() ? old : fresh));
-    Charge cost = cost(running, next);
-    long more = cost.bytes() - counted.getOrDefault(topic, Charge.NONE).bytes();
+    long bytes = bytes(running, next);
+    long more = bytes - counted.getOrDefault(topic, 0L);
     // Unopened topics share one owner, whose excess would be ignored although it is no topic's.
     HeapBudget view = unopenedBytes > budget.minimumBytes() ? budget : budget.of(topic);
     if (more > 0 && !view.fits(more)) {
       return false;
     }
     grants.put(topic, next);
-    charge(topic, cost);
+    charge(topic, bytes);
     return true;
-  }
-
-  /**
-   * Reserves heap to start a stored topic. However many idle topics there are, running ones get an
-   * eighth of the budget.
-   *
-   * @param partitions the number of its partitions that are certain to run on this node
-   * @param isForClient if not, it gets another eighth, so that retention and deletions continue
-   * @param now the current {@code System.nanoTime()}
-   */
-  public synchronized boolean tryStart(
-      TopicName topic, long partitions, Set<ChannelName> channels, boolean isForClient, long now) {
-    countIfOlder(COUNT_AGE_NANOS_MAX, now);
-    long extra = (isForClient ? 1 : 2) * budget.minimumBytes();
-    boolean isRunning = counted.getOrDefault(topic, Charge.NONE).releasableBytes() > 0;
-    if (!isRunning && exceedsBy(extra)) {
-      return false;
-    }
-    Map<Optional<ChannelName>, Grant> next = grants.computeIfAbsent(topic, any -> new HashMap<>());
-    Grant grant = new Grant(partitions, now);
-    next.putIfAbsent(Optional.empty(), grant);
-    channels.forEach(channel -> next.putIfAbsent(Optional.of(channel), grant));
-    count(topic);
-    return true;
-  }
-
-  private boolean exceedsBy(long extra) {
-    return releasableBytes >= extra && budget.bytes() - spareBytes >= budget.limitBytes() + extra;
-  }
-
-  /** Whether half of the room that {@link #tryStart} has for clients beyond the budget is taken. */
-  synchronized boolean isOverdrawn() {
-    return exceedsBy(budget.minimumBytes() / 2);
-  }
-
-  /** Logs that {@link #tryStart} keeps failing, and returns the error for the client. */
-  public String startRefusal(TopicName topic) {
-    String refusal =
-        "the topic is idle and cannot start: the topics in use fill their memory budget; use fewer at once, delete some, or restart the node with a larger HERALD_HEAP";
-    String ending = fullLines.suffix(System.nanoTime());
-    if (ending != null) {
-      LOG.warn("topic {}: {}; {}{}", topic, refusal, budget.describe(), ending);
-    }
-    return refusal;
-  }
-
-  /** Whether unused topics should be passivated before their idle timeout. */
-  public synchronized boolean isShort() {
-    return budget.bytes() > budget.limitBytes() / 4 * 3
-        && releasableBytes > budget.minimumBytes() / 2;
   }
 
   private void countIfOlder(long nanos, long now) {
@@ -257,7 +184,7 @@ public final class TopicHeap {
         .values()
         .forEach(ofTopic -> ofTopic.values().removeIf(grant -> now - grant.at() > GRANT_NANOS));
     grants.values().removeIf(Map::isEmpty);
-    long bytes = (IDLE_PARTITION_BYTES + IDLE_CHANNEL_BYTES) * weight * unopenedTopics;
+    long bytes = (PARTITION_BYTES + CHANNEL_BYTES) * weight * unopenedTopics;
     budget.add(bytes - unopenedBytes);
     unopenedBytes = bytes;
     Set<TopicName> topics = new HashSet<>(counted.keySet());
@@ -267,22 +194,18 @@ public final class TopicHeap {
   }
 
   private void count(TopicName topic) {
-    charge(topic, cost(stats.topics().get(topic), grants.getOrDefault(topic, Map.of())));
+    charge(topic, bytes(stats.topics().get(topic), grants.getOrDefault(topic, Map.of())));
   }
 
-  private void charge(TopicName topic, Charge cost) {
-    Charge before =
-        Objects.requireNonNullElse(
-            cost.bytes() == 0 ? counted.remove(topic) : counted.put(topic, cost), Charge.NONE);
-    spareBytes += cost.spareBytes() - before.spareBytes();
-    releasableBytes += cost.releasableBytes() - before.releasableBytes();
-    long more = cost.bytes() - before.bytes();
+  private void charge(TopicName topic, long bytes) {
+    Long before = bytes == 0 ? counted.remove(topic) : counted.put(topic, bytes);
+    long more = bytes - (before == null ? 0 : before);
     if (more != 0) {
       budget.of(topic).add(more);
     }
   }
 
-  /** Releases a topic that was deleted, passivated or not created, once its counters show that. */
+  /** Releases a topic that was deleted or could not be created, once its counters are removed. */
   public synchronized void release(TopicName topic) {
     grants.remove(topic);
     count(topic);
@@ -299,7 +222,7 @@ public final class TopicHeap {
   /**
    * The heap for what this node has of a topic, which may be null, and for what is about to start.
    */
-  private Charge cost(TopicStats topic, Map<Optional<ChannelName>, Grant> granted) {
+  private long bytes(TopicStats topic, Map<Optional<ChannelName>, Grant> granted) {
     long partitions = partitions(topic, Optional.empty());
     long channels =
         topic == null
@@ -310,12 +233,7 @@ public final class TopicHeap {
       partitions += grant.getKey().isEmpty() ? pending : 0;
       channels += grant.getKey().isEmpty() ? 0 : pending;
     }
-    long running = partitions * PARTITION_BYTES + channels * CHANNEL_BYTES;
-    long idle = partitions * IDLE_PARTITION_BYTES + channels * IDLE_CHANNEL_BYTES;
-    long releasable = Math.min(running - idle, budget.bytesMax() / RELEASED_ONE_IN);
-    boolean isIdle = topic != null && granted.isEmpty() && topic.isIdle();
-    long bytes = isIdle ? running - releasable : running;
-    return new Charge(weight * bytes, (weight - 1) * (bytes - idle), isIdle ? 0 : releasable);
+    return weight * (partitions * PARTITION_BYTES + channels * CHANNEL_BYTES);
   }
 
   private static int partitions(TopicStats topic, Optional<ChannelName> channel) {
@@ -336,8 +254,8 @@ public final class TopicHeap {
     long topics = persistenceIds.stream().filter(TopicState::isTopic).count();
     long channels = persistenceIds.stream().filter(PartitionId::isCursor).count();
     long bytes =
-        persistenceIds.stream().filter(PartitionId::isManifest).count() * IDLE_PARTITION_BYTES
-            + channels * IDLE_CHANNEL_BYTES;
+        persistenceIds.stream().filter(PartitionId::isManifest).count() * PARTITION_BYTES
+            + channels * CHANNEL_BYTES;
     if (bytes > heapBytes / 3 * 2) {
       throw new IllegalStateException(
           ("%d topics with %d channels need about %d MiB of memory, and this node has %d MiB; start"

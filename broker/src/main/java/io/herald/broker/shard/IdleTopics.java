@@ -19,16 +19,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Passivates topics before their idle timeout: after the loader has started them, when memory is
- * short, and before a planned transfer. Also finds the passivated ones that must start.
- * Thread-safe.
+ * Passivates topics before their idle timeout: after the loader has started them, and before a
+ * planned transfer. Also finds the passivated ones that must start. Thread-safe.
  */
 final class IdleTopics implements TopicLoader.Activity {
   /** So few running partitions neither delay a transfer nor use much memory. */
@@ -54,7 +52,6 @@ final class IdleTopics implements TopicLoader.Activity {
   private final boolean isShared;
   private final Duration timeout;
   private final Duration earlyTimeout;
-  private final AtomicBoolean isRelieving = new AtomicBoolean();
 
   IdleTopics(
       ActorSystem<?> system,
@@ -84,10 +81,8 @@ final class IdleTopics implements TopicLoader.Activity {
     return shared.activity().due(archiveId, needsSpace());
   }
 
-  /** Without memory, topics may take too long to start for publishers to wait for them. */
   private boolean mayFreeSpaceSoon() {
-    return needsSpace().filter(shared.activity()::canFreeSpace).isPresent()
-        && !shared.heap().isShort();
+    return needsSpace().filter(shared.activity()::canFreeSpace).isPresent();
   }
 
   private Optional<Predicate<TopicOrPartition>> needsSpace() {
@@ -112,14 +107,6 @@ final class IdleTopics implements TopicLoader.Activity {
     return isDue || areMany()
         ? check(topic, timeout)
         : CompletableFuture.completedFuture(Done.getInstance());
-  }
-
-  @Override
-  public void relieveMemory() {
-    if (shared.heap().isShort() && isRelieving.compareAndSet(false, true)) {
-      var unused =
-          passivate(key -> true, shared.heap()::isShort).thenRun(() -> isRelieving.set(false));
-    }
   }
 
   /**

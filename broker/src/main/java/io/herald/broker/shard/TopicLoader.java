@@ -70,9 +70,6 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
     /** Lets a topic do its work and stop again; completes soon, and never fails. Thread-safe. */
     CompletionStage<?> started(TopicName topic, boolean isDue);
-
-    /** Passivates unused topics if memory is short. */
-    void relieveMemory();
   }
 
   interface Command {}
@@ -300,7 +297,6 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   }
 
   private void onTick() {
-    activity.relieveMemory();
     if (due.isEmpty()) {
       activity.due().stream()
           .map(key -> start(key, true))

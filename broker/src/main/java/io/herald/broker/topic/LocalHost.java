@@ -140,12 +140,6 @@ public final class LocalHost implements Host {
   }
 
   @Override
-  public void notStarted(String reason) {
-    refused(reason);
-    passivated();
-  }
-
-  @Override
   public void hold() {
     topics.tell(new TopicsProtocol.Hold(name, context.getSelf()));
   }

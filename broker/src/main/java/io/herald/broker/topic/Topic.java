@@ -131,8 +131,6 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     INSTANCE
   }
 
-  private record StartAgain(int retries) implements Command {}
-
   private enum IdleTick implements Command {
     INSTANCE
   }
@@ -173,10 +171,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private static final Backoff RESEND_BACKOFF =
       new Backoff(Duration.ofSeconds(3), Duration.ofSeconds(30));
 
-  /** A topic waits for memory for five seconds, while unused ones are passivated. */
-  private static final Duration START_RETRY_DELAY = Duration.ofMillis(100);
-
-  private static final int START_RETRIES_MAX = 50;
+  /** The first pause between attempts to passivate a topic that no client has used. */
+  private static final Duration IDLE_RETRY_DELAY = Duration.ofMillis(100);
 
   private static final Duration RECONCILE_RETRY_DELAY = Duration.ofSeconds(1);
 
@@ -225,11 +221,6 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
     /** The topic does not exist, or has been deleted with all its data. Its actor then stops. */
     void closed(TopicState state);
-
-    /** There is no memory to start the stored topic. Its actor then stops. */
-    default void notStarted(String reason) {
-      notCreated(reason);
-    }
 
     /** Holds back new commands, and sends {@link Held} after the earlier ones. */
     void hold();
@@ -399,9 +390,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onTopicCommand(Command command) {
-    if (command instanceof StartAgain again) {
-      startStored(again.retries());
-    } else if (command instanceof Reconciled result) {
+    if (command instanceof Reconciled result) {
       onReconciled(result);
     } else if (command == Reconcile.INSTANCE) {
       onRecovered();
@@ -543,35 +532,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
         deletePartitions();
       }
     } else if (state.isLive()) {
-      startStored(0);
+      start();
     } else {
       createIfWanted();
-    }
-  }
-
-  private void startStored(int retries) {
-    boolean isForClient =
-        !early.anyMatch(each -> !(each instanceof Attach attach && attach.create()));
-    int partitions = host.isLocal() ? indexes().length : 1;
-    if (shared
-        .heap()
-        .tryStart(name, partitions, kept.state().channels(), isForClient, System.nanoTime())) {
-      start();
-    } else if (retries < START_RETRIES_MAX) {
-      tellSelf(START_RETRY_DELAY, new StartAgain(retries + 1));
-    } else {
-      String reason = shared.heap().startRefusal(name);
-      early.forEach(
-          command -> {
-            if (command instanceof Attach attach) {
-              host.attached(attach.user(), TopicState.NONE);
-            } else {
-              UndeliveredResponder.reject(command, reason);
-            }
-          });
-      early.clear();
-      host.notStarted(reason);
-      phase = Phase.GONE;
     }
   }
 
@@ -1030,7 +993,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     private Cancellable tick =
         getContext().scheduleOnce(timeout, getContext().getSelf(), IdleTick.INSTANCE);
     private Duration pause =
-        START_RETRY_DELAY; // until the next attempt, if no client has used the topic
+        IDLE_RETRY_DELAY; // until the next attempt, if no client has used the topic
     private OptionalLong usedNanos = OptionalLong.empty();
     private Step step = Step.NONE;
     private long round;

@@ -229,14 +229,21 @@ public final class PartitionWorld implements AutoCloseable {
         kit.spawn(
             DiskKeeper.create(
                 reserve, shared.stats().disk(), shared.directory()::localPartitions)));
-    replace(reserve, shared.archive(), shared.restoredMillis());
+    replace(shared.heap(), reserve, shared.archive(), shared.restoredMillis());
+  }
+
+  /** Charges the node's topics to this budget, effective from the next start. */
+  public void chargeTopicsTo(HeapBudget budget, boolean isShared) {
+    var heap = new TopicHeap(shared.stats(), budget, isShared);
+    replace(heap, shared.reserve(), shared.archive(), shared.restoredMillis());
   }
 
   private void replace(NodeArchive archive, LongSupplier restoredMillis) {
-    replace(shared.reserve(), archive, restoredMillis);
+    replace(shared.heap(), shared.reserve(), archive, restoredMillis);
   }
 
-  private void replace(DiskReserve reserve, NodeArchive archive, LongSupplier restoredMillis) {
+  private void replace(
+      TopicHeap heap, DiskReserve reserve, NodeArchive archive, LongSupplier restoredMillis) {
     shared =
         new TopicContext(
             shared.broker(),
@@ -246,7 +253,7 @@ public final class PartitionWorld implements AutoCloseable {
             shared.purge(),
             shared.directory(),
             shared.stats(),
-            shared.heap(),
+            heap,
             shared.activity(),
             shared.cacheBudget(),
             reserve,

@@ -12,13 +12,13 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("fast")
 class TopicHeapTest {
@@ -67,17 +67,17 @@ class TopicHeapTest {
             partition.cursorPersistenceId(new ChannelName("archive"), 0));
     List<String> all = Collections.nCopies(10_000, stored).stream().flatMap(List::stream).toList();
     TopicHeap.check(all, 1L << 30);
-    assertThatThrownBy(() -> TopicHeap.check(all, 128 << 20))
+    assertThatThrownBy(() -> TopicHeap.check(all, 512 << 20))
         .hasMessage(
-            "10000 topics with 20000 channels need about 117 MiB of memory, and this node has 128"
-                + " MiB; start it with HERALD_HEAP=468m");
+            "10000 topics with 20000 channels need about 449 MiB of memory, and this node has 512"
+                + " MiB; start it with HERALD_HEAP=1796m");
   }
 
   /** They are opened one at a time, while clients create other topics. */
   @Test
   void storedTopicsCountBeforeTheyAreOpen() {
     TopicHeap heap = new TopicHeap(stats, budget, false);
-    heap.unopened(200);
+    heap.unopened(60);
     assertThat(heap.take(ANY, 1, Map.of(), now)).isFalse();
     heap.unopened(10);
     assertThat(heap.take(ANY, 1, Map.of(), now + LATER)).isTrue();
@@ -142,41 +142,17 @@ class TopicHeapTest {
     assertThat(created).isEqualTo(50);
   }
 
-  @Test
-  void idleTopicsTakeLessAndCannotOverrunTheBudgetByStartingTogether() {
-    TopicHeap heap = new TopicHeap(stats, budget, false);
-    List<TopicName> idle = new ArrayList<>();
-    while (create(heap, "topic" + idle.size())) {
-      idle.add(passivate(heap, new TopicName("topic" + idle.size())));
+  /** Otherwise, a tenant could take their memory, or exhaust the heap by starting all of them. */
+  @ParameterizedTest
+  @CsvSource({"false, 1", "false, 25", "true, 1", "true, 25"})
+  void idleTopicsKeepTheMemoryToStartAgain(boolean isShared, int partitions) {
+    TopicHeap heap = new TopicHeap(stats, budget, isShared);
+    for (int n = 0; n < (isShared ? 50 : 100) / partitions; n++) {
+      for (int partition = 0; partition < partitions; partition++) {
+        stats.partition(new TopicName("idle" + n), partition).idle(true);
+      }
     }
-    assertThat(idle).hasSizeGreaterThan(250);
-    assertThat(heap.isShort()).as("passivation would free nothing").isFalse();
-
-    List<TopicName> started =
-        idle.stream().filter(each -> heap.tryStart(each, 1, Set.of(), true, now)).toList();
-    assertThat(started).hasSizeBetween(20, 22);
-    assertThat(heap.isShort()).isTrue();
-    TopicName last = idle.get(idle.size() - 1);
-    passivate(heap, started.get(0));
-    assertThat(heap.tryStart(last, 1, Set.of(), true, now)).isTrue();
-    assertThat(idle.stream().filter(each -> heap.tryStart(each, 1, Set.of(), false, now)))
-        .as("retention and deletions have their own room")
-        .hasSizeBetween(40, 42);
-  }
-
-  @Test
-  void aLargeIdleTopicKeepsTheRoomToStartAgain() {
-    TopicHeap heap = new TopicHeap(stats, budget, false);
-    for (int partition = 0; partition < 60; partition++) {
-      stats.partition(ANY, partition);
-    }
-    passivate(heap, ANY);
-    assertThat(budget.bytes()).isEqualTo(60 * PARTITION_BYTES - budget.bytesMax() / 64);
-  }
-
-  private TopicName passivate(TopicHeap heap, TopicName topic) {
-    stats.topic(topic).parts().forEach(counts -> counts.idle(true));
-    heap.release(topic);
-    return topic;
+    heap.count(now);
+    assertThat(budget.bytes()).isEqualTo(budget.bytesMax());
   }
 }

@@ -173,8 +173,5 @@ class TopicLoaderTest {
     public CompletionStage<?> started(TopicName topic, boolean isDue) {
       return CompletableFuture.completedFuture(topic);
     }
-
-    @Override
-    public void relieveMemory() {}
   }
 }

@@ -38,6 +38,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.config.Endpoint;
+import io.herald.config.HeapBudget;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
@@ -51,7 +52,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.locks.LockSupport;
@@ -75,19 +75,16 @@ class PassivationTest {
   @TempDir private Path directory;
 
   private void start(boolean isShared, int partitions) {
-    start(isShared, partitions, "1s");
-  }
-
-  private void start(boolean isShared, int partitions, String delayMax) {
     world =
         PartitionWorld.embedded(
             directory,
             "unused",
             Limits.WIDE,
             ConfigFactory.parseString("herald.topic-idle-timeout = 100ms"),
-            "--max-defer-timeout=" + delayMax,
-            "--max-req-timeout=" + delayMax);
+            "--max-defer-timeout=1s",
+            "--max-req-timeout=1s");
     world.storeOn(disk);
+    world.chargeTopicsTo(new HeapBudget("topics", 1 << 20), isShared);
     world.kit.spawn(UndeliveredResponder.create());
     shards =
         new Shards(
@@ -185,29 +182,53 @@ class PassivationTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void deferredMessagesDoNotHoldMemoryThatOtherTopicsNeed(boolean isShared) {
-    start(isShared, 1, "2h");
-    long hour = Duration.ofHours(1).toMillis();
-    publish("requeued");
+  void clientsStartAnIdleTopicHoweverFullTheBudgetIs(boolean isShared) {
+    start(isShared, 1);
+    awaitIdle();
+    overdrawBudget();
+    publish("a");
+    awaitIdle();
     TestConsumer consumer = subscribe().ready(1);
-    consumer.requeue(consumer.next(), hour);
+    assertThat(consumer.next().body()).isEqualTo("a");
     leave(consumer);
-    publish("deferred", hour);
-    Await.until(
-        "it is passivated",
-        () -> {
-          for (int n = 0; n < 5; n++) { // repeated, because grants expire
-            world
-                .shared
-                .heap()
-                .tryStart(new TopicName("huge" + n), 60_000, Set.of(), true, System.nanoTime());
-          }
-          return stats().isIdle();
-        });
+    awaitIdle();
+    apply(new EmptyChannel(CHANNEL));
+    awaitIdle();
+    this.<Done>ask(replyTo -> new TopicsProtocol.DeleteTopic(name, replyTo));
+  }
 
-    publish("ready");
-    assertThat(subscribe().ready(3).next().body()).isEqualTo("ready");
-    Await.until("both are still deferred", () -> count(Count.DEFERRED) == 2);
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void housekeepingStartsAnIdleTopicHoweverFullTheBudgetIs(boolean isShared) {
+    start(isShared, 1);
+    publish("a");
+    apply(new EmptyChannel(CHANNEL));
+    awaitIdle();
+    overdrawBudget();
+    disk.free(14);
+    Await.until("it is deleted", () -> stats().value(Count.STORED) == 0);
+  }
+
+  @Test
+  void aNewLeaderLoadsItsTopicsHoweverFullTheBudgetIs() {
+    start(true, 2);
+    publish("a");
+    awaitIdle();
+    assertThat(leadership.listener.resigned(0)).succeedsWithin(TIMEOUT);
+    overdrawBudget();
+    leadership.listener.elected(0, new RevocableOwnership(2));
+    Await.until("it is idle again", () -> world.shared.activity().idle().size() == 2);
+    assertThat(count(Count.DEPTH)).isOne();
+  }
+
+  /** Counts more running topics than any tenant could create, so no minimum is left either. */
+  private void overdrawBudget() {
+    for (int n = 0; n < 200; n++) {
+      world.shared.stats().partition(new TopicName("loud" + n), 0);
+    }
+    world.shared.heap().release(name); // its grant would expire within seconds
+    world.shared.heap().count(System.nanoTime());
+    assertThat(world.shared.heap().refusal(new TopicName("new"), 1, Map.of())).isNotNull();
   }
 
   /** Each operation starts at a random moment of a passivation. */
@@ -292,13 +313,9 @@ class PassivationTest {
   }
 
   private void publish(String body) {
-    publish(body, 0);
-  }
-
-  private void publish(String body, long delayMillis) {
     var messages =
         FramedMessages.of(
-            List.of(body.getBytes(StandardCharsets.UTF_8)), delayMillis, PublishMetadata.UNKNOWN);
+            List.of(body.getBytes(StandardCharsets.UTF_8)), 0, PublishMetadata.UNKNOWN);
     this.<Published>ask(
         replyTo -> new TopicsProtocol.Publish(name, body, PartitionChoice.ANY, messages, replyTo));
   }
