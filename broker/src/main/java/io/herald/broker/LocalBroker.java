@@ -353,6 +353,7 @@ public final class LocalBroker implements Broker {
         .thenApply(
             ids -> {
               TopicHeap.check(ids, Runtime.getRuntime().maxMemory());
+              shared.heap().loading(ids);
               List<String> stored = ids.stream().filter(TopicState::isTopic).toList();
               topics.tell(
                   new TopicsProtocol.Stored(stored.stream().map(TopicState::topicName).toList()));

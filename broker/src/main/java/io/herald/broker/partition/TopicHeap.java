@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.TopicStats;
+import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.ByteSize;
 import io.herald.config.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
@@ -69,9 +70,7 @@ public final class TopicHeap {
   private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
 
   private final LogLimit fullLines = new LogLimit(Duration.ofMinutes(1));
-  private volatile int unopenedTopics;
-
-  private long unopenedBytes; // charged to the budget
+  private Map<TopicName, Long> loading = new HashMap<>(); // the stored size, in bytes
   private OptionalLong countedAt = OptionalLong.empty();
 
   /**
@@ -93,9 +92,28 @@ public final class TopicHeap {
     this.weight = isShared ? 2 : 1;
   }
 
-  /** Sets the number of topics that exist and are not in the counters yet. */
-  public void unopened(int topics) {
-    unopenedTopics = topics;
+  /**
+   * Reserves heap for stored topics that may not be in the counters yet, until the next call.
+   *
+   * @param persistenceIds the logs of everything that this node leads; empty once it has loaded
+   */
+  public synchronized void loading(Collection<String> persistenceIds) {
+    if (!loading.isEmpty() || !persistenceIds.isEmpty()) {
+      loading = new HashMap<>();
+      for (String id : persistenceIds) {
+        if (storedBytes(id) > 0) {
+          loading.merge(new TopicName(TopicOrPartition.of(id).topic()), storedBytes(id), Long::sum);
+        }
+      }
+      countAll();
+    }
+  }
+
+  private static long storedBytes(String persistenceId) {
+    if (PartitionId.isManifest(persistenceId)) {
+      return PARTITION_BYTES;
+    }
+    return PartitionId.isCursor(persistenceId) ? CHANNEL_BYTES : 0;
   }
 
   /**
@@ -159,11 +177,9 @@ public final class TopicHeap {
                 channel,
                 new Grant(partitions(running, channel) + count, now),
                 (old, fresh) -> old.partitions() > fresh.partitions() ? old : fresh));
-    long bytes = bytes(running, next);
+    long bytes = bytes(topic, next);
     long more = bytes - counted.getOrDefault(topic, 0L);
-    // Unopened topics share one owner, whose excess would be ignored although it is no topic's.
-    HeapBudget view = unopenedBytes > budget.minimumBytes() ? budget : budget.of(topic);
-    if (more > 0 && !view.fits(more)) {
+    if (more > 0 && !budget.of(topic).fits(more)) {
       return false;
     }
     grants.put(topic, next);
@@ -184,17 +200,19 @@ public final class TopicHeap {
         .values()
         .forEach(ofTopic -> ofTopic.values().removeIf(grant -> now - grant.at() > GRANT_NANOS));
     grants.values().removeIf(Map::isEmpty);
-    long bytes = (PARTITION_BYTES + CHANNEL_BYTES) * weight * unopenedTopics;
-    budget.add(bytes - unopenedBytes);
-    unopenedBytes = bytes;
-    Set<TopicName> topics = new HashSet<>(counted.keySet());
-    topics.addAll(stats.topics().keySet());
-    topics.forEach(this::count);
+    countAll();
     countedAt = OptionalLong.of(now);
   }
 
+  private void countAll() {
+    Set<TopicName> topics = new HashSet<>(counted.keySet());
+    topics.addAll(stats.topics().keySet());
+    topics.addAll(loading.keySet());
+    topics.forEach(this::count);
+  }
+
   private void count(TopicName topic) {
-    charge(topic, bytes(stats.topics().get(topic), grants.getOrDefault(topic, Map.of())));
+    charge(topic, bytes(topic, grants.getOrDefault(topic, Map.of())));
   }
 
   private void charge(TopicName topic, long bytes) {
@@ -208,6 +226,7 @@ public final class TopicHeap {
   /** Releases a topic that was deleted or could not be created, once its counters are removed. */
   public synchronized void release(TopicName topic) {
     grants.remove(topic);
+    loading.remove(topic);
     count(topic);
   }
 
@@ -216,24 +235,25 @@ public final class TopicHeap {
     if (grants.containsKey(topic)) {
       grants.get(topic).remove(Optional.of(channel));
     }
+    loading.remove(topic); // it has started, and its stored size is outdated
     count(topic);
   }
 
-  /**
-   * The heap for what this node has of a topic, which may be null, and for what is about to start.
-   */
-  private long bytes(TopicStats topic, Map<Optional<ChannelName>, Grant> granted) {
-    long partitions = partitions(topic, Optional.empty());
-    long channels =
-        topic == null
-            ? 0
-            : topic.channels().values().stream().mapToLong(each -> each.parts().size()).sum();
+  /** The heap for what this node has of a topic, and for what is about to start. */
+  private long bytes(TopicName name, Map<Optional<ChannelName>, Grant> granted) {
+    TopicStats topic = stats.topics().get(name);
+    long bytes = partitions(topic, Optional.empty()) * PARTITION_BYTES;
+    if (topic != null) {
+      for (ChannelStats channel : topic.channels().values()) {
+        bytes += channel.parts().size() * CHANNEL_BYTES;
+      }
+    }
+    bytes = Math.max(bytes, loading.getOrDefault(name, 0L));
     for (var grant : granted.entrySet()) {
       long pending = Math.max(0, grant.getValue().partitions() - partitions(topic, grant.getKey()));
-      partitions += grant.getKey().isEmpty() ? pending : 0;
-      channels += grant.getKey().isEmpty() ? 0 : pending;
+      bytes += pending * (grant.getKey().isEmpty() ? PARTITION_BYTES : CHANNEL_BYTES);
     }
-    return weight * (partitions * PARTITION_BYTES + channels * CHANNEL_BYTES);
+    return weight * bytes;
   }
 
   private static int partitions(TopicStats topic, Optional<ChannelName> channel) {
@@ -253,9 +273,7 @@ public final class TopicHeap {
   public static void check(Collection<String> persistenceIds, long heapBytes) {
     long topics = persistenceIds.stream().filter(TopicState::isTopic).count();
     long channels = persistenceIds.stream().filter(PartitionId::isCursor).count();
-    long bytes =
-        persistenceIds.stream().filter(PartitionId::isManifest).count() * PARTITION_BYTES
-            + channels * CHANNEL_BYTES;
+    long bytes = persistenceIds.stream().mapToLong(TopicHeap::storedBytes).sum();
     if (bytes > heapBytes / 3 * 2) {
       throw new IllegalStateException(
           ("%d topics with %d channels need about %d MiB of memory, and this node has %d MiB; start"

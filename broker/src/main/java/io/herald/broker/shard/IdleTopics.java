@@ -68,11 +68,17 @@ final class IdleTopics implements TopicLoader.Activity {
   }
 
   @Override
-  public Duration found(List<TopicName> topics) {
-    if (isShared) {
+  public Duration found(List<TopicName> topics, List<String> logs) {
+    if (isShared) { // the embedded store does both before it accepts clients
+      shared.heap().loading(logs);
       shared.listener().topicsFound(topics);
     }
     return isShared && topics.size() > FEW ? HEAD_START : Duration.ZERO;
+  }
+
+  @Override
+  public void loaded() {
+    shared.heap().loading(List.of());
   }
 
   @Override

@@ -59,8 +59,13 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     /**
      * Reports the stored topics of newly elected shards; returns how long to wait before starting
      * them.
+     *
+     * @param logs the persistence IDs of the topics, partitions and cursors that this node leads
      */
-    Duration found(List<TopicName> topics);
+    Duration found(List<TopicName> topics, List<String> logs);
+
+    /** Reports that all stored topics have started, or have failed to. */
+    void loaded();
 
     /** The passivated partitions that must start. */
     List<TopicOrPartition> due();
@@ -82,8 +87,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
    */
   record Missing(Set<TopicName> topics) implements Command {}
 
-  /** The result of a listing for these shards; {@code failure} is null on success. */
-  private record Listed(Set<Integer> shards, List<TopicOrPartition> stored, Throwable failure)
+  /** The logs of all led shards, of which these are new; {@code failure} is null on success. */
+  private record Listed(Set<Integer> shards, List<String> logs, Throwable failure)
       implements Command {}
 
   private record Woken(Start start, boolean isDone) implements Command {}
@@ -211,6 +216,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
             || starting.stream().anyMatch(each -> !each.isDue());
     loading.accept(isLoading);
     if (!isLoading && !led.isEmpty()) {
+      activity.loaded();
       loaded.complete(Done.getInstance());
     }
   }
@@ -228,15 +234,19 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
   private void listTopics() {
     Set<Integer> shards = Set.copyOf(unlisted);
+    Set<Integer> all = Set.copyOf(led);
     getContext()
         .pipeToSelf(
             store
                 .currentPersistenceIds()
-                .filter(id -> TopicState.isTopic(id) || PartitionId.isManifest(id))
-                .map(TopicOrPartition::of)
-                .filter(key -> shards.contains(shardOf.applyAsInt(key)))
+                .filter(
+                    id ->
+                        TopicState.isTopic(id)
+                            || PartitionId.isManifest(id)
+                            || PartitionId.isCursor(id))
+                .filter(id -> all.contains(shardOf.applyAsInt(TopicOrPartition.of(id))))
                 .runWith(Sink.seq(), getContext().getSystem()),
-            (stored, failure) -> new Listed(shards, stored, failure));
+            (logs, failure) -> new Listed(shards, logs, failure));
     unlisted.clear();
     isListing = true;
   }
@@ -258,13 +268,19 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
       return;
     }
     listRetries = 0;
-    List<TopicOrPartition> stored = listed.stored().stream().filter(this::leads).toList();
+    List<TopicOrPartition> stored =
+        listed.logs().stream()
+            .filter(id -> !PartitionId.isCursor(id))
+            .map(TopicOrPartition::of)
+            .filter(key -> listed.shards().contains(shardOf.applyAsInt(key)) && leads(key))
+            .toList();
     Duration delay =
         activity.found(
             stored.stream()
                 .filter(TopicOrPartition::isTopic)
                 .map(key -> new TopicName(key.topic()))
-                .toList());
+                .toList(),
+            listed.logs());
     if (!delay.isZero()) {
       timers.startSingleTimer(Timer.HEAD_START, delay);
     }

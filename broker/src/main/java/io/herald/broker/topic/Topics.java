@@ -182,10 +182,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private final Map<TopicName, TopicEntry> entries = new HashMap<>();
   private final Consumer<ConnectionMessage> connections;
 
-  /** Stored topics that have not been opened since startup. */
-  private final Set<TopicName> unopened = new HashSet<>();
-
-  /** Topics of the embedded store that exist even without an entry, also after a rejected start. */
+  /** Topics of the embedded store that exist even without an entry, because they are idle. */
   private final Set<TopicName> stored = new HashSet<>();
 
   /** The number of publishes without an NSQ connection. */
@@ -439,8 +436,6 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private TopicEntry start(TopicName name, boolean mayCreate, TopicSpec spec, boolean needsSpace) {
-    unopened.remove(name);
-    shared.heap().unopened(unopened.size());
     return new TopicEntry(
         router
             .open(
@@ -973,9 +968,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onStored(List<TopicName> names) {
-    names.stream().filter(name -> !entries.containsKey(name)).forEach(unopened::add);
+    List<TopicName> unopened = names.stream().filter(name -> !entries.containsKey(name)).toList();
     stored.addAll(unopened);
-    shared.heap().unopened(unopened.size());
     unopened.forEach(shared.listener()::topicOpened); // clients may look them up immediately
   }
 

@@ -12,6 +12,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -73,14 +74,29 @@ class TopicHeapTest {
                 + " MiB; start it with HERALD_HEAP=1796m");
   }
 
-  /** They are opened one at a time, while clients create other topics. */
+  /** They are loaded a few at a time, while clients create other topics. */
   @Test
-  void storedTopicsCountBeforeTheyAreOpen() {
+  void storedTopicsCountWithTheirWholeSizeBeforeTheyAreLoaded() {
     TopicHeap heap = new TopicHeap(stats, budget, false);
-    heap.unopened(60);
-    assertThat(heap.take(ANY, 1, Map.of(), now)).isFalse();
-    heap.unopened(10);
-    assertThat(heap.take(ANY, 1, Map.of(), now + LATER)).isTrue();
+    TopicName wide = new TopicName("wide");
+    List<String> logs = new ArrayList<>(List.of("topic|wide"));
+    for (int index = 0; index < 50; index++) {
+      logs.add(new PartitionId(wide, 1, index).manifestPersistenceId());
+      logs.add(new PartitionId(wide, 1, index).cursorPersistenceId(CHANNEL, 0));
+    }
+    heap.loading(logs);
+    assertThat(heap.take(ANY, 20, Map.of(), now)).isFalse();
+
+    stats.partition(wide, 0);
+    heap.count(now);
+    assertThat(budget.bytes()).isEqualTo(50 * (PARTITION_BYTES + CHANNEL_BYTES));
+    heap.loading(List.of());
+    assertThat(budget.bytes()).as("the others have moved").isEqualTo(PARTITION_BYTES);
+
+    heap.loading(logs);
+    stats.remove(wide);
+    heap.release(wide);
+    assertThat(budget.bytes()).as("it is deleted").isZero();
   }
 
   @Test

@@ -43,6 +43,7 @@ class TopicLoaderTest {
   }
 
   private volatile List<TopicOrPartition> due = List.of();
+  private volatile List<String> reserved = List.of();
   private final ActorTestKit kit = ActorTestKit.create();
   private final CompletableFuture<Done> loaded = new CompletableFuture<>();
 
@@ -55,7 +56,10 @@ class TopicLoaderTest {
     List<String> ids =
         IntStream.range(0, TOPICS)
             .boxed()
-            .flatMap(n -> List.of("topic|t" + n, "manifest|t" + n + "|1|0").stream())
+            .flatMap(
+                n ->
+                    List.of("topic|t" + n, "manifest|t" + n + "|1|0", "cursor|t" + n + "|1|0|c|0")
+                        .stream())
             .toList();
     return Source.from(ids);
   }
@@ -141,6 +145,21 @@ class TopicLoaderTest {
   }
 
   @Test
+  void theTopicsOfAllLedShardsKeepTheirMemoryUntilTheyAreLoaded() {
+    TestProbe<Beginning> probe = kit.createTestProbe();
+    var loader = loader(key -> Integer.parseInt(key.topic().substring(1)), probe);
+    loader.tell(new TopicLoader.Leads(1, true));
+    Beginning first = probe.receiveMessage(TIMEOUT);
+    loader.tell(new TopicLoader.Leads(2, true));
+    Beginning second = probe.receiveMessage(TIMEOUT);
+    assertThat(reserved).hasSize(6).contains("cursor|t1|1|0|c|0", "manifest|t2|1|0");
+    first.hasBegun();
+    second.hasBegun();
+    assertThat(loaded).succeedsWithin(TIMEOUT);
+    assertThat(reserved).isEmpty();
+  }
+
+  @Test
   void aTopicThatFailsToStartIsRetriedAndDoesNotCountAsLoading() {
     TestProbe<Beginning> probe = kit.createTestProbe();
     loader(key -> key.topic().equals("t7") ? 1 : 0, probe).tell(new TopicLoader.Leads(1, true));
@@ -155,8 +174,14 @@ class TopicLoaderTest {
 
   private final class Idle implements TopicLoader.Activity {
     @Override
-    public Duration found(List<TopicName> topics) {
+    public Duration found(List<TopicName> topics, List<String> logs) {
+      reserved = logs;
       return Duration.ofMillis(1);
+    }
+
+    @Override
+    public void loaded() {
+      reserved = List.of();
     }
 
     @Override
