@@ -63,10 +63,8 @@ public final class ChannelProtocol {
   /**
    * Asks when the channel next has work without a client, in epoch milliseconds: 0 if it must keep
    * running, and Long.MAX_VALUE for never.
-   *
-   * @param mayForget whether it may lose what a move would lose, such as failure reasons
    */
-  public record GetNextWork(boolean mayForget, ActorRef<Long> replyTo) implements Command {}
+  public record GetNextWork(ActorRef<Long> replyTo) implements Command {}
 
   public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
 

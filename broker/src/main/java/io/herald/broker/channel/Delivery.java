@@ -343,10 +343,9 @@ final class Delivery {
 
   /**
    * Like {@link #nextWakeMillis} for a channel without consumers, for which only the TTL remains; 0
-   * if its stored cursor does not describe it fully, unless it may forget the rest. Brings the
-   * counters up to date.
+   * if its stored cursor does not describe it fully. Brings the counters up to date.
    */
-  long nextWorkMillis(boolean mayForget) {
+  long nextWorkMillis() {
     oldest.expedite();
     publishStats();
     boolean isInMemory =
@@ -354,17 +353,16 @@ final class Delivery {
             || ledger.parked().count() > 0
             || !batches.unreadDeferrals().isEmpty()
             || !batches.foreign().within(ledger.readOffset(), Long.MAX_VALUE).isEmpty()
+            || ledger.hasDeadLetters()
             || ledger.deadLetters().hasReasons()
             || giveUps.latest().length > 0;
-    if (ledger.hasDeadLetters() || (isInMemory && !mayForget)) {
+    if (isInMemory) {
       return 0;
     }
-    long due =
-        isInMemory ? Math.min(ledger.nextWakeMillis(), batches.nextDueMillis()) : Long.MAX_VALUE;
     return ledger.isPaused()
-        ? due
+        ? Long.MAX_VALUE
         : Math.min(
-            Math.min(due, order.nextWakeMillis()),
+            order.nextWakeMillis(),
             expiry.nextMillis(batches.hasUnread(), ledger.readyCount() > 0));
   }
 
