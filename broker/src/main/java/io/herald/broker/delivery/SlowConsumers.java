@@ -173,7 +173,8 @@ final class SlowConsumers {
    * no longer slow.
    */
   boolean revise(Dispatcher dispatcher, int inFlight, boolean isAnyFailedWaiting) {
-    if (!isStale && Math.abs(now - revisedMillis) < RESOLUTION_MILLIS) {
+    boolean isRecent = Math.abs(now - revisedMillis) < RESOLUTION_MILLIS;
+    if (!isStale && (isRecent || dispatcher.consumerCount() < 2)) {
       return false;
     }
     revisedMillis = now;
