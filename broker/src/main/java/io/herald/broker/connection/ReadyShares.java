@@ -45,6 +45,8 @@ public final class ReadyShares {
   private Share overflow; // null if there is none
   private boolean isOneRequest;
   private boolean isUneven; // shares have moved to a backlog, and were not spread again since
+  private int expected; // the number of partitions that should have joined
+  private int graceTicks; // for how much longer the overflow waits for them
   private int readyCount;
   private int first; // the share that is served first if there is not enough for all
 
@@ -103,6 +105,7 @@ public final class ReadyShares {
         share.isAsked = false;
         share.isKnown = false;
       }
+      graceTicks = QUIET_TICKS;
       overflow = new Share(partition);
       shares.add(overflow);
     } else {
@@ -120,6 +123,14 @@ public final class ReadyShares {
       first = 0;
       rebalance();
     }
+  }
+
+  /**
+   * Sets the number of partitions, including the overflow. An overflow that joins before the others
+   * waits for them for up to a second, because they may have a backlog.
+   */
+  void expect(int partitions) {
+    expected = partitions;
   }
 
   /** Sets the percentage of deliveries that the overflow is guaranteed, from 0 to 99. */
@@ -233,8 +244,9 @@ public final class ReadyShares {
     Share share = find(partition);
     if (share != null && !share.wants) {
       share.wants = true;
+      share.isSettled = true; // the next query checks the assumption that it is full
       share.inFlight = Math.max(share.inFlight, share.given);
-      share.used = Math.max(share.used, share.given);
+      share.used = Math.max(share.used, Math.max(1, share.given));
       rebalance();
     }
   }
@@ -257,6 +269,7 @@ public final class ReadyShares {
     if (isSingle()) {
       return;
     }
+    graceTicks = Math.max(0, graceTicks - 1);
     for (Share share : shares) {
       share.usedBefore = share.used;
       share.used = share.inFlight;
@@ -274,7 +287,7 @@ public final class ReadyShares {
   /** Gives priority to the busy partitions that were not served. */
   private void rotate() {
     for (int n = 0; n < normalCount(); n++) {
-      if (at(n).wants && at(n).target == 0) {
+      if (at(n).wants && at(n).given == 0) {
         first = (first + n) % normalCount();
         return;
       }
@@ -314,13 +327,16 @@ public final class ReadyShares {
     return count;
   }
 
+  /** A backlog does not count while it uses none of its share, such as one for another filter. */
   private boolean hasNormalBacklog() {
     for (int n = 0; n < normalCount(); n++) {
-      if (shares.get(n).mayHaveBacklog()) {
+      Share share = shares.get(n);
+      boolean isStuck = share.wants && share.given > 0 && share.used + share.usedBefore == 0;
+      if (share.mayHaveBacklog() && !isStuck) {
         return true;
       }
     }
-    return false;
+    return graceTicks > 0 && shares.size() < expected;
   }
 
   /** Computes all targets and applies them. */

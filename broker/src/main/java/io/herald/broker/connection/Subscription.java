@@ -174,6 +174,7 @@ public final class Subscription {
       OpenTopic topic = context.directory().find(sub.topic());
       if (topic != null) {
         shares.overflowShare(topic.settings().overflowShare());
+        shares.expect(partitionsOf(topic.spec()).length);
       }
     }
   }

@@ -244,7 +244,7 @@ public final class ChannelLedger {
    */
   public boolean limitConsumers(long nowMillis) {
     dispatcher.slow.timeIs(nowMillis);
-    return dispatcher.slow.revise(dispatcher, inFlightCount(), redeliveries.hasFailed());
+    return dispatcher.slow.revise(dispatcher, inFlightCount(), redeliveries.isAnyFailedWaiting());
   }
 
   /**

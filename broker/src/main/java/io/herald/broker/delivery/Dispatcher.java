@@ -269,7 +269,7 @@ final class Dispatcher {
             && (!firstDelivery || takesSample(consumer.sampleRate, offset))) {
           inTurn = inTurn == null ? consumer : inTurn;
           best = best == null || isBetter(consumer, best, firstDelivery) ? consumer : best;
-          choices += !firstDelivery && consumer.client.hasFailed() ? 0 : 1;
+          choices += firstDelivery || consumer.client.failedMillis == 0 ? 1 : 0;
         }
       }
       if (choices > 0 && !isOrdered) {

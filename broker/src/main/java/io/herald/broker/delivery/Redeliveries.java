@@ -456,7 +456,11 @@ final class Redeliveries {
     return failedSince < untriedSince ? failed : untried;
   }
 
-  boolean hasFailed() {
+  boolean isAnyFailedWaiting() {
+    return failed.queue.size() + failed.aside.size() > 0;
+  }
+
+  private boolean hasFailed() {
     return failed.queue.size() > 0;
   }
 

@@ -41,14 +41,15 @@ final class SlowConsumers {
     private long samples;
     private int consumers;
     private int held;
+    private int requeues; // since its last FIN, up to SAMPLES
     private long changedMillis; // when a delivery last ended, or it stopped being idle
     private boolean hasTimedOut; // and has shown no sign of life since
     private boolean isSlow;
     private boolean wasLate; // with its last message, and no probe is due
 
     /**
-     * When a message last timed out or was requeued here; 0 after a FIN, and 1 for a new client.
-     * Redeliveries prefer the lowest value.
+     * When a message last timed out here, or was the last of {@value #SAMPLES} REQs in a row; 0
+     * after a FIN, and 1 for a new client. Redeliveries prefer the lowest value.
      */
     long failedMillis = 1;
 
@@ -84,9 +85,9 @@ final class SlowConsumers {
       return hasTimedOut ? latest() : shortest;
     }
 
-    /** Includes the time for which its next response has been outstanding. */
-    private long longest(long now) {
-      long longest = held == 0 ? 0 : now - changedMillis;
+    /** Includes the time for which it has not responded, or has let messages wait. */
+    private long longest(long now, long waitingSinceMillis) {
+      long longest = now - (held > 0 ? changedMillis : Math.max(changedMillis, waitingSinceMillis));
       for (long latency : latencies) {
         longest = Math.max(longest, latency);
       }
@@ -132,13 +133,15 @@ final class SlowConsumers {
 
   void finished(Client client, long deliveredMillis) {
     measure(client, now - deliveredMillis);
+    client.requeues = 0;
     client.failedMillis = 0;
     alive(client);
   }
 
   /** Records a REQ. It is not measured, because failing fast must not attract messages. */
   void requeued(Client client) {
-    client.failedMillis = now;
+    client.requeues = Math.min(SAMPLES, client.requeues + 1);
+    client.failedMillis = client.requeues == SAMPLES ? now : client.failedMillis;
     alive(client);
   }
 
@@ -196,9 +199,11 @@ final class SlowConsumers {
       client.wasLate = client.latest() > usualMax && !isProbeDue;
       hasChanged |= isSlow != client.isSlow;
       client.isSlow = isSlow;
+      // It may be another connection of the process in which a message has just timed out.
+      boolean isUnproven = client.samples == 0 && other != null && isAnyFailedWaiting;
       int limit =
-          isSlow && dispatcher.isOrdered
-              ? limit(consumer, isProbeDue, isAnyFailedWaiting)
+          (isSlow || isUnproven) && dispatcher.isOrdered
+              ? limit(consumer, isSlow && isProbeDue, isAnyFailedWaiting)
               : NO_LIMIT;
       isAnyLimited |= limit != NO_LIMIT;
       dispatcher.limit(consumer, limit);
@@ -217,7 +222,7 @@ final class SlowConsumers {
           && !client.hasFailed()
           && (orNew || client.samples > 0)
           && consumer.sampleRate == 0) {
-        fastest.merge(consumer.filter, client.longest(now), Math::min);
+        fastest.merge(consumer.filter, client.longest(now, waitingSinceMillis), Math::min);
       }
     }
     return fastest;

@@ -185,6 +185,14 @@ class OverflowDeliveryTest {
   }
 
   @Test
+  void aNormalBacklogThatIsNotDeliveredDoesNotBlockTheOverflow() {
+    World world = new World(10, 1);
+    world.normal.isUnreadable = true;
+    world.normal.waiting = ENDLESS;
+    assertThat(world.run(1000, ENDLESS)).isGreaterThan(500);
+  }
+
+  @Test
   void anUnreadableOverflowDoesNotBlockNormalMessages() {
     World world = new World(1, 1);
     world.low.isUnreadable = true;

@@ -395,6 +395,31 @@ class ReadySharesModelTest {
   }
 
   @Test
+  void aPartitionWhoseBacklogWasGoneBeforeItsShareWasFullGivesUpTheRest() {
+    World world = world(2, 20);
+    world.publish(world.channels.get(1), 10);
+    world.transmit();
+    world.shares.moreWaits(0);
+    world.transmit();
+    world.publish(world.channels.get(1), 5);
+    world.transmit();
+    assertThat(world.channels.get(1).inFlight).isEqualTo(15);
+  }
+
+  @Test
+  void anOverflowThatJoinsFirstWaitsForTheOtherPartitionsButNotForever() {
+    World world = new World(1);
+    world.overflowAt = 0;
+    world.shares.expect(2);
+    world.join();
+    world.publish(world.channels.get(0), 100);
+    world.ready(10);
+    world.transmit();
+    assertThat(world.channels.get(0).inFlight).isZero();
+    assertThat(world.turnsToDrain(20)).isEqualTo(10);
+  }
+
+  @Test
   void aRemovedPartitionsShareGoesToTheOthers() {
     World world = world(3, 9);
     world.shares.leave(1);

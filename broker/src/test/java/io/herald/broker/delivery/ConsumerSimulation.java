@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.PriorityQueue;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** The workers of one channel and their jobs, in simulated milliseconds. Subclasses dispatch. */
@@ -127,8 +128,9 @@ abstract class ConsumerSimulation {
     private final Deque<Message> buffered = new ArrayDeque<>();
     private final List<Message> running = new ArrayList<>();
     private final List<Message> done = new ArrayList<>();
+    final List<Job> received = new ArrayList<>();
     Proximity proximity = Proximity.ELSEWHERE;
-    boolean isFailing;
+    Predicate<Job> requeues = job -> false;
     String poller; // if set, it makes one request at a time
     Connection connection;
     int millis;
@@ -147,7 +149,7 @@ abstract class ConsumerSimulation {
       ask(ready);
     }
 
-    private void ask(int count) {
+    void ask(int count) {
       asked = count;
       connection.ready(count);
     }
@@ -161,6 +163,7 @@ abstract class ConsumerSimulation {
       after(
           NETWORK_MILLIS,
           () -> {
+            received.add(message.job);
             buffered.add(message);
             if (poller == null || asked == 0) {
               work();
@@ -203,7 +206,8 @@ abstract class ConsumerSimulation {
     }
 
     void flush() {
-      done.forEach(message -> respond(message, isFailing ? Response.REQ : Response.FIN));
+      done.forEach(
+          message -> respond(message, requeues.test(message.job) ? Response.REQ : Response.FIN));
       done.clear();
     }
 

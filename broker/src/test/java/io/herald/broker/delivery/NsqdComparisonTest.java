@@ -341,6 +341,17 @@ class NsqdComparisonTest {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {198, 398})
+  void aReadyCountOfOneServesTheBacklogsOfAllPartitionsInTurn(int jobMillis) {
+    SimulatedChannel herald = new SimulatedChannel(seed);
+    IntStream.range(0, 4).forEach(n -> herald.addPartition(n, SimulatedChannel.UNORDERED));
+    IntStream.range(0, 4).forEach(n -> herald.publish(n, jobs(100, 1)));
+    herald.add(1, 1, jobMillis);
+    herald.run(42L * jobMillis);
+    assertThat(herald.partitions.values()).allMatch(each -> each.ledger.finishCount() >= 9);
+  }
+
   private static List<Job> jobs(int count, double size) {
     return Stream.generate(() -> new Job(size)).limit(count).toList();
   }

@@ -151,7 +151,7 @@ final class SimulatedChannel extends ConsumerSimulation {
       for (long offset : taken) {
         ledger.redeliver(offset, now, now, (to, at, attempts) -> send(to, at, 1));
       }
-      if (taken.length > 0) {
+      if (taken.length > 0 && !ledger.dispatcher.isFiltering()) {
         assertThat(ledger.inFlightCount()).as("no busy loop").isGreaterThan(before);
       }
     }

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.delivery.ConsumerSimulation.Job;
 import io.herald.broker.delivery.ConsumerSimulation.Worker;
+import java.util.Collections;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -255,11 +257,75 @@ class SlowConsumerTest {
     Worker healthy = channel.add(100, 10, 400);
     channel.add(100, 10, 400);
     channel.add(100, 10, 400);
-    channel.add(100, 1, 0).isFailing = true;
+    channel.add(100, 1, 0).requeues = job -> true;
     channel.every(50, () -> channel.publish(0, 1));
-    assertThat(run(10_000)).isGreaterThan(185);
+    limitAttempts(0);
+    run(1000);
+    limitAttempts(2);
+    run(9000);
+    assertThat(hasDeadLetters()).isFalse();
     assertThat(channel.sum(ChannelLedger::requeueCount)).isLessThan(200 / 2);
     assertThat(channel.isSlow(healthy)).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1,false,false", "1,true,false", "1,false,true", "4,false,true"})
+  void aHungConsumerGetsNoMessageTwiceBesideOneThatIsFull(
+      int partitions, boolean hasFilter, boolean sometimesRequeues) {
+    open(partitions, 300);
+    limitAttempts(0);
+    Worker healthy = channel.add(1, 1, 50);
+    Worker hung = channel.add(20, 1, HUNG);
+    if (hasFilter) {
+      channel.partitions.get(0).ledger.filter(offset -> 1, false);
+    }
+    healthy.requeues =
+        job ->
+            sometimesRequeues
+                && !hung.received.contains(job)
+                && channel.random.nextInt(10) == 0
+                && Collections.frequency(healthy.received, job) == 1;
+    publish(1200);
+    run(40_000);
+    assertThat(hung.received).doesNotHaveDuplicates();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true,500", "false,8000"})
+  void aFailedMessageDoesNotWaitForAFasterConsumerThatIsFullInAnotherPartition(
+      boolean isRequeued, int millis) {
+    open(2, 100);
+    Worker fast = channel.add(1, 1, 5);
+    Worker slow = channel.add(10, 10, 200);
+    publish(400);
+    run(10_000);
+    channel.every(1000, fast::touch);
+    fast.millis = HUNG;
+    slow.ask(0);
+    run(1000);
+    channel.publish(1, 1);
+    run(1000);
+    slow.ask(10);
+    slow.requeues = job -> isRequeued;
+    slow.millis = isRequeued ? 50 : HUNG;
+    run(1000);
+    channel.publish(0, 1);
+    int before = slow.received.size();
+    run(millis);
+    assertThat(slow.received.size() - before).as("attempts").isEqualTo(2);
+  }
+
+  /** Through lookup, a worker has one connection to each node, and they share its ready count. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 33})
+  void aMessageThatTimedOutAvoidsTheOtherConnectionsOfHungWorkers(int ready) {
+    open(8, 8);
+    IntStream.range(0, 9).forEach(n -> channel.add(ready, 4, 100));
+    publish(3200);
+    run(4000);
+    IntStream.range(0, 6).forEach(n -> channel.add(33, 4, HUNG));
+    run(4L * TIMEOUT);
+    assertThat(hasDeadLetters()).isFalse();
   }
 
   @Test
