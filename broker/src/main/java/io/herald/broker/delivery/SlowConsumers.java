@@ -82,7 +82,8 @@ final class SlowConsumers {
       for (long latency : latencies) {
         shortest = Math.min(shortest, latency);
       }
-      return hasTimedOut ? latest() : shortest;
+      // After a timeout, any consumer that responds in time is faster.
+      return hasTimedOut ? SLOW_FACTOR * latest() : shortest;
     }
 
     /** Includes the time for which it has not responded, or has let messages wait. */

@@ -291,7 +291,7 @@ class SlowConsumerTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"true,500", "false,8000"})
+  @CsvSource({"true,500", "false,13000"})
   void aFailedMessageDoesNotWaitForAFasterConsumerThatIsFullInAnotherPartition(
       boolean isRequeued, int millis) {
     open(2, 100);
