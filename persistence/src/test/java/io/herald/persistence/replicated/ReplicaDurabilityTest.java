@@ -1,0 +1,66 @@
+package io.herald.persistence.replicated;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.testkit.Await;
+import io.herald.testkit.DiskTrace;
+import io.herald.testkit.DiskTrace.Operations;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
+
+/** Observes the real fsyncs of two replicas. The third is down, so every quorum needs both. */
+@Isolated // records the fsyncs of the whole JVM
+class ReplicaDurabilityTest extends ThreeMachines {
+  private static final String SEGMENT = "/current/log_inprogress_\\d+";
+
+  @Test
+  void leaderAndFollowerFsyncVotesAndEntriesBeforeAWriteIsAcknowledged() throws Exception {
+    store(1, "one");
+    awaitEvents(machines[0], "one");
+    awaitEvents(machines[1], "one");
+    int group = machines[0].shardOf(ID);
+    List<Path> replicas = List.of(groups(0).get(group), groups(1).get(group));
+    stopAll();
+
+    try (var trace = new DiskTrace()) {
+      start(0);
+      start(1);
+      store(2, "two");
+      assertThat(replicas.stream().map(trace.completed()::in))
+          .allSatisfy(ReplicaDurabilityTest::assertStartAndElectionAreDurable);
+    }
+    try (var trace = new DiskTrace()) {
+      store(3, "three");
+      // An fsync by another thread might only have been faster than the acknowledgment.
+      assertThat(replicas.stream().map(trace.completed()::in))
+          .allMatch(disk -> disk.hasInOneThread("write " + SEGMENT, "fsync " + SEGMENT));
+      awaitMarkAfterStore(trace, replicas.get(0));
+    }
+  }
+
+  private static void assertStartAndElectionAreDurable(Operations disk) {
+    assertThat(disk)
+        .as("what the previous process wrote")
+        .matches(all -> all.hasInOneThread("fsync " + SEGMENT, "fsync /current", "fsync /"));
+    assertThat(disk.after("fsync /"))
+        .matches(all -> all.hasInOneThread("fsync /current/vote.tmp", "fsync /current"), "vote")
+        .matches(all -> all.hasInOneThread("fsync /current", "fsync " + SEGMENT), "segment name");
+  }
+
+  /** The Raft log is purged up to the mark, so the store must be durable first. */
+  private void awaitMarkAfterStore(DiskTrace trace, Path replica) throws IOException {
+    String log = "/journal/.*\\.log";
+    String marks = "fsync .*/" + replica.getFileName() + "/sm";
+    awaitEvents(machines[0], "one", "two", "three");
+    Await.until(
+        "the store is fsynced, and then its mark",
+        () -> {
+          machines[0].replicas().makeDurable();
+          return trace.completed().in(directory.resolve("node0"));
+        },
+        disk -> disk.has("write " + log, "fsync " + log, marks + "/applied.tmp", marks));
+  }
+}
