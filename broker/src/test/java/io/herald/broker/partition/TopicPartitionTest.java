@@ -368,10 +368,13 @@ class TopicPartitionTest {
   @Test
   void aChannelRecreatedDuringItsDeletionOpensFresh() {
     world.open("c");
+    world.open("d"); // otherwise c would be the first channel, which gets the waiting messages
     for (int time = 0; time < 20; time++) {
       world.tell(new PartitionProtocol.Converge(world.store(new DeleteChannel(C))));
       world.tell(new PartitionProtocol.Converge(world.store(create(C))));
-      world.subscribe("c", LONG);
+      TestConsumer consumer = world.subscribe("c", LONG).ready(1);
+      world.publish("first " + time, "unread " + time);
+      assertThat(consumer.next().body()).isEqualTo("first " + time); // and never finished
     }
   }
 

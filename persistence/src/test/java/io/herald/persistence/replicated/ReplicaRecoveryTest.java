@@ -127,7 +127,9 @@ class ReplicaRecoveryTest extends ThreeMachines {
     try (Machine alone = Machine.alone(data)) {
       assertThatThrownBy(() -> Detachment.run(alone.store(), data.resolve("raft"), false))
           .hasMessageContaining("--accept-damage");
-      assertThat(Detachment.run(alone.store(), data.resolve("raft"), true)).isNotNegative();
+      assertThat(data.resolve("raft")).isDirectory();
+      Detachment.run(alone.store(), data.resolve("raft"), true);
+      assertThat(data.resolve("raft")).doesNotExist();
       assertThat(alone.read(ID)).containsExactly("one");
     }
   }

@@ -249,7 +249,8 @@ abstract class ThreeMachines {
   void assertAlone(int machine, String... expected) throws IOException {
     Path data = directory.resolve("node" + machine);
     try (Machine alone = Machine.alone(data)) {
-      assertThat(Detachment.run(alone.store(), data.resolve("raft"), false)).isNotNegative();
+      Detachment.run(alone.store(), data.resolve("raft"), false);
+      assertThat(data.resolve("raft")).doesNotExist();
       assertThat(alone.read(ID)).containsExactly(expected);
     }
   }
