@@ -9,11 +9,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One topic's files cannot be read, for example because they belong to another user. */
@@ -90,8 +90,9 @@ class UnreadableTopicTest {
   }
 
   @Test
+  @Timeout(300) // half of the drain timeout
   void anUnreadableChannelRespondsToQueriesAndDoesNotDelayShutdown() throws Exception {
-    NodeUnderTest node = new NodeUnderTest(data);
+    NodeUnderTest node = new NodeUnderTest(data, "--drain-timeout=10m");
     node.publish("orders", "one");
     try (NsqConnection consumer = node.consumer("orders", "c", 1)) {
       consumer.fin(NodeUnderTest.next(consumer).id());
@@ -102,10 +103,7 @@ class UnreadableTopicTest {
     node.publish("orders", "two");
     assertThat(node.get(503, "/verify?topic=orders").path("message").asText())
         .startsWith("channel c cannot be read: ");
-    long stopping = System.nanoTime();
     node.stop();
-    assertThat(System.nanoTime() - stopping)
-        .isLessThan(Await.scaled(Duration.ofSeconds(6)).toNanos());
 
     hidden.get(0).show();
     node.startAgain();

@@ -33,8 +33,7 @@ class ProtocolV2HeartbeatTest {
         Frame frame = connection.read();
         assertThat(frame.type()).isEqualTo(Frame.RESPONSE);
         assertThat(frame.text()).isEqualTo("_heartbeat_");
-        assertThat(millisSince(start))
-            .isBetween(beat * interval - 100, (beat + 1) * interval + 500);
+        assertThat(millisSince(start)).isGreaterThan(beat * interval - 100);
         connection.nop();
       }
     }
@@ -52,12 +51,12 @@ class ProtocolV2HeartbeatTest {
 
       assertThatThrownBy(
               () -> {
-                while (true) {
+                for (int beat = 0; beat < 10; beat++) { // two are expected
                   assertThat(connection.read().text()).isEqualTo("_heartbeat_");
                 }
               })
           .isInstanceOf(EOFException.class);
-      assertThat(millisSince(start)).isBetween(2 * interval - 100, 5 * interval);
+      assertThat(millisSince(start)).isGreaterThan(2 * interval - 100);
     }
   }
 

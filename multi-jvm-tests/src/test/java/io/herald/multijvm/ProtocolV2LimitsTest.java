@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
+import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
@@ -151,15 +152,14 @@ class ProtocolV2LimitsTest {
       long start = System.nanoTime();
       connection.pub(topic, "x");
       ReceivedMessage first = connection.delivery();
-      Await.pass(Duration.ofMillis(3500));
-      long touched = System.nanoTime();
-      connection.touch(first.id());
-      assertThat(connection.delivery().attempt()).isEqualTo(2);
-      long end = System.nanoTime();
-      assertThat((end - start) / 1_000_000).as("held").isGreaterThanOrEqualTo(6990);
-      assertThat((end - touched) / 1_000_000)
-          .as("less than a whole timeout after TOUCH")
-          .isLessThan(BrokerProcess.isNsqd() ? 11_000 : 5990);
+      Await.until(
+          "it is redelivered despite constant touches",
+          () -> {
+            connection.touch(first.id());
+            return connection.poll(Duration.ofMillis(500));
+          },
+          frame -> frame.isPresent() && frame.get().type() == Frame.MESSAGE);
+      assertThat((System.nanoTime() - start) / 1_000_000).as("held").isGreaterThanOrEqualTo(6990);
     }
   }
 

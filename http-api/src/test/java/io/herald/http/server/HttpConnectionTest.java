@@ -48,14 +48,19 @@ class HttpConnectionTest {
     assertThat(connection.waitedNanos()).as("a head").isNegative();
     connection.awaitBody(0);
     assertThat(connection.waitedNanos()).as("no body").isPositive();
-    connection.awaitBody(1);
-    assertThat(connection.waitedNanos()).as("a byte is worth 2 ms").isBetween(-2_000_000L, 0L);
-    connection.awaitBody(1_000_000);
-    assertThat(connection.waitedNanos()).as("and many 2 s").isBetween(-2_000_000_000L, -1L);
+    assertGrants(2_000_000L, () -> connection.awaitBody(1));
+    assertGrants(2_000_000_000L, () -> connection.awaitBody(1_000_000));
     connection.hasBody();
     assertThat(connection.waitedNanos()).as("a whole request").isLessThan(-2_000_000_000L);
-    connection.answered();
-    assertThat(connection.waitedNanos()).as("an answer").isBetween(-2_000_000_000L, -1L);
+    assertGrants(2_000_000_000L, connection::answered);
+  }
+
+  /** Checks how much time an event gives the client, however long the test itself takes. */
+  private void assertGrants(long nanos, Runnable event) {
+    long start = System.nanoTime();
+    event.run();
+    long waited = connection.waitedNanos();
+    assertThat(waited).isBetween(-nanos, System.nanoTime() - start - nanos);
   }
 
   @Test

@@ -13,6 +13,7 @@ import io.herald.tools.pipe.Step;
 import io.herald.tools.pipe.Step.RejectedException;
 import io.herald.tools.step.FieldSteps.DropStep;
 import io.herald.tools.step.FieldSteps.KeepStep;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -127,11 +128,13 @@ class StepsTest {
 
   @Test
   void aLimitDelaysExcessMessages() throws Exception {
+    long start = System.nanoTime();
     LimitStep limit = step(new LimitStep(), "10");
     for (int i = 0; i < 30; i++) {
       assertThat(limit.apply(item("x"))).isPresent();
     }
-    assertThat(limit.delay().toMillis()).isBetween(2_500L, 3_001L);
+    Duration due = Duration.ofSeconds(3);
+    assertThat(limit.delay()).isBetween(due.minusNanos(System.nanoTime() - start), due);
   }
 
   @Test
