@@ -39,9 +39,7 @@ class DurabilityTest {
       String segment = "/journal/segment[^/]+";
       String log = segment + "/.+\\.log";
       assertThat(trace.completed().in(data))
-          .matches(
-              disk ->
-                  disk.has("write " + log, "fsync " + log, "fsync " + segment, "fsync /journal"));
+          .matches(disk -> disk.has("fsync " + log, "fsync " + segment, "fsync /journal"));
 
       assertFsyncs(COMMIT_LOG, () -> producer.pub("orders", "second"));
       assertThat(trace.completed().in(data)).matches(disk -> disk.has("fsync /commit"));
@@ -57,7 +55,7 @@ class DurabilityTest {
     try (var trace = new DiskTrace()) {
       request.execute();
       assertThat(trace.completed().in(data))
-          .matches(disk -> disk.has("write (" + files + ")", "fsync (" + files + ")"), files);
+          .matches(disk -> disk.has("fsync (" + files + ")"), files);
     }
   }
 
@@ -89,6 +87,6 @@ class DurabilityTest {
     Await.until(
         "the " + kind + " is fsynced",
         () -> trace.completed().in(data),
-        disk -> disk.has("write " + log, "fsync " + log));
+        disk -> disk.has("fsync " + log));
   }
 }

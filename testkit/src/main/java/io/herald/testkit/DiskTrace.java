@@ -19,6 +19,8 @@ import jdk.jfr.consumer.RecordingFile;
  * Records the real writes and fsyncs of this JVM with Flight Recorder, including those of
  * libraries. A test that uses it should be {@code @Isolated}, because it would record all other
  * tests too.
+ *
+ * <p>Java 25 does not report positional writes, which the embedded store uses.
  */
 public final class DiskTrace implements AutoCloseable {
   private static final String WRITE = "jdk.FileWrite";

@@ -32,6 +32,8 @@ class ReplicaDurabilityTest extends ThreeMachines {
       assertThat(replicas.stream().map(trace.completed()::in))
           .allSatisfy(ReplicaDurabilityTest::assertStartAndElectionAreDurable);
     }
+    awaitEvents(machines[0], "one", "two");
+    machines[0].store().syncAll(); // so that its next fsync is for the next event
     try (var trace = new DiskTrace()) {
       store(3, "three");
       // An fsync by another thread might only have been faster than the acknowledgment.
@@ -61,6 +63,6 @@ class ReplicaDurabilityTest extends ThreeMachines {
           machines[0].replicas().makeDurable();
           return trace.completed().in(directory.resolve("node0"));
         },
-        disk -> disk.has("write " + log, "fsync " + log, marks + "/applied.tmp", marks));
+        disk -> disk.has("fsync " + log, marks + "/applied.tmp", marks));
   }
 }
