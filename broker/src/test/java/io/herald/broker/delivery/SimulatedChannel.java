@@ -164,7 +164,7 @@ final class SimulatedChannel extends ConsumerSimulation {
   }
 
   private final class Subscription implements Connection {
-    final long id = subscriptions.size() + 1;
+    final long id = subscriptions.size() + 1L;
     final ReadyShares shares = new ReadyShares(this::sendReady);
     final Worker worker;
     int readyCount;
