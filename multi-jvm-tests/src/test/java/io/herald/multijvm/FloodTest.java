@@ -23,8 +23,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Quiet publishers reach a slow consumer during a flood. Prints their
- * latency. {@code -Dherald.overflow.backlog=N} sets the backlog that the flood builds first.
+ * Quiet publishers reach a slow consumer during a flood. Prints their latency. {@code
+ * -Dherald.overflow.backlog=N} sets the backlog that the flood builds first.
  */
 @Tag("long")
 @Tag("rotation-6")
