@@ -174,10 +174,11 @@ class SlowClientsTest {
     try (TestNode node = TestNode.start("--max-connections-per-address=2");
         Socket first = node.probe().connect()) {
       assertThat(ping(first)).isEqualTo("OK");
-      try (Socket second = node.probe().connect();
-          Socket third = node.probe().connect()) {
-        assertThat(ping(second)).isEqualTo("OK");
-        assertThat(ended(third)).isTrue();
+      try (Socket second = node.probe().connect()) {
+        assertThat(ping(second)).isEqualTo("OK"); // or another event loop may admit the third first
+        try (Socket third = node.probe().connect()) {
+          assertThat(ended(third)).isTrue();
+        }
         assertThat(refused(node, Reason.ADDRESS_LIMIT)).isEqualTo(1);
         assertThat(open(node)).isEqualTo(2);
       }
