@@ -294,7 +294,15 @@ class ReferenceTest {
     List<String> fields = new ArrayList<>();
     Class<?> identify = Class.forName("io.herald.broker.connection.NegotiatedSettings$Request");
     Map<Class<?>, String> types =
-        Map.of(String.class, "string", boolean.class, "boolean", long.class, "integer");
+        Map.of(
+            String.class,
+            "string",
+            boolean.class,
+            "boolean",
+            Boolean.class,
+            "boolean",
+            long.class,
+            "integer");
     for (var component : identify.getRecordComponents()) {
       String name = component.getAccessor().getAnnotation(JsonProperty.class).value();
       fields.add(row(code(name), types.getOrDefault(component.getType(), "object")));
