@@ -222,10 +222,13 @@ public final class StoreCopy {
 
   /**
    * Events that this store has deleted are not checked, because the replica will also delete them.
+   * A replica that has deleted more has replayed a deletion from before the log was purged.
    */
   private static boolean isPrefix(Position theirs, EventLog log) throws IOException {
-    return theirs.highest() <= log.view().deletedTo()
-        || (theirs.fingerprint() != 0
+    long deletedTo = log.view().deletedTo();
+    return theirs.highest() <= deletedTo
+        || (theirs.deletedTo() <= deletedTo
+            && theirs.fingerprint() != 0
             && theirs.fingerprint() == fingerprint(log, theirs.highest()));
   }
 

@@ -54,6 +54,10 @@ public final class StoreChanges {
     return StoreChange.write(new LogRecord.Batch(id, List.of(write)));
   }
 
+  public static ByteBuffer deletion(String id, long upTo) {
+    return StoreChange.deleteEvents(id, upTo);
+  }
+
   private LogRecord record(long sequenceNr) {
     var payload = new byte[random.nextInt(8, 200)];
     random.nextBytes(payload);

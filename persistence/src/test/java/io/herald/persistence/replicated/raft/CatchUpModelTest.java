@@ -70,6 +70,17 @@ class CatchUpModelTest {
   }
 
   @Test
+  void eventsThatAReplayedDeletionRemovedFromANewerLogAreFetchedAgain() throws IOException {
+    leader.apply(Stream.generate(() -> changes.write("log")).limit(3).toList());
+    var unused = catchUp(Integer.MAX_VALUE, 0);
+    follower.apply(List.of(StoreChanges.deletion("log", 1)));
+
+    unused = catchUp(Integer.MAX_VALUE, 0);
+
+    assertThat(follower.content()).isEqualTo(leader.content());
+  }
+
+  @Test
   void onlyMissingDataIsFetchedDespiteRepeatedInterruptions() throws IOException {
     List<ByteBuffer> writes = new ArrayList<>();
     for (int i = 0; i < 500; i++) {
