@@ -184,7 +184,6 @@
           <properties combine.self="override"/>
           <systemPropertyVariables>
             <herald.cassandra.lib>${project.basedir}/../apps/cassandra-server/target/lib</herald.cassandra.lib>
-            <herald.tests.left.out>${tests.left.out}</herald.tests.left.out>
           </systemPropertyVariables>
         </configuration>
       </plugin>

@@ -147,7 +147,6 @@ class AlertRulesTest {
 
   @Test
   @Tag("long")
-  @Tag("rotation-8")
   void eachFailureRaisesItsAlertInTimeAndNothingElseRaisesAny(@TempDir Path directory)
       throws Exception {
     Optional<Path> promtool = Programs.find("promtool");

@@ -38,7 +38,6 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
-@Tag("rotation-5")
 class AuthRenewalTest {
   private static final String SECRET = "the secret of this test";
   private static final String TOPIC = "renewal#ephemeral";

@@ -33,7 +33,6 @@ import org.junit.jupiter.api.TestInstance;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
-@Tag("rotation-2")
 class BrokenTransportTest {
   private static final int HANDSHAKES = Volume.of(3000, 10_000);
   private static final int HANDSHAKES_WATCHED = 1500;

@@ -13,7 +13,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -23,9 +22,7 @@ import org.junit.jupiter.api.Test;
  * {@code -Dseed=N} reproduces a run.
  */
 @Tag("long")
-@Tag("rotation-3")
 @HeraldOnly("has no such store")
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
 class CassandraFaultsTest {
   private static final Duration LOADED = Duration.ofSeconds(2);
   private static final Duration BACK_LIMIT = Duration.ofSeconds(60);

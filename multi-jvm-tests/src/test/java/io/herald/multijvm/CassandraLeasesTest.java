@@ -34,7 +34,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * separately.
  */
 @Tag("long")
-@Tag("rotation-6")
 @HeraldOnly("has no such store")
 class CassandraLeasesTest {
   private static final Duration LEASE = Duration.ofSeconds(5);

@@ -9,16 +9,13 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** If a node cannot or should not use its Cassandra, it prints one clear line and exits. */
 @Tag("long")
-@Tag("rotation-1")
 @HeraldOnly("has no such store")
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
 class CassandraStartTest {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 

@@ -16,7 +16,6 @@ import org.junit.jupiter.api.Timeout;
 /** Many channels with many unfinished messages, on a node with a small heap. */
 @HeraldOnly("keeps every deferred message and every message in flight in memory")
 @Tag("long")
-@Tag("rotation-2")
 @Timeout(900)
 class ChannelMemoryTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);

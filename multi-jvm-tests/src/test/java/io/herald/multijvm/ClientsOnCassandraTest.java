@@ -7,6 +7,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** The client suite against two nodes with the Cassandra store. */
 @Tag("long")
 @HeraldOnly("has no such store")
+@StartsCluster
 class ClientsOnCassandraTest extends ClientSuite {
   @Order(1)
   @RegisterExtension

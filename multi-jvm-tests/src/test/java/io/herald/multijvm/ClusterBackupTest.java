@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
  */
 @HeraldOnly("saves a running cluster")
 @Tag("long")
-@Tag("rotation-2")
+@StartsCluster
 class ClusterBackupTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final int NODES = 4;

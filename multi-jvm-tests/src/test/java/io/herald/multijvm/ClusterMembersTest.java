@@ -29,7 +29,7 @@ import org.junit.jupiter.api.TestInstance;
 @HeraldOnly("knows no other nsqd")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
-@Tag("rotation-1")
+@StartsCluster
 class ClusterMembersTest {
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final Duration STOP_LIMIT = Duration.ofSeconds(20);

@@ -27,8 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
  * the archive again if it has been deleted.
  */
 @Tag("long")
-@Tag("rotation-4")
 @HeraldOnly("has no replication")
+@StartsCluster
 class ClusterUpgradeTest {
   private static final String LEGACY = "herald.legacy";
   private static final Path ARCHIVE = StoredData.RESOURCES.resolve("cluster-85935321.zip");

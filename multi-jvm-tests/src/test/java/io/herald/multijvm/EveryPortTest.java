@@ -47,6 +47,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("long")
 @HeraldOnly("has ports between nodes")
+@StartsCluster
 class EveryPortTest {
   private static final int INPUTS = Volume.of(3_000, 30_000);
   private static final int CLIENTS = 8;

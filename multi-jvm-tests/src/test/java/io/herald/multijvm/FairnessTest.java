@@ -21,7 +21,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * them in turn, so that all are equally fast and only the broker decides the distribution.
  */
 @Tag("long")
-@Tag("rotation-6")
 class FairnessTest {
   private static final int MESSAGES = 100_000;
   private static final int BATCH = 500;

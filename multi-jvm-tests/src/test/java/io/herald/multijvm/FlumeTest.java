@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A real Apache Flume agent moves messages between topics and is killed midway. */
 @Tag("long")
-@Tag("rotation-5")
+@Tag("flume")
 class FlumeTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -15,7 +15,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Tests cross-site requests from a page in a real browser. */
 @HeraldOnly("has no such endpoints")
 @Tag("long")
-@Tag("rotation-5")
 class ForeignPageTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -35,7 +35,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** A node with 300 MB survives a thousand clients that send as fast as they can and never read. */
 @Tag("long")
-@Tag("rotation-3")
 @HeraldOnly("nsqd's memory has no limit")
 @Timeout(900)
 class GreedyClientsTest {

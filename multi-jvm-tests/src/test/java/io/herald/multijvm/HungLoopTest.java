@@ -27,7 +27,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests a node with a stalled event loop, whose thread is suspended by a debugger. */
 @HeraldOnly("has no event loops")
 @Tag("long")
-@Tag("rotation-2")
 class HungLoopTest {
   private static final Duration LIMIT = Duration.ofSeconds(30);
 

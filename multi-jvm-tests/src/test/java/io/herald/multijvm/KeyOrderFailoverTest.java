@@ -30,9 +30,9 @@ import org.junit.jupiter.api.io.TempDir;
  * and consume numbered events. Each event of a key must repeat or directly follow the previous one.
  */
 @Tag("long")
-@Tag("rotation-3")
 @HeraldOnly("has no order")
 @Timeout(900)
+@StartsCluster
 class KeyOrderFailoverTest {
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final int EVENTS_PER_KEY = 300;

@@ -22,8 +22,9 @@ import org.junit.jupiter.api.Test;
 
 /** Installs and scales the chart with Helm, on a {@link ControlPlane} whose pods are real nodes. */
 @Tag("long")
-@Tag("rotation-7")
+@Tag("kubernetes")
 @HeraldOnly("has no chart")
+@StartsCluster
 class KubernetesTest {
   private static final String UPGRADE =
       "upgrade herald " + ChartTest.CHART + " --timeout=30m --reuse-values --set ";

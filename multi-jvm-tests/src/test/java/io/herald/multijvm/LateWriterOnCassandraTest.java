@@ -33,7 +33,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * This happens when a node is paused between checking its lease and writing.
  */
 @Tag("long")
-@Tag("rotation-6")
 @HeraldOnly("has no such store")
 class LateWriterOnCassandraTest {
   private static final Duration LIMIT = Duration.ofSeconds(60);

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests three nodes joined through a seed. Each serves lookups for the whole cluster. */
 @HeraldOnly("knows of no other nsqd")
+@StartsCluster
 class LookupClusterTest {
   private static final int NODES = 3;
   private static final String SEED = FreePort.address();

@@ -5,17 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
 import java.util.List;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Many topics on the Cassandra store. */
 @Tag("long")
-@Tag("rotation-2")
 @HeraldOnly("has no such store")
 @Timeout(900)
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+@StartsCluster
 class ManyTopicsOnCassandraTest extends ManyTopicsFailoverScenario {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 

@@ -6,16 +6,14 @@ import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
 import java.util.List;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 
 /** Many topics on the replicated store. */
 @Tag("long")
-@Tag("rotation-1")
 @HeraldOnly("has no such store")
 @Timeout(900)
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+@StartsCluster
 class ManyTopicsOnReplicatedTest extends ManyTopicsFailoverScenario {
   private static final Pattern TRANSFER = Pattern.compile("Transferred leadership of Raft group");
 

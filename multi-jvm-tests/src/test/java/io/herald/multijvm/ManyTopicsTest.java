@@ -13,7 +13,6 @@ import org.junit.jupiter.api.Timeout;
 @HeraldOnly("nsqd creates topics until its memory is full")
 @Timeout(900)
 @Tag("long")
-@Tag("rotation-6")
 class ManyTopicsTest {
   private static final String REFUSAL = "cannot create more topics or channels";
 

@@ -30,7 +30,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** One tenant exhausts each shared resource in turn, and another works without an error. */
 @Tag("long")
-@Tag("rotation-6")
 @HeraldOnly("nsqd has no budgets")
 @Timeout(600)
 class NoisyNeighborTest {

@@ -35,6 +35,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * change. {@code -Dherald.data=VERSION -Dtest='OldDataTest#write*'} adds those of a new one.
  */
 @HeraldOnly("has other files")
+@StartsCluster
 class OldDataTest {
   private static final String WRITES = "herald.data";
   private static final Duration LIMIT = Duration.ofMinutes(3);

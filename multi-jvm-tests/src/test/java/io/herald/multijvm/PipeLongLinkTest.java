@@ -27,7 +27,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A pipe between two topics, with a round trip of 80 ms to each. */
 @Tag("long")
-@Tag("rotation-5")
 @HeraldOnly("neither deduplicates nor takes timestamps")
 class PipeLongLinkTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Elasticsearch ends up with each message exactly once despite crashes, hangs and rejections. */
 @Tag("long")
-@Tag("rotation-3")
+@Tag("elasticsearch")
 class PipeToElasticsearchTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -17,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Each message is written as a complete line, even if the pipe is killed or the disk is full. */
 @Tag("long")
-@Tag("rotation-5")
 class PipeToFileTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

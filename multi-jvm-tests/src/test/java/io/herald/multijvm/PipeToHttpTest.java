@@ -22,7 +22,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** An HTTP server eventually accepts each message despite crashes, delays and rejections. */
 @Tag("long")
-@Tag("rotation-5")
 class PipeToHttpTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** No message is lost when Kafka crashes, hangs or rejects writes. */
 @Tag("long")
-@Tag("rotation-2")
+@Tag("kafka")
 class PipeToKafkaTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -23,7 +23,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A syslog server receives every message, even if it stalls or crashes with unread data. */
 @Tag("long")
-@Tag("rotation-5")
 class PipeToSyslogTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -22,7 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Archives are intact and complete even if the pipe is killed while writing. */
 @Tag("long")
-@Tag("rotation-5")
 class PipeToTarTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -27,7 +27,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * --idempotent}.
  */
 @Tag("long")
-@Tag("rotation-5")
 class PipeToTopicTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -18,7 +18,6 @@ import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -29,10 +28,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * a joining node, without losing acknowledged messages.
  */
 @Tag("long")
-@Tag("rotation-2")
 @HeraldOnly("does not move topics")
 @Timeout(900)
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+@StartsCluster
 class PlacementByLoadTest {
   private static final int TOPICS = 8;
 

@@ -10,14 +10,12 @@ import io.herald.testkit.NsqConnection;
 import java.io.EOFException;
 import java.io.IOException;
 import java.time.Duration;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests heartbeats and the disconnection of clients that ignore them (nsq-facts 1.4). */
-@Order(2)
 class ProtocolV2HeartbeatTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -24,19 +24,16 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
-import org.junit.jupiter.api.parallel.ResourceLock;
-import org.junit.jupiter.api.parallel.Resources;
 
 /**
  * Grows one node into a three-node cluster with {@code --store=replicated}, and checks that
  * messages survive permanent node loss. Finally, a fourth node joins and the first one leaves.
  */
 @HeraldOnly("keeps messages on one machine")
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+@StartsCluster
 class ReplicatedClusterTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final String BULK = "bulk";
@@ -229,7 +226,6 @@ class ReplicatedClusterTest {
   @Test
   @Tag("long")
   @Tag(BULK)
-  @ResourceLock(Resources.GLOBAL) // alongside another cluster, both take several times as long
   void aClusterHandlesTenTimesItsHeapInMessages() throws Exception {
     byte[] small = "%099d\n".formatted(0).repeat(9000).getBytes(US_ASCII);
     byte[] largest = new byte[1 << 20];

@@ -5,7 +5,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A node with the Cassandra store that was killed. */
 @Tag("long")
-@Tag("rotation-6")
 @HeraldOnly("has no such store")
 class RestartAfterKillOnCassandraTest extends RestartScenario {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();

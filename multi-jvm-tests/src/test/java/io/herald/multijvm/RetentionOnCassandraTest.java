@@ -7,7 +7,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Per-topic retention with the Cassandra store: rows are deleted. */
 @Tag("long")
-@Tag("rotation-6")
 @HeraldOnly("has no such store")
 class RetentionOnCassandraTest extends RetentionScenario {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();

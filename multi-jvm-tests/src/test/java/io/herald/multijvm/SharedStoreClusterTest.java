@@ -19,7 +19,6 @@ import java.util.List;
 import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -30,10 +29,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * rejection of an untrusted peer, and the console's view of shared topics.
  */
 @Tag("long")
-@Tag("rotation-2")
 @HeraldOnly("knows no other nsqd")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+@StartsCluster
 class SharedStoreClusterTest {
   private static final Duration LIMIT = Duration.ofSeconds(90);
   private static final int NODES = 3;

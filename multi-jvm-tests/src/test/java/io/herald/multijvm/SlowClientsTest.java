@@ -17,7 +17,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Clients that do not send a command in time are disconnected and counted. */
 @Tag("long")
-@Tag("rotation-6")
 class SlowClientsTest {
   private static final Duration SOON = Duration.ofSeconds(5);
   private static final Duration FIRST_COMMAND_TIMEOUT = Duration.ofMillis(1500);

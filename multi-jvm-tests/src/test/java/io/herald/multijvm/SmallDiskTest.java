@@ -33,7 +33,6 @@ import org.junit.jupiter.api.Timeout;
 @HeraldOnly("nsqd keeps no history and fills the disk")
 @Timeout(900)
 @Tag("long")
-@Tag("rotation-2")
 class SmallDiskTest {
   private static final int BODY_BYTES = 500_000;
   private static final int COPY_MEBIBYTES = 300;

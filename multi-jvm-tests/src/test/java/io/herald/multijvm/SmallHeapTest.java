@@ -36,7 +36,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * consumers and registered nsqds. A node with 384 MB of heap must survive and reclaim its memory.
  */
 @Tag("long")
-@Tag("rotation-3")
 @HeraldOnly("nsqd's memory has no limit")
 @Timeout(900)
 class SmallHeapTest {

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * once.
  */
 @Tag("long")
-@Tag("rotation-5")
+@Tag("spark")
 class SparkTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

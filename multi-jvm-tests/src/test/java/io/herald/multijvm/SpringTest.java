@@ -62,7 +62,6 @@ import org.springframework.messaging.handler.annotation.Headers;
 
 /** The starter in an application, with a real node. */
 @Tag("long")
-@Tag("rotation-5")
 class SpringTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 
 /** A replicated node opens its ports before it has a quorum, and tells clients why it waits. */
 @Tag("long")
-@Tag("rotation-1")
 @HeraldOnly("has no quorum")
+@StartsCluster
 class StartWithoutQuorumTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final Pattern READY = Pattern.compile("^READY$", Pattern.MULTILINE);

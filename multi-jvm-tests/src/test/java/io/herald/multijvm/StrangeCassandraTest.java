@@ -28,8 +28,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * must not join the node that uses it.
  */
 @Tag("long")
-@Tag("rotation-2")
 @HeraldOnly("has no such store")
+@StartsCluster
 class StrangeCassandraTest {
   /** Contains quotes, a backslash and HOCON substitution syntax. */
   private static final String PASSWORD = "it's \"${no}\" p\\ssword";

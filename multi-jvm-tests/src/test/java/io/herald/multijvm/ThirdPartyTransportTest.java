@@ -39,7 +39,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(300) // a client that cannot connect retries forever
 @Tag("long")
-@Tag("rotation-1")
 class ThirdPartyTransportTest {
   private static final int MESSAGES = 500;
   private static final int SINGLE = 50;

@@ -40,7 +40,6 @@ import org.junit.jupiter.api.Timeout;
 @HeraldOnly("nsqd has no archive")
 @Timeout(3600)
 @Tag("long")
-@Tag("rotation-3")
 class TieredStorageTest {
   private static final int MEBIBYTES = Integer.getInteger("herald.tiering.mebibytes", 300);
   private static final int DISK_MEBIBYTES =

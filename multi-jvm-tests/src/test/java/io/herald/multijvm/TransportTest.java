@@ -43,7 +43,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
-@Tag("rotation-1")
 class TransportTest {
   private static final int MESSAGES = Volume.of(10_000, 100_000);
   private static final long LIMIT_SECONDS = 60;

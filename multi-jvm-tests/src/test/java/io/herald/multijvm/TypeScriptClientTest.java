@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * and type-checks and runs a program that uses it. The sources are in {@code typescript/}.
  */
 @Tag("long")
-@Tag("rotation-5")
+@Tag("typescript")
 @HeraldOnly("has no OpenAPI description")
 class TypeScriptClientTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();

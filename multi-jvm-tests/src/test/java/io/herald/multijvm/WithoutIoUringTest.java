@@ -11,7 +11,6 @@ import org.junit.jupiter.api.Test;
  */
 @HeraldOnly("has one way to use sockets")
 @Tag("long")
-@Tag("rotation-5")
 class WithoutIoUringTest {
   private static final LaunchOptions NO_LIBRARY =
       LaunchOptions.defaults().withJavaOption("-Dio.netty.native.workdir=/proc");

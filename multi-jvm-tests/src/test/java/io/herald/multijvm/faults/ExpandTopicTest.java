@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.multijvm.HeraldOnly;
 import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.SharedCassandra;
+import io.herald.multijvm.StartsCluster;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
@@ -26,9 +27,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Adds partitions to a topic while messages are in flight. */
 @Tag("long")
-@Tag("rotation-1")
 @HeraldOnly("has no partitions")
 @Timeout(900)
+@StartsCluster
 class ExpandTopicTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
   private static final int HELD = 10;

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import io.herald.multijvm.HeraldOnly;
+import io.herald.multijvm.StartsCluster;
 import io.herald.multijvm.faults.FaultCatalog.Entry;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.testkit.Volume;
@@ -22,7 +23,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Nested;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  */
 @Tag("long")
 @HeraldOnly("keeps messages in memory and loses them")
-@Order(1) // takes longest, so it starts first
+@StartsCluster
 class FaultsTest {
   private static final Pattern ONLY = Pattern.compile(System.getProperty("faults.only", ""));
   private static final Duration LONG = Duration.ofMinutes(Integer.getInteger("faults.minutes", 60));

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.multijvm.HeraldOnly;
 import io.herald.multijvm.SharedCassandra;
+import io.herald.multijvm.StartsCluster;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
@@ -25,7 +26,6 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -37,11 +37,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * the same on either node, even after the partition's owner is killed.
  */
 @Tag("long")
-@Tag("rotation-2")
 @HeraldOnly("has no trace, no dead letters and no partitions")
 @Timeout(900)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+@StartsCluster
 class InspectFailoverTest {
   private static final int MESSAGES = 200;
   private static final int BATCH = 10;

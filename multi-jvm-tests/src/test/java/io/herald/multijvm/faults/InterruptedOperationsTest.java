@@ -3,6 +3,7 @@ package io.herald.multijvm.faults;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import io.herald.multijvm.HeraldOnly;
+import io.herald.multijvm.StartsCluster;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -16,7 +17,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DynamicTest;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
@@ -30,9 +30,8 @@ import org.junit.jupiter.api.TestFactory;
  * timing and the victims.
  */
 @Tag("long")
-@Tag("rotation-1")
 @HeraldOnly("has no replication")
-@Order(2) // takes long: see junit-platform.properties
+@StartsCluster
 class InterruptedOperationsTest {
   private static final String ONLY = System.getProperty("faults.only", "");
 

@@ -7,6 +7,7 @@ import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.IdempotentPublisher;
 import io.herald.multijvm.OrderedLoad;
 import io.herald.multijvm.SharedCassandra;
+import io.herald.multijvm.StartsCluster;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
@@ -27,7 +28,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -40,10 +40,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * nodes. Meanwhile, the surviving nodes create, pause and unpause channels.
  */
 @Tag("long")
-@Tag("rotation-3")
 @HeraldOnly("has neither order nor deduplication keys")
 @Timeout(900)
-@Order(Integer.MAX_VALUE) // takes long: see junit-platform.properties
+@StartsCluster
 class MovingPartitionsTest {
   private static final int ORDERED_PER_PRODUCER = 400;
   private static final int KEYED = 4000;

@@ -25,7 +25,6 @@ import org.junit.jupiter.api.Test;
  * </pre>
  */
 @Tag("long")
-@Tag("rotation-3")
 @HeraldOnly("loses what it has in memory")
 class PowerTest {
   private static final int ROUNDS = 2;

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.multijvm.HeraldOnly;
 import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.PreviousBuild;
+import io.herald.multijvm.StartsCluster;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
@@ -17,14 +18,11 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.ResourceLock;
-import org.junit.jupiter.api.parallel.Resources;
 
 /** Upgrades a replicated cluster from the {@link PreviousBuild} under load, with one rollback. */
 @Tag("long")
-@Tag("rotation-8")
 @HeraldOnly("has no replication")
-@ResourceLock(Resources.GLOBAL) // alongside another cluster, both take several times as long
+@StartsCluster
 class RollingUpgradeTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final List<String> THIS_BUILD = List.of();

@@ -10,6 +10,7 @@ import io.herald.multijvm.HeraldOnly;
 import io.herald.multijvm.HeraldTool;
 import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.StartsCluster;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterProbe;
 import io.herald.multijvm.faults.harness.ClusterShape;
@@ -31,17 +32,14 @@ import java.util.stream.DoubleStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.ResourceLock;
-import org.junit.jupiter.api.parallel.Resources;
 
 /**
  * Grows a cluster from three nodes to six under load, loses nodes, and shrinks it again. {@code
  * -Dfaults.seed=N} selects other victims.
  */
 @Tag("long")
-@Tag("rotation-4")
 @HeraldOnly("has no replication")
-@ResourceLock(Resources.GLOBAL) // alongside another cluster, both take several times as long
+@StartsCluster
 class ScaleOutTest {
   private static final Duration LIMIT = Duration.ofMinutes(3);
   private static final double IMBALANCE_MAX = 1.5;

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 
 /** A replicated cluster with default settings on a machine that has almost no CPU time left. */
 @Tag("long")
-@Tag("rotation-8")
+@Tag("campaign")
 @HeraldOnly("has no replication")
 @EnabledIf(value = "io.herald.testkit.Volume#isLong", disabledReason = "takes up to ten minutes")
 @Isolated("starves all other tests")

@@ -1,13 +1,14 @@
 package io.herald.multijvm.model;
 
 import io.herald.multijvm.SharedCassandra;
+import io.herald.multijvm.StartsCluster;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The reference model against two nodes with the Cassandra store. */
 @Tag("long")
-@Tag("rotation-3")
+@StartsCluster
 class ModelOnCassandraTest extends ModelSuite {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 

@@ -1,17 +1,15 @@
 package io.herald.multijvm.model;
 
 import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.StartsCluster;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
-import org.junit.jupiter.api.parallel.ResourceLock;
-import org.junit.jupiter.api.parallel.Resources;
 
 /** The reference model against a replicated cluster that adds, loses and removes nodes. */
 @Tag("long")
-@Tag("rotation-5")
-@ResourceLock(Resources.GLOBAL) // alongside another cluster, both take several times as long
+@StartsCluster
 class ModelOnElasticTest extends ModelSuite {
   ModelOnElasticTest() {
     super(Store.ELASTIC, LaunchOptions::defaults, Duration.ZERO, Duration.ofMinutes(20));

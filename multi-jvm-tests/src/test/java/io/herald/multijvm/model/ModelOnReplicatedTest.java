@@ -1,11 +1,13 @@
 package io.herald.multijvm.model;
 
 import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.StartsCluster;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 
 /** The reference model against three nodes with the replicated store. */
 @Tag("long")
+@StartsCluster
 class ModelOnReplicatedTest extends ModelSuite {
   ModelOnReplicatedTest() {
     super(Store.REPLICATED, LaunchOptions::defaults, Duration.ofMinutes(1), Duration.ofMinutes(20));

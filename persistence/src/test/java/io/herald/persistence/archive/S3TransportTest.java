@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** How requests reach an S3 server: their encoding, TLS and proxies. */
 @Tag("long")
-@Tag("rotation-7")
+@Tag("s3")
 class S3TransportTest {
   /** Above 1 MiB, from which the SDK treats an upload as large. */
   private static final int BYTES = 3 << 20;

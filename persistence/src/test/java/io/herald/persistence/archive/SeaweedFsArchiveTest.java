@@ -4,7 +4,7 @@ import io.herald.testkit.S3Server.Vendor;
 import org.junit.jupiter.api.Tag;
 
 @Tag("long")
-@Tag("rotation-7")
+@Tag("s3")
 class SeaweedFsArchiveTest extends S3Contract {
   SeaweedFsArchiveTest() {
     super(Vendor.SEAWEEDFS);
