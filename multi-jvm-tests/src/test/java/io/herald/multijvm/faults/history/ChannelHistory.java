@@ -11,6 +11,8 @@ final class ChannelHistory {
   private final Map<Long, List<Receipt>> receipts = new ConcurrentHashMap<>();
   private volatile long existsFrom = Long.MAX_VALUE;
   private long consumedFrom = Long.MAX_VALUE;
+  volatile boolean isOrdered;
+  volatile boolean storesFins;
 
   ChannelHistory(ChannelKey key) {
     this.key = key;

@@ -399,7 +399,7 @@ class CheckerTest {
   }
 
   private Send invoke(int count, long dueAt) {
-    Send send = history.invoke(StampedMessage.id(1, published), count, "topic", dueAt, 0);
+    Send send = history.invoke(StampedMessage.id(1, published), count, "topic", dueAt, "");
     published += count;
     return send;
   }

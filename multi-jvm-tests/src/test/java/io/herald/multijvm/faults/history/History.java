@@ -7,15 +7,18 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.stream.LongStream;
 
 /**
  * Everything that the participants observed in one round. Each event is also written to a file for
@@ -26,6 +29,9 @@ public final class History implements AutoCloseable {
 
   private record Trouble(long from, long to) {}
 
+  private record Loss(String topic, long from, long to) {}
+
+  private final Queue<Loss> losses = new ConcurrentLinkedQueue<>();
   private final LongSupplier clock;
   private final HistoryFile file;
   private final Map<Long, Send> sendOf = new ConcurrentHashMap<>();
@@ -51,8 +57,8 @@ public final class History implements AutoCloseable {
   }
 
   /** Before its bytes are sent: from now on the broker may deliver it. */
-  public Send invoke(long firstId, int count, String topic, long dueAt, int node) {
-    Send send = new Send(firstId, count, topic, dueAt, node, now());
+  public Send invoke(long firstId, int count, String topic, long dueAt, String key) {
+    Send send = new Send(firstId, count, topic, dueAt, key, now());
     for (long id = firstId; id < send.endId(); id++) {
       sendOf.put(id, send);
     }
@@ -87,6 +93,62 @@ public final class History implements AutoCloseable {
     long now = now();
     channel(key).existsFrom(now);
     file.add(now, "channel", key);
+  }
+
+  /** The channel is ordered by key, and may store each FIN before the key's next delivery. */
+  public void channelIsOrdered(ChannelKey key, boolean storesFins) {
+    channel(key).isOrdered = true;
+    channel(key).storesFins = storesFins;
+  }
+
+  /** A recovery may lose what happened to this topic since a time in epoch milliseconds. */
+  public void allowLoss(String topic, long since) {
+    losses.add(new Loss(topic, since, now()));
+    troubled(since, now(), "recovery of " + topic);
+  }
+
+  boolean hasLoss(String topic) {
+    return losses.stream().anyMatch(loss -> loss.topic().equals(topic));
+  }
+
+  boolean isDoubtful(Send send) {
+    return !losses.isEmpty()
+        && losses.stream()
+            .anyMatch(
+                loss ->
+                    loss.topic().equals(send.topic())
+                        && send.invokedAt() <= loss.to()
+                        && (!send.isAcknowledged() || send.endedAt() >= loss.from()));
+  }
+
+  /** The IDs of a topic's messages that were acknowledged before a time, and must still exist. */
+  public Set<Long> acknowledgedBefore(String topic, long time) {
+    Set<Long> ids = new HashSet<>();
+    for (Send send : sends) {
+      if (send.topic().equals(topic)
+          && send.isAcknowledged()
+          && send.endedAt() < time
+          && !isDoubtful(send)) {
+        LongStream.range(send.firstId(), send.endId()).forEach(ids::add);
+      }
+    }
+    return ids;
+  }
+
+  /**
+   * Whether a topic's consumers have received a message sent after a time, and all earlier ones.
+   */
+  public boolean hasProgressed(String topic, long since) {
+    for (Send send : sends) {
+      if (send.topic().equals(topic) && send.isAcknowledged()) {
+        if (!isReceivedEverywhere(send, false)) {
+          return false;
+        } else if (send.invokedAt() > since) {
+          return true;
+        }
+      }
+    }
+    return false;
   }
 
   /** A consumer is subscribed. */
@@ -220,12 +282,16 @@ public final class History implements AutoCloseable {
 
   /** True if every acknowledged message has reached every channel that must receive it. */
   public boolean isAllReceived() {
-    return sends.stream().filter(Send::isAcknowledged).allMatch(this::isReceivedEverywhere);
+    return sends.stream()
+        .filter(Send::isAcknowledged)
+        .allMatch(send -> isReceivedEverywhere(send, true));
   }
 
-  private boolean isReceivedEverywhere(Send send) {
+  private boolean isReceivedEverywhere(Send send, boolean isFinal) {
     for (ChannelHistory channel : channels.values()) {
-      if (channel.isOwed(send)) {
+      if (channel.isOwed(send)
+          && !isDoubtful(send)
+          && (isFinal || channel.consumedFrom() < Long.MAX_VALUE)) {
         for (long id = send.firstId(); id < send.endId(); id++) {
           if (!channel.has(id)) {
             return false;

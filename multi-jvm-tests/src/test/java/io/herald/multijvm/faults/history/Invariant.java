@@ -8,6 +8,8 @@ public enum Invariant {
   I2_EXPECTED,
   /** Finished and in-flight messages are not redelivered, except for a few during faults. */
   I3_SETTLED,
+  /** Messages are stored and delivered in the order that their connection or key requires. */
+  I4_ORDERED,
   /** Deferred messages are never early and not too late, and attempt counts increase. */
   I6_TIMELY,
   /** Once the cluster is idle, no messages are left and the counters match what was stored. */

@@ -22,6 +22,7 @@ public final class Receipt {
   private volatile State state = State.HELD;
   private volatile long saidAt;
   private volatile long notBefore;
+  private volatile long finishedAt = Long.MAX_VALUE;
 
   Receipt(ConsumerSession session, long id, String messageId, int attempt, long receivedAt) {
     this.session = session;
@@ -34,6 +35,7 @@ public final class Receipt {
 
   void say(State what, long now, long delayMillis) {
     state = what;
+    finishedAt = what == State.FINISHED ? now : finishedAt;
     saidAt = now;
     notBefore = now + delayMillis;
   }
@@ -59,6 +61,10 @@ public final class Receipt {
   /** The delivery time in epoch milliseconds. */
   public long receivedAt() {
     return receivedAt;
+  }
+
+  long finishedAt() {
+    return finishedAt;
   }
 
   public State state() {

@@ -55,7 +55,7 @@ final class Redeliveries {
   }
 
   private void checkAgain(Receipt before, Receipt again) {
-    if (isOldNews(before, again)) {
+    if (isOldNews(before, again) || history.isDoubtful(history.sendOf(again.id()))) {
       return;
     }
     if (before.state() == State.FINISHED) {

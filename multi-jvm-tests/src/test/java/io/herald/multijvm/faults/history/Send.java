@@ -19,17 +19,17 @@ public final class Send {
   private final int count;
   private final String topic;
   private final long dueAt;
-  private final int node;
+  private final String key;
   private final long invokedAt;
   private volatile Outcome outcome = Outcome.UNKNOWN;
   private volatile long endedAt = Long.MAX_VALUE;
 
-  Send(long firstId, int count, String topic, long dueAt, int node, long invokedAt) {
+  Send(long firstId, int count, String topic, long dueAt, String key, long invokedAt) {
     this.firstId = firstId;
     this.count = count;
     this.topic = topic;
     this.dueAt = dueAt;
-    this.node = node;
+    this.key = key;
     this.invokedAt = invokedAt;
   }
 
@@ -61,9 +61,9 @@ public final class Send {
     return dueAt;
   }
 
-  /** The zero-based index of the node it was sent to. */
-  public int node() {
-    return node;
+  /** Its ordering key; empty if it has none. */
+  String key() {
+    return key;
   }
 
   /** The time just before it was sent, in epoch milliseconds. */
@@ -87,6 +87,6 @@ public final class Send {
   @Override
   public String toString() {
     String ids = StampedMessage.text(firstId) + (count > 1 ? "+" + (count - 1) : "");
-    return outcome + " " + ids + " to " + topic + " at " + invokedAt + " via node " + node;
+    return outcome + " " + ids + " to " + topic + " at " + invokedAt;
   }
 }

@@ -17,11 +17,16 @@ final class StoredOnce {
         .forEach(foreignMessage -> violations.add(I2_EXPECTED, foreignMessage));
     for (ChannelHistory channel : history.channels()) {
       for (Send send : history.sends()) {
-        if (channel.isOwed(send)) {
+        if (channel.isOwed(send) && !history.isDoubtful(send)) {
           checkWhole(send, channel, violations);
         }
       }
-      channel.receipts().values().forEach(same -> checkOnce(same, channel, violations));
+      channel.receipts().values().stream()
+          .filter(same -> !history.isDoubtful(history.sendOf(same.get(0).id())))
+          .forEach(same -> checkOnce(same, channel, violations));
+      if (channel.isOrdered) {
+        KeyOrder.check(history, channel, violations);
+      }
     }
   }
 

@@ -29,7 +29,10 @@ final class Timeliness {
     if (early > limits.inexactMillis()) {
       violations.add(I6_TIMELY, early + " ms early: " + first + "; " + send);
     }
-    if (channel.isOwed(send) && first.receivedAt() > latest(send, channel, first.receivedAt())) {
+    if (channel.isOwed(send)
+        && !channel.isOrdered
+        && !history.isDoubtful(send)
+        && first.receivedAt() > latest(send, channel, first.receivedAt())) {
       violations.add(I6_TIMELY, -early + " ms late: " + first + "; " + send);
     }
   }

@@ -15,6 +15,11 @@ import java.util.Random;
 public final class Composer {
   private static final int LARGEST_BATCH = 20;
   private static final int LONGEST_DELAY_MILLIS = 3000;
+  private static final int KEYS = 4;
+  private static final int KEYED_BATCH = 3;
+
+  /** A deferred message holds up its key. */
+  private static final int KEYED_DELAY_MILLIS = 500;
 
   private final History history;
   private final int publisher;
@@ -27,7 +32,7 @@ public final class Composer {
    * @param publisher the publisher's number, which is unique within the history
    * @param paddingMax the maximum padding of a body
    */
-  Composer(History history, int publisher, String topic, int paddingMax, Random random) {
+  public Composer(History history, int publisher, String topic, int paddingMax, Random random) {
     this.history = history;
     this.publisher = publisher;
     this.topic = topic;
@@ -67,17 +72,31 @@ public final class Composer {
   }
 
   /** A random request: 50% single messages, 25% batches and 25% deferred messages. */
-  Post post(int node) {
-    String to = "?topic=" + topic;
-    int choice = random.nextInt(4);
-    if (choice == 0) {
-      Send send = invoke(1 + random.nextInt(LARGEST_BATCH), 0, node);
-      return new Post(send, "/mpub" + to + "&binary=true", CommandBytes.batch(bodies(send)));
-    }
-    int delay = choice == 1 ? 1 + random.nextInt(LONGEST_DELAY_MILLIS) : 0;
-    long dueAt = delay == 0 ? 0 : System.currentTimeMillis() + delay;
-    Send send = invoke(1, dueAt, node);
-    return new Post(send, "/pub" + to + "&defer=" + delay, body(send.firstId(), dueAt));
+  public Post post() {
+    return switch (random.nextInt(4)) {
+      case 0 -> post(1 + random.nextInt(LARGEST_BATCH), 0, "");
+      case 1 -> post(1, 1 + random.nextInt(LONGEST_DELAY_MILLIS), "");
+      default -> post(1, 0, "");
+    };
+  }
+
+  /** A random request with one of this publisher's ordering keys. */
+  Post keyedPost() {
+    String key = "k" + publisher + "-" + random.nextInt(KEYS);
+    return switch (random.nextInt(12)) {
+      case 0, 1, 2 -> post(KEYED_BATCH, 0, key);
+      case 3 -> post(1, 1 + random.nextInt(KEYED_DELAY_MILLIS), key);
+      default -> post(1, 0, key);
+    };
+  }
+
+  private Post post(int count, int delayMillis, String key) {
+    String to = "?topic=" + topic + (key.isEmpty() ? "" : "&key=" + key);
+    long dueAt = delayMillis == 0 ? 0 : System.currentTimeMillis() + delayMillis;
+    Send send = invoke(count, dueAt, key);
+    return count > 1
+        ? new Post(send, "/mpub" + to + "&binary=true", CommandBytes.batch(bodies(send)))
+        : new Post(send, "/pub" + to + "&defer=" + delayMillis, body(send.firstId(), dueAt));
   }
 
   private List<byte[]> bodies(Send batch) {
@@ -89,9 +108,15 @@ public final class Composer {
   }
 
   private Send invoke(int count, long dueAt, int node) {
+    Send send = invoke(count, dueAt, "");
+    history.note(send + " via node " + node);
+    return send;
+  }
+
+  private Send invoke(int count, long dueAt, String key) {
     long first = StampedMessage.id(publisher, next);
     next += count;
-    return history.invoke(first, count, topic, dueAt, node);
+    return history.invoke(first, count, topic, dueAt, key);
   }
 
   private byte[] body(long id, long dueAt) {

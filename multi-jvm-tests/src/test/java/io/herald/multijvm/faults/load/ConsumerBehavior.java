@@ -15,6 +15,9 @@ record ConsumerBehavior(
   /** A realistic consumer. */
   static final ConsumerBehavior UNRELIABLE = new ConsumerBehavior(150, 2, Optional.empty());
 
+  /** Holds no message, which would stop an ordered channel until its timeout. */
+  static final ConsumerBehavior PROMPT = new ConsumerBehavior(100, 0, Optional.empty());
+
   /** Finishes all. */
   static final ConsumerBehavior DRAINING = new ConsumerBehavior(0, 0, Optional.empty());
 

@@ -26,6 +26,7 @@ final class Subscription implements Runnable {
   private final ExecutorService threads;
   private final Random random;
   private final Map<InetSocketAddress, FaultConsumer> connections = new ConcurrentHashMap<>();
+  private final ConsumerBehavior usual;
   private volatile ConsumerBehavior manner;
   private volatile boolean stopped;
 
@@ -39,6 +40,7 @@ final class Subscription implements Runnable {
     this.cluster = cluster;
     this.channel = channel;
     this.history = history;
+    this.usual = manner;
     this.manner = manner;
     this.threads = threads;
     this.random = random;
@@ -48,6 +50,10 @@ final class Subscription implements Runnable {
   void behave(ConsumerBehavior now) {
     manner = now;
     connections.values().forEach(FaultConsumer::stop);
+  }
+
+  void behaveAsUsual() {
+    behave(usual);
   }
 
   /** Resets all connections, which are then reopened. */

@@ -1,5 +1,6 @@
 package io.herald.multijvm.faults.load;
 
+import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.CountsReader;
 import io.herald.multijvm.faults.harness.TestCluster;
@@ -10,11 +11,14 @@ import io.herald.multijvm.faults.history.Invariant;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
@@ -22,16 +26,28 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
- * The publishers and consumers of a round. Each topic has several publishers and two channels, each
- * with a consumer that requeues or holds some messages.
+ * The publishers and consumers of a round.
+ *
+ * <p>A plain topic has pipelining publishers that never retry, and two channels, each with a
+ * consumer that requeues or holds some messages.
+ *
+ * <p>A keyed topic has one {@link KeyedPublisher}, whose messages have ordering keys. Its second
+ * channel is ordered by key. A third channel stays unread until the end, because the loss of a
+ * message that was already delivered would otherwise go unnoticed.
  */
 public final class Workload implements AutoCloseable {
   private static final Duration END_LIMIT = Duration.ofMinutes(1);
   private static final Duration DRAIN_LIMIT = Duration.ofMinutes(4);
   private static final Duration LOST_AFTER = Duration.ofSeconds(10);
   private static final List<String> CHANNELS = List.of("first", "second");
+  private static final String BACKLOG = "backlog";
+  private static final Duration PROGRESS_LIMIT = Duration.ofMinutes(3);
+  private static final Duration PROGRESS_POLL = Duration.ofMillis(100);
+  private static final int LARGE_PADDING = 256 << 10;
+  private static final int ORDERED_PER_SECOND = 10;
   private static final int KEYED_PER_SECOND = 100;
   private static final int NEW_PER_SECOND = 4;
   private static final AtomicInteger ROUNDS = new AtomicInteger();
@@ -42,6 +58,8 @@ public final class Workload implements AutoCloseable {
   private final Random random;
   private final CountsReader bookKeeper;
   private final Set<String> topics = new ConcurrentSkipListSet<>();
+  private final List<String> plainTopics = new ArrayList<>();
+  private final List<String> keyedTopics = new ArrayList<>();
   private final List<ChannelKey> unread = new CopyOnWriteArrayList<>(); // until the round ends
   private final List<FaultPublisher> publishers = new ArrayList<>();
   private final List<KeyedPublisher> keyedPublishers = new ArrayList<>();
@@ -55,22 +73,41 @@ public final class Workload implements AutoCloseable {
   /**
    * The size of the workload.
    *
-   * @param topics the number of topics
-   * @param publishers the number of publishers per topic
-   * @param messagesPerSecond the maximum total publish rate
+   * @param topics the number of plain topics
+   * @param publishers the number of publishers per plain topic
+   * @param messagesPerSecond the maximum total publish rate of the plain topics, or of the keyed
+   *     ones if there are no others
    * @param paddingMax the maximum padding of a message
    * @param isVaried for single nodes only. Adds an HTTP publisher with deduplication keys to each
    *     topic, and creates new topics continuously. Also leaves the first topic's second channel
    *     unread until the end, because the loss of messages that were already delivered would
    *     otherwise go unnoticed
+   * @param keyedTopics the number of keyed topics. Next to plain topics, they are ordered topics
+   *     with two partitions
    */
   public record Plan(
-      int topics, int publishers, int messagesPerSecond, int paddingMax, boolean isVaried) {
+      int topics,
+      int publishers,
+      int messagesPerSecond,
+      int paddingMax,
+      boolean isVaried,
+      int keyedTopics) {
     public static final Plan DEFAULT = new Plan(2, 2, Volume.of(1000, 2500), 200, false);
     public static final Plan LIGHT = new Plan(2, 2, Volume.of(400, 2500), 200, false);
 
     /** A topic in each of up to six Raft groups. */
     public static final Plan EVERY_GROUP = new Plan(6, 1, Volume.of(120, 600), 200, false);
+
+    /** Plain topics, and one keyed topic. */
+    public Plan(
+        int topics, int publishers, int messagesPerSecond, int paddingMax, boolean isVaried) {
+      this(topics, publishers, messagesPerSecond, paddingMax, isVaried, 1);
+    }
+
+    /** Only keyed topics, with one partition each. Their names have consecutive hash codes. */
+    public static Plan keyed(int topics, int messagesPerSecond, int paddingMax) {
+      return new Plan(0, 0, messagesPerSecond, paddingMax, false, topics);
+    }
   }
 
   public Workload(TestCluster cluster, History history, Plan plan, Random random) {
@@ -84,31 +121,60 @@ public final class Workload implements AutoCloseable {
   /** Creates topics and channels, and starts all clients. */
   public void start() throws Exception {
     int round = ROUNDS.incrementAndGet();
-    int rate = plan.messagesPerSecond() / plan.topics() / plan.publishers();
     for (int i = 0; i < plan.topics(); i++) {
-      String topic = "round" + round + "-" + i;
-      topics.add(topic);
-      for (String channel : CHANNELS) {
-        ChannelKey key = new ChannelKey(topic, channel);
-        createEverywhere(key);
-        if (plan.isVaried() && i == 0 && !channel.equals(CHANNELS.get(0))) {
-          unread.add(key);
-        } else {
-          subscribe(key);
-        }
-      }
-      for (int p = 0; p < plan.publishers(); p++) {
-        publish(composer(topic), rate);
-      }
-      if (plan.isVaried()) {
-        Composer composer = composer(topic);
-        dedupKeyed(() -> composer, KEYED_PER_SECOND);
-      }
+      startPlain("round" + round + "-" + i);
+    }
+    for (int i = 0; i < plan.keyedTopics(); i++) {
+      startKeyed("round" + round + "-keyed-" + (char) ('a' + i));
     }
     if (plan.isVaried()) {
       Random founding = newRandom(); // on another thread
-      dedupKeyed(() -> found("round" + round + "-new" + unread.size(), founding), NEW_PER_SECOND);
+      publishKeyed(
+          () -> found("round" + round + "-new" + unread.size(), founding).post(), NEW_PER_SECOND);
     }
+  }
+
+  private void startPlain(String topic) throws Exception {
+    topics.add(topic);
+    plainTopics.add(topic);
+    for (String channel : CHANNELS) {
+      ChannelKey key = new ChannelKey(topic, channel);
+      createEverywhere(key, "");
+      if (plan.isVaried() && plainTopics.size() == 1 && !channel.equals(CHANNELS.get(0))) {
+        unread.add(key);
+      } else {
+        subscribe(key, ConsumerBehavior.UNRELIABLE);
+      }
+    }
+    for (int i = 0; i < plan.publishers(); i++) {
+      publish(composer(topic), plan.messagesPerSecond() / plan.topics() / plan.publishers());
+    }
+    if (plan.isVaried()) {
+      publishKeyed(composer(topic)::post, KEYED_PER_SECOND);
+    }
+  }
+
+  private void startKeyed(String topic) throws Exception {
+    topics.add(topic);
+    keyedTopics.add(topic);
+    boolean isOrdered = plan.topics() > 0;
+    ChannelKey first = new ChannelKey(topic, CHANNELS.get(0));
+    ChannelKey byKey = new ChannelKey(topic, CHANNELS.get(1));
+    ChannelKey backlog = new ChannelKey(topic, BACKLOG);
+    for (ChannelKey key : List.of(first, byKey, backlog)) {
+      createEverywhere(key, isOrdered ? "&ordered=true&partition_num=2" : "");
+      if (isOrdered) {
+        history.channelIsOrdered(key, false);
+      }
+    }
+    postEverywhere("/channel/config" + query(byKey) + "&order-by=key");
+    history.channelIsOrdered(byKey, cluster.shape().isShared() || !cluster.shape().isOnPowerDisk());
+    subscribe(first, ConsumerBehavior.PROMPT);
+    subscribe(byKey, ConsumerBehavior.PROMPT);
+    unread.add(backlog);
+    publishKeyed(
+        composer(topic)::keyedPost,
+        isOrdered ? ORDERED_PER_SECOND : plan.messagesPerSecond() / plan.keyedTopics());
   }
 
   /**
@@ -123,33 +189,45 @@ public final class Workload implements AutoCloseable {
     return composer(topic, new Random(founding.nextLong()));
   }
 
-  private void dedupKeyed(Supplier<Composer> composers, int rate) {
-    KeyedPublisher publisher =
-        new KeyedPublisher(cluster.nodes().get(0), composers, history, new Pace(rate));
+  private void publishKeyed(Supplier<Composer.Post> posts, int rate) {
+    KeyedPublisher publisher = new KeyedPublisher(keyedNodes(), posts, history, rate);
     keyedPublishers.add(publisher);
     publishing.execute(publisher);
   }
 
-  /** Nodes that do not share topics each need the channels created before the first message. */
-  private void createEverywhere(ChannelKey key) throws Exception {
-    for (ClusterNode node : cluster.nodes()) {
-      String path = "/channel/create?topic=" + key.topic() + "&channel=" + key.channel();
-      Await.until(
-          node + " has " + key,
-          END_LIMIT,
-          () -> {
-            node.http().post("/topic/create?topic=" + key.topic());
-            return node.http().post(path).status();
-          },
-          code -> code == 200);
-    }
+  /** Independent nodes share neither deduplication keys nor order, so only one of them is used. */
+  private Supplier<List<HttpProbe>> keyedNodes() {
+    List<ClusterNode> first = cluster.nodes().subList(0, 1);
+    return () ->
+        (cluster.shape().isShared() ? cluster.running() : first)
+            .stream().map(ClusterNode::http).toList();
+  }
+
+  private void createEverywhere(ChannelKey key, String topicOptions) throws Exception {
+    postEverywhere("/topic/create?topic=" + key.topic() + topicOptions);
+    postEverywhere("/channel/create" + query(key));
     history.channelExists(key);
   }
 
-  private void subscribe(ChannelKey key) {
+  /** Nodes that do not share topics each need their channels before the first message. */
+  private void postEverywhere(String path) throws Exception {
+    List<ClusterNode> nodes = cluster.nodes();
+    for (ClusterNode node : cluster.shape().isShared() ? nodes.subList(0, 1) : nodes) {
+      Await.until(
+          node + " accepts " + path,
+          END_LIMIT,
+          () -> node.http().post(path).status(),
+          status -> status == 200);
+    }
+  }
+
+  private static String query(ChannelKey key) {
+    return "?topic=" + key.topic() + "&channel=" + key.channel();
+  }
+
+  private void subscribe(ChannelKey key, ConsumerBehavior manner) {
     Subscription subscription =
-        new Subscription(
-            cluster, key, history, ConsumerBehavior.UNRELIABLE, consuming, newRandom());
+        new Subscription(cluster, key, history, manner, consuming, newRandom());
     subscriptions.add(subscription);
     consuming.execute(subscription);
   }
@@ -174,9 +252,61 @@ public final class Workload implements AutoCloseable {
     return new Random(random.nextLong());
   }
 
-  /** One of its topics. */
+  /** Its plain topics, and then its keyed ones. */
+  public List<String> topics() {
+    return Stream.concat(plainTopics.stream(), keyedTopics.stream()).toList();
+  }
+
+  /** Waits until these topics have delivered a new message and all earlier ones. */
+  public void awaitProgress(Collection<String> names) {
+    long since = System.currentTimeMillis();
+    Await.until(
+        "all topics deliver new messages",
+        PROGRESS_LIMIT,
+        () -> {
+          Await.pass(PROGRESS_POLL);
+          return names.stream().filter(topic -> !history.hasProgressed(topic, since)).toList();
+        },
+        List::isEmpty);
+  }
+
+  /** Publishes at least this many bytes to a topic, in large messages. */
+  public void fill(String topic, long bytes) throws Exception {
+    Composer composer =
+        new Composer(history, composers.incrementAndGet(), topic, LARGE_PADDING, newRandom());
+    KeyedPublisher publisher = new KeyedPublisher(keyedNodes(), composer::keyedPost, history, 1);
+    CompletableFuture.delayedExecutor(
+            Await.scaled(PROGRESS_LIMIT).toMillis(), TimeUnit.MILLISECONDS)
+        .execute(publisher::stop);
+    for (long sent = 0; sent < bytes; ) {
+      Composer.Post post = publisher.publish();
+      if (!post.send().isAcknowledged()) {
+        throw new AssertionError(topic + " accepts no publishes");
+      }
+      sent += post.body().length;
+    }
+  }
+
+  /**
+   * Lets a recovery lose what these topics have stored from a time in epoch milliseconds until now.
+   * Call it while they are unavailable.
+   */
+  public void allowLoss(Collection<String> names, long since) {
+    names.forEach(topic -> history.allowLoss(topic, since));
+  }
+
+  /**
+   * Checks that a node with a copy of the data has all messages of the keyed topics that were
+   * acknowledged before a time in epoch milliseconds.
+   */
+  public void verifyRestored(InetSocketAddress node, long before) {
+    keyedTopics.forEach(
+        topic -> Backlog.verify(history, node, new ChannelKey(topic, BACKLOG), before));
+  }
+
+  /** One of its plain topics. */
   public String anyTopic() {
-    return List.copyOf(topics).get(random.nextInt(topics.size()));
+    return plainTopics.get(random.nextInt(plainTopics.size()));
   }
 
   /** One of its channels. */
@@ -196,7 +326,7 @@ public final class Workload implements AutoCloseable {
 
   /** Restores the consumers' initial behavior. */
   public void rememberMessages() {
-    subscriptions.forEach(subscription -> subscription.behave(ConsumerBehavior.UNRELIABLE));
+    subscriptions.forEach(Subscription::behaveAsUsual);
   }
 
   /** The times of consecutive publish failures, in epoch milliseconds. */
@@ -208,7 +338,7 @@ public final class Workload implements AutoCloseable {
   public FinalCounts drain() throws Exception {
     stopPublishing();
     end(publishing);
-    unread.forEach(this::subscribe);
+    unread.forEach(key -> subscribe(key, ConsumerBehavior.DRAINING));
     subscriptions.forEach(subscription -> subscription.behave(ConsumerBehavior.DRAINING));
     if (!Await.isMetWithin(DRAIN_LIMIT, this::isDrained)) {
       history.found(Invariant.I7_BALANCED, "not drained within " + DRAIN_LIMIT);
