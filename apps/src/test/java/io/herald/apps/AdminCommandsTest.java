@@ -381,6 +381,8 @@ class AdminCommandsTest {
         "topic create t --partitions=1025|--partitions=1025: must be 1 to 1024",
         "topic create t --partitions=x|--partitions",
         "topic delete t|delete needs --yes without a terminal",
+        "topic empty t|empty needs --yes without a terminal",
+        "channel delete t c|delete needs --yes without a terminal",
         "channel empty t c|empty needs --yes without a terminal",
         "channel delete t|CHANNEL",
         "channel seek t c|Missing required option",

@@ -311,6 +311,15 @@ class AuthorizationTest {
   }
 
   @Test
+  void aSubscriberCannotMoveItsChannel() throws Exception {
+    try (NsqConnection consumer = node.connection()) {
+      consumer.auth("guest");
+      consumer.send("SUB_ADVANCED moved c 0 special:-1\n");
+      assertThat(consumer.reply().text()).contains("needs the admin role");
+    }
+  }
+
+  @Test
   void aSubscriberCreatesNoDeadLetterTopic() throws Exception {
     declare("root", "jobs", "");
     expect(200, "root", "nsqd POST /pub?topic=jobs x");

@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
@@ -9,6 +10,7 @@ import io.herald.testkit.FreePort;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
@@ -63,6 +65,11 @@ class ClusterPortsTest {
       assertThat(answers(Optional.of(keys(flag)))).as(flag).isFalse();
     }
     assertThat(answers(Optional.empty())).isFalse();
+    assertThat(answers(own, keys("--cluster-open"))).as("to a client with other keys").isFalse();
+    for (int port : List.of(ports.get(0), ports.get(0) + 1)) {
+      assertThatThrownBy(() -> new Socket("127.0.0.2", port).close())
+          .isInstanceOf(ConnectException.class);
+    }
     Random random = new Random(1);
     for (int i = 0; i < BYTES_MAX; i++) {
       try (Socket intruder = new Socket(InetAddress.getLoopbackAddress(), ports.get(0) + i % 2)) {
@@ -123,12 +130,17 @@ class ClusterPortsTest {
 
   /** Whether the Raft port responds to a status request, which any authenticated peer may send. */
   private boolean answers(Optional<ClusterKeys> keys) throws GeneralSecurityException {
+    return answers(keys, own()); // so that the node has to refuse
+  }
+
+  private boolean answers(Optional<ClusterKeys> keys, ClusterKeys trusting)
+      throws GeneralSecurityException {
     SocketFactory sockets = SocketFactory.getDefault();
     if (keys.isPresent()) {
       SSLContext tls = SSLContext.getInstance("TLS");
       tls.init(
           new KeyManager[] {keys.get().keyManager()},
-          new TrustManager[] {own().trustManager()}, // so that the node has to refuse
+          new TrustManager[] {trusting.trustManager()},
           null);
       sockets = tls.getSocketFactory();
     }

@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import akka.actor.ExtendedActorSystem;
@@ -178,6 +179,17 @@ class ClusterTlsTest {
     otherCa.writeCa(files.resolve("ca.pem"));
     try (ClusterNode node = ClusterNode.start(files)) {
       expectRefusal(node, "the other side does not accept this node's key");
+    }
+  }
+
+  @Test
+  void ciphersNeedForwardSecrecyAndAuthenticatedEncryption() throws Exception {
+    try (SSLSocket socket = connect(ca.clientContext(ca.issue("insider", KeyKind.EC_P256)))) {
+      socket.setEnabledCipherSuites(
+          new String[] {
+            "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256", "TLS_RSA_WITH_AES_128_GCM_SHA256"
+          });
+      assertThatThrownBy(socket::startHandshake).isInstanceOf(IOException.class);
     }
   }
 

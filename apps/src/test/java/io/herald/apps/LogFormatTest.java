@@ -47,6 +47,13 @@ class LogFormatTest {
   }
 
   @Test
+  void credentialsAreMaskedInMessagesAndFailures() {
+    assertThat(line("to http://ann:sesame@host", new IllegalStateException("/a?token=sesame")))
+        .contains("http://...@host", "token=...")
+        .doesNotContain("sesame");
+  }
+
+  @Test
   void journalLinesHaveAPriorityPrefix() {
     assertThat(LogFormat.Journal.prioritized("a\n\tat b\n", Level.ERROR))
         .isEqualTo("<3>a\n<3>\tat b\n");

@@ -12,6 +12,8 @@ import io.herald.http.access.BearerToken;
 import io.herald.http.access.CallerFile;
 import io.herald.http.access.CallerFileException;
 import io.herald.testkit.Await;
+import io.herald.testkit.CommandBytes;
+import io.herald.testkit.NsqConnection;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
@@ -19,11 +21,13 @@ import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
+import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
@@ -80,6 +84,7 @@ class NodeHttpTest {
             request("http", node.http(), change, "").POST(BodyPublishers.noBody()).build();
         assertThat(client.send(plain, BodyHandlers.ofString()).body()).contains("TLS_REQUIRED");
       }
+      assertNsqClientsNeedTls(node);
       assertThat(post(client, node.https().orElseThrow(), tombstone, "").body())
           .contains("MISSING_ARG_NODE");
     } finally {
@@ -100,6 +105,8 @@ class NodeHttpTest {
       HttpClient client = client(authority.clientContext());
       Endpoint https = node.https().orElseThrow();
 
+      assertNsqClientsNeedTls(node);
+      assertListensOnlyOnItsAddresses(node);
       HttpResponse<String> plain = get(client, "http", node.http(), "/ping", "");
       assertThat(plain.statusCode()).isEqualTo(403);
       assertThat(plain.body())
@@ -122,6 +129,12 @@ class NodeHttpTest {
           .isEqualTo(403);
       assertThat(get(client, "https", console, "/api/nodes/" + node.http(), limited).statusCode())
           .isEqualTo(403);
+      HttpRequest login =
+          request("https", console, "/login", "").POST(BodyPublishers.ofString(token)).build();
+      HttpHeaders session = client.send(login, BodyHandlers.discarding()).headers();
+      assertThat(session.firstValue("Set-Cookie").orElseThrow()).endsWith("; Secure");
+      assertThat(session.firstValue("Content-Security-Policy").orElseThrow())
+          .contains("script-src 'self';", "frame-ancestors 'none'");
       assertThat(node.warnings()).isEmpty();
 
       Path tokenFile = Files.writeString(directory.resolve("token"), token + "\n");
@@ -143,6 +156,30 @@ class NodeHttpTest {
     } finally {
       node.stop().run();
     }
+  }
+
+  private static void assertNsqClientsNeedTls(RunningNode node) throws IOException {
+    for (byte[] command :
+        List.of(
+            CommandBytes.pub("t", new byte[1]),
+            CommandBytes.sub("t", "c"),
+            CommandBytes.auth("x"))) {
+      try (NsqConnection plain = NsqConnection.open(node.tcp().socketAddress())) {
+        plain.identify("{}");
+        plain.send(command);
+        assertThat(plain.reply().text()).endsWith("(TLS required)");
+      }
+    }
+  }
+
+  private static void assertListensOnlyOnItsAddresses(RunningNode node) {
+    Stream.concat(
+            Stream.of(node.tcp(), node.http(), node.lookupTcp(), node.lookupHttp()),
+            Stream.of(node.https().orElseThrow(), node.console().orElseThrow()))
+        .forEach(
+            own ->
+                assertThatThrownBy(() -> new Socket("127.0.0.2", own.port()).close(), "%s", own)
+                    .isInstanceOf(ConnectException.class));
   }
 
   /**

@@ -87,6 +87,8 @@ class NsqadminApiTest {
             "--broadcast-address=127.0.0.1",
             "--base-path=/nsq",
             "--admin-user=ann",
+            "--acl-http-header=X-Person",
+            "--allow-config-from-cidr=127.0.0.1/32",
             "--notification-http-endpoint=" + url + "/hook",
             "--graphite-url=" + url,
             "--proxy-graphite");
@@ -118,7 +120,7 @@ class NsqadminApiTest {
             .timeout(Await.scaled(NodeUnderTest.TIMEOUT))
             .method(method, BodyPublishers.ofString(body));
     if (!user.isEmpty()) {
-      request.header("X-Forwarded-User", user);
+      request.header("X-Person", user);
     }
     return HTTP.send(request.build(), BodyHandlers.ofString());
   }
@@ -273,9 +275,7 @@ class NsqadminApiTest {
 
   private static String askFromForeignPage(Endpoint port, String line) throws IOException {
     return ask(
-        port,
-        line,
-        "Host: evil.example:4171\r\nOrigin: http://evil.example:4171\r\nX-Forwarded-User: ann");
+        port, line, "Host: evil.example:4171\r\nOrigin: http://evil.example:4171\r\nX-Person: ann");
   }
 
   private static String ask(Endpoint port, String line, String headers) throws IOException {
@@ -312,6 +312,17 @@ class NsqadminApiTest {
         .isEqualTo(node.running().lookupHttp().toString());
     assertThat(send("PUT", "/config/base_path", "/x", "ann").body())
         .isEqualTo("{\"message\":\"INVALID_OPTION\"}");
+  }
+
+  @Test
+  void settingsAreHiddenFromOtherAddresses() throws Exception {
+    int port = node.running().console().orElseThrow().port();
+    try (Socket far = new Socket("127.0.0.1", port, InetAddress.getByName("127.0.0.2"), 0)) {
+      far.setSoTimeout(Await.limitMillis());
+      far.getOutputStream()
+          .write("GET /nsq/config/log_level HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(UTF_8));
+      assertThat(new String(far.getInputStream().readNBytes(12), UTF_8)).isEqualTo("HTTP/1.1 403");
+    }
   }
 
   @Test
@@ -370,7 +381,7 @@ class NsqadminApiTest {
         HttpRequest.newBuilder(
                 URI.create("http://" + node.running().console().orElseThrow() + "/nsq" + path))
             .timeout(Await.scaled(NodeUnderTest.TIMEOUT))
-            .header("X-Forwarded-User", "ann")
+            .header("X-Person", "ann")
             .POST(BodyPublishers.ofInputStream(() -> new ByteArrayInputStream(body)))
             .build();
     assertThat(HTTP.send(chunked, BodyHandlers.discarding()).statusCode()).isEqualTo(413);

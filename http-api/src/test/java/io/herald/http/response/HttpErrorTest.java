@@ -24,6 +24,8 @@ class HttpErrorTest {
     expected.put(new TimeoutException("Ask timed out"), "503 TIMEOUT");
     expected.put(new AbruptStageTerminationException(null), "503 EXITING");
     expected.put(new RejectedExecutionException(), "503 EXITING");
+    expected.put(BrokerException.notStored("full"), "503 NOT_STORED");
+    expected.put(BrokerException.unknown("failed"), "504 OUTCOME_UNKNOWN");
     expected.put(BrokerException.noTopic(), "404 TOPIC_NOT_FOUND");
     expected.put(new IllegalStateException("bug"), "500 INTERNAL_ERROR");
     expected.forEach(

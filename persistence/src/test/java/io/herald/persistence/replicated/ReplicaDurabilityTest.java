@@ -6,7 +6,9 @@ import io.herald.testkit.Await;
 import io.herald.testkit.DiskTrace;
 import io.herald.testkit.DiskTrace.Operations;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -21,6 +23,8 @@ class ReplicaDurabilityTest extends ThreeMachines {
     store(1, "one");
     awaitEvents(machines[0], "one");
     awaitEvents(machines[1], "one");
+    assertThat(Files.getPosixFilePermissions(directory.resolve("node0/raft")))
+        .isEqualTo(PosixFilePermissions.fromString("rwx------"));
     int group = machines[0].shardOf(ID);
     List<Path> replicas = List.of(groups(0).get(group), groups(1).get(group));
     stopAll();
@@ -31,6 +35,9 @@ class ReplicaDurabilityTest extends ThreeMachines {
       store(2, "two");
       assertThat(replicas.stream().map(trace.completed()::in))
           .allSatisfy(ReplicaDurabilityTest::assertStartAndElectionAreDurable);
+      assertThat(trace.completed().in(directory.resolve("node0/raft")))
+          .matches(
+              disk -> disk.hasInOneThread("fsync /membership.json.tmp", "fsync /"), "identity");
     }
     awaitEvents(machines[0], "one", "two");
     machines[0].store().syncAll(); // so that its next fsync is for the next event

@@ -3,7 +3,9 @@ package io.herald.tools.pipe;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.herald.client.ClientSettings;
 import io.herald.tools.pipe.ServerOptions.Server;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -39,6 +41,18 @@ class ServerOptionsTest {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> parse(Map.of(), "--server", given).servers())
         .withMessageStartingWith("--server=" + given + ": must be");
+  }
+
+  @Test
+  void nsqConnectionsUseTheTlsOptionsAndTheToken() {
+    ClientSettings client =
+        parse(Map.of(), "--tls-root-ca-file=ca", "--tls-cert=cert", "--tls-key=key", "--token=x")
+            .applyTo(ClientSettings.DEFAULTS);
+
+    assertThat(client.value(ClientSettings.TLS_V1)).isTrue();
+    assertThat(client.value(ClientSettings.TLS_ROOT_CA_FILE)).contains(Path.of("ca"));
+    assertThat(client.value(ClientSettings.TLS_CERT)).contains(Path.of("cert"));
+    assertThat(client.value(ClientSettings.AUTH_SECRET)).isEqualTo("x");
   }
 
   @Test
