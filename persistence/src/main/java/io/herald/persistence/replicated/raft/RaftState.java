@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import java.io.IOException;
 import java.util.Locale;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.server.DivisionInfo;
 
 /** The state of a replica as Ratis reports it. */
@@ -11,8 +12,12 @@ public record RaftState(String role, long term, boolean isLed, long applied) {
   public static RaftState of(LocalReplica group) {
     try {
       DivisionInfo info = group.division().getInfo();
+      RaftPeerRole role = info.getCurrentRole();
+      if (role == null) { // Ratis has created the replica, but not yet started it
+        return NONE;
+      }
       return new RaftState(
-          info.getCurrentRole().name().toLowerCase(Locale.ROOT),
+          role.name().toLowerCase(Locale.ROOT),
           info.getCurrentTerm(),
           info.getLeaderId() != null
               && info.getLeaderId().toString().equals(group.group().leader()),
