@@ -1,5 +1,7 @@
 package io.herald.multijvm;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.herald.testkit.JavaCommand;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -13,6 +15,12 @@ public final class HeraldTool {
 
   /** The exit code and the combined standard output and error. */
   public record Result(int exitCode, String output) {}
+
+  /** Runs a command that must succeed. */
+  public static void run(String... arguments) throws Exception {
+    Result result = result(arguments);
+    assertThat(result.exitCode()).as(result.output()).isZero();
+  }
 
   /** Runs a command. */
   public static Result result(String... arguments) throws Exception {

@@ -30,13 +30,6 @@ final class FaultCatalog {
           new Entry(new CutFromCassandra(ClusterShape.THREE_SHARDED), 1, 10_000),
           new Entry(new KillCassandra(ClusterShape.THREE_SHARDED), 1, 10_000));
 
-  /** The faults of {@link MembershipFaultsTest}, which the long profile includes. */
-  static final List<Entry> MEMBERSHIP =
-      List.of(
-          new Entry(new LostMajority(ClusterShape.THREE_ELASTIC), 1, 1_000),
-          new Entry(new Repair(ClusterShape.FOUR_ELASTIC), 1, 1_000),
-          new Entry(new Growth(ClusterShape.THREE_ELASTIC), 1, 1_000));
-
   /** The additional faults of the long profile. */
   private static final List<Entry> LONGER =
       List.of(
@@ -87,7 +80,6 @@ final class FaultCatalog {
   /** All faults of the long profile. */
   static List<Entry> all() {
     List<Entry> all = new ArrayList<>(SHORT);
-    all.addAll(MEMBERSHIP);
     all.addAll(LONGER);
     return all;
   }

@@ -9,7 +9,6 @@ import io.herald.multijvm.SmallDisk;
 import io.herald.multijvm.WorkDirectory;
 import io.herald.multijvm.faults.harness.ClusterProbe;
 import io.herald.multijvm.faults.harness.NodeAddresses;
-import io.herald.multijvm.faults.harness.ReplicaNode;
 import io.herald.multijvm.model.Finding.Rule;
 import io.herald.testkit.Await;
 import java.io.File;
@@ -281,8 +280,16 @@ final class Deployment implements AutoCloseable {
     File[] entries = node.root.resolve("data").toFile().listFiles();
     return Stream.of(entries)
         .filter(each -> each.getName().matches("commit.*|raft"))
-        .mapToLong(ReplicaNode::bytes)
+        .mapToLong(Deployment::bytes)
         .sum();
+  }
+
+  /** Uses {@link File}, which tolerates concurrent deletions by a running node. */
+  private static long bytes(File file) {
+    File[] children = file.listFiles();
+    return children == null
+        ? file.length()
+        : Stream.of(children).mapToLong(Deployment::bytes).sum();
   }
 
   void growDisks() throws IOException {

@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.Endpoint;
+import io.herald.multijvm.faults.harness.ClusterNode;
+import io.herald.multijvm.faults.harness.NodeAddresses;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.FreePort;
-import io.herald.testkit.ReceivedMessage;
 import io.herald.testkit.Volume;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -20,40 +20,24 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 
-/**
- * Fuzzes every port of a cluster and of a syslog pipe. All processes must survive, log no stack
- * traces, and retain acknowledged messages. The seed is printed; {@code -Dseed=N} reproduces a run,
- * and {@code -Dfuzz.minutes=60} runs for an hour.
- */
-@Tag("long")
-@HeraldOnly("has ports between nodes")
-@StartsCluster
-class EveryPortTest {
-  private static final int INPUTS = Volume.of(3_000, 30_000);
+/** Sends malformed input to every port of a node, and of a syslog pipe that publishes to it. */
+public final class PortFuzzer {
+  private static final int INPUTS = Volume.of(1_800, 100_000);
   private static final int CLIENTS = 8;
   private static final int SILENCE_MILLIS = 100;
   private static final Duration LIMIT = Duration.ofMinutes(3);
-  private static final Duration LENGTH = Duration.ofMinutes(Long.getLong("fuzz.minutes", 0));
 
   /** Requests that by design stop the node, hide its log or take a long time. */
   private static final Pattern MEANT = Pattern.compile("/cluster/|loglevel|log_level|profile");
@@ -63,33 +47,28 @@ class EveryPortTest {
   /** A port and samples of valid input for it. */
   private record Door(InetSocketAddress address, List<byte[]> valid, boolean isUdp) {}
 
-  private final List<String> seeds = Stream.generate(EveryPortTest::seed).limit(3).toList();
-  private final List<BrokerProcess> nodes = new ArrayList<>();
   private final List<Door> doors = new ArrayList<>();
-  private final Set<String> acknowledged = new TreeSet<>();
-  private PipeProcess pipe;
 
-  private static String seed() {
-    return "127.0.0.1:" + FreePort.pairOnLoopback().getPort();
+  private PortFuzzer(ClusterNode target, InetSocketAddress syslog) throws Exception {
+    BrokerProcess node = target.process();
+    doors.add(new Door(node.tcp(), commands(), false));
+    doors.add(new Door(node.http(), requests("nsqd"), false));
+    doors.add(new Door(node.lookupHttp(), requests("nsqlookupd"), false));
+    doors.add(new Door(node.console(), pages(), false));
+    doors.add(new Door(node.lookupTcp(), registrations(), false));
+    for (int next = 0; next < 2; next++) { // the Akka and Raft ports
+      var address = new InetSocketAddress(node.tcp().getAddress(), target.clusterPort() + next);
+      doors.add(new Door(address, betweenNodes(), false));
+    }
+    doors.add(new Door(syslog, syslogLines(), false));
+    doors.add(new Door(syslog, syslogLines(), true));
   }
 
-  /** Starts all three nodes, because a cluster cannot form with fewer. */
-  @BeforeEach
-  void start() throws Exception {
-    List<CompletableFuture<BrokerProcess>> starts =
-        seeds.stream()
-            .map(
-                self ->
-                    CompletableFuture.supplyAsync(
-                        () -> node(self), task -> new Thread(task).start()))
-            .toList();
-    for (CompletableFuture<BrokerProcess> start : starts) {
-      nodes.add(start.join());
-    }
-    BrokerProcess node = nodes.get(0);
+  /** Checks that the pipe survives. The caller checks the node and its messages. */
+  public static void fuzz(ClusterNode node, long seed) throws Exception {
     InetSocketAddress syslog = FreePort.onLoopback();
-    String listen = "127.0.0.1:" + syslog.getPort();
-    pipe =
+    String listen = NodeAddresses.text(syslog);
+    try (PipeProcess pipe =
         new PipeProcess(
             List.of(
                 "from",
@@ -99,20 +78,11 @@ class EveryPortTest {
                 "to",
                 "topic",
                 "log",
-                "--nsqd-tcp-address=127.0.0.1:" + node.tcp().getPort()));
-    Await.until(pipe::logTail, LIMIT, () -> isOpen(syslog));
-    doors.add(new Door(node.tcp(), commands(), false));
-    doors.add(new Door(node.http(), requests("nsqd"), false));
-    doors.add(new Door(node.lookupHttp(), requests("nsqlookupd"), false));
-    doors.add(new Door(node.console(), pages(), false));
-    doors.add(new Door(node.lookupTcp(), registrations(), false));
-    for (int next = 0; next < 2; next++) { // the Akka and Raft ports
-      int port = Endpoint.parse(seeds.get(0)).port() + next;
-      doors.add(
-          new Door(new InetSocketAddress(node.tcp().getAddress(), port), betweenNodes(), false));
+                "--nsqd-tcp-address=" + NodeAddresses.text(node.tcp())))) {
+      Await.until(pipe::logTail, LIMIT, () -> isOpen(syslog));
+      new PortFuzzer(node, syslog).attack(seed);
+      assertThat(pipe.stop()).as(pipe::logTail).isZero();
     }
-    doors.add(new Door(syslog, syslogLines(), false));
-    doors.add(new Door(syslog, syslogLines(), true));
   }
 
   private static boolean isOpen(InetSocketAddress address) {
@@ -123,73 +93,16 @@ class EveryPortTest {
     }
   }
 
-  @AfterEach
-  void stop() throws IOException {
-    pipe.close();
-    for (BrokerProcess node : nodes) {
-      node.close();
+  private void attack(long seed) throws Exception {
+    List<Callable<Void>> clients = new ArrayList<>();
+    for (int i = 0; i < CLIENTS; i++) {
+      long own = seed + i;
+      clients.add(() -> send(own));
     }
-  }
-
-  private BrokerProcess node(String self) {
-    LaunchOptions options =
-        LaunchOptions.defaults()
-            .withMaxHeapMebibytes(256)
-            .withHerald("--store", "replicated")
-            .withHerald("--cluster-failure-after", "10s") // the attack saturates the CPUs
-            .withHerald("--cluster-secret", "a cluster secret that is sufficiently long")
-            .withHerald("--cluster-address", self);
-    for (String seed : seeds) {
-      options = options.withHerald("--cluster-seed", seed);
-    }
-    try {
-      return BrokerProcess.start(options);
-    } catch (Exception failure) {
-      throw new AssertionError("a node does not start", failure);
-    }
-  }
-
-  @Test
-  void noInputCrashesAProcessOrLosesMessages() throws Exception {
-    long seed = Long.getLong("seed", System.nanoTime());
-    System.out.println("EveryPortTest: -Dseed=" + seed);
-    HttpProbe http = new HttpProbe(nodes.get(0).http());
-    http.change("/topic/create?topic=kept");
-    http.change("/channel/create?topic=kept&channel=c");
-    Instant end = Instant.now().plus(LENGTH);
-    long inputs = 0;
-    do {
-      attack(seed + inputs, http);
-      inputs += INPUTS;
-      for (BrokerProcess node : nodes) {
-        assertThat(node.isAlive()).as(node::logTail).isTrue();
-        assertThat(node.loggedFailures()).as("after %s inputs", inputs).isEmpty();
-        assertThat(new HttpProbe(node.http()).get("/ping").text()).isEqualTo("OK");
-      }
-    } while (Instant.now().isBefore(end));
-    System.out.println(
-        "EveryPortTest: " + inputs + " inputs, " + acknowledged.size() + " messages");
-    assertThat(received()).containsAll(acknowledged);
-    assertThat(pipe.stop()).as(pipe::logTail).isZero();
-  }
-
-  /** Publishes as well, so that there is something to lose. */
-  private void attack(long seed, HttpProbe http) throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(CLIENTS);
     try {
-      List<Future<?>> clients = new ArrayList<>();
-      for (int i = 0; i < CLIENTS; i++) {
-        long own = seed + i;
-        clients.add(threads.submit(() -> send(own)));
-      }
-      while (clients.stream().anyMatch(client -> !client.isDone())) {
-        String text = "message " + acknowledged.size();
-        if (http.post("/pub?topic=kept", text).status() == 200) {
-          acknowledged.add(text);
-        }
-      }
-      for (Future<?> client : clients) {
-        client.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+      for (Future<Void> client : threads.invokeAll(clients)) {
+        client.get();
       }
     } finally {
       threads.shutdownNow();
@@ -227,12 +140,6 @@ class EveryPortTest {
       } catch (IOException closedOrSilent) {
         return;
       }
-    }
-  }
-
-  private Set<String> received() throws IOException {
-    try (ClusterConsumer consumer = new ClusterConsumer(nodes.get(1), "kept", "c", 100)) {
-      return consumer.finishUntil(acknowledged, ReceivedMessage::text);
     }
   }
 
