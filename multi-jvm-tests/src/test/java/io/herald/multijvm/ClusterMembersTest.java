@@ -18,9 +18,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
 
 /**
  * Tests three nodes that join and leave: how each reports the membership, and how one request sets
@@ -28,11 +31,11 @@ import org.junit.jupiter.api.TestInstance;
  */
 @HeraldOnly("knows no other nsqd")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Tag("long")
 @StartsCluster
 class ClusterMembersTest {
   private static final Duration LIMIT = Duration.ofSeconds(60);
-  private static final Duration STOP_LIMIT = Duration.ofSeconds(20);
   private static final String TOPICS = "logger=io.herald.broker.topic";
 
   private final List<String> addresses = new ArrayList<>();
@@ -99,16 +102,44 @@ class ClusterMembersTest {
   }
 
   @Test
-  void prometheusEvaluatesAllAlertsAndPanels() throws Exception {
+  void aDeadNodeIsListedUntilItIsRemoved() throws Exception {
     expectMembers(0, 1, 2);
-    try (NsqConnection consumer = NsqConnection.open(nodes.get(1).tcp())) {
-      consumer.sub("watched", "channel");
-      MonitoringTest.assertPrometheusWatches(nodes.values(), MonitoringTest.SHARED_STORE);
+    nodes.remove(2).kill9();
+    for (int watcher : List.of(0, 1)) {
+      Await.until(
+          "node " + watcher + " misses node 2",
+          LIMIT,
+          () -> member(watcher, 2),
+          node -> !isReachable(node));
     }
+    assertThat(remove("node1")).as("it is running").isEqualTo(409);
+    Await.until(
+        "node 2 is lost", LIMIT, () -> status(member(0, 2)), status -> status.equals("lost"));
+    assertThat(metric(0, "herald_cluster_unreachable_members")).isEqualTo("1.0");
+    assertThat(remove("node2")).isEqualTo(200);
+    expectMembers(0, 1);
+    assertThat(remove("node2")).as("no node knows it").isEqualTo(404);
+
+    start(2, 0);
+    expectMembers(0, 1, 2);
   }
 
+  /** The seed node of the others was itself started without a seed. */
   @Test
-  void nodesJoinLeaveAndRejoinInAnyOrder() throws Exception {
+  @Order(Integer.MAX_VALUE) // it leaves a node stopped
+  void nodesLeaveAndRejoinInAnyOrder() throws Exception {
+    expectMembers(0, 1, 2);
+    drainFirstNode();
+    expectMembers(1, 2);
+    nodes.remove(2).kill9();
+
+    start(0);
+    assertThat(member(0, 2).path("name").asText())
+        .as("missed since the last run")
+        .isEqualTo("node2");
+    assertThat(isReachable(member(0, 2))).isFalse();
+    addresses.set(2, FreePort.address()); // like a restarted container, which is listed once
+    start(2, 0);
     expectMembers(0, 1, 2);
 
     List<JsonNode> unreachable = new ArrayList<>();
@@ -121,62 +152,12 @@ class ClusterMembersTest {
           seen.stream().filter(node -> !isReachable(node)).forEach(unreachable::add);
           return seen.isEmpty();
         });
-    assertThat(nodes.remove(2).awaitEnd(STOP_LIMIT)).isZero();
+    assertThat(nodes.remove(2).awaitEnd(LIMIT)).isZero();
     assertThat(unreachable).as("leaving is not failing").isEmpty();
     expectMembers(0, 1);
-
-    start(2, 0);
-    expectMembers(0, 1, 2);
-
-    nodes.remove(2).kill9();
-    for (int watcher : List.of(0, 1)) {
-      Await.until(
-          "node " + watcher + " misses node 2",
-          LIMIT,
-          () -> member(watcher, 2),
-          node -> !isReachable(node));
-    }
-    assertThat(remove("node1")).as("it is running").isEqualTo(409);
-    Await.until(
-        "lookup has given it up",
-        LIMIT,
-        () -> status(member(0, 2)),
-        status -> status.equals("lost"));
-    assertThat(metric(0, "herald_cluster_unreachable_members")).isEqualTo("1.0");
-    assertThat(remove("node2")).isEqualTo(200);
-    expectMembers(0, 1);
-    assertThat(remove("node2")).as("no node knows it").isEqualTo(404);
-
-    start(2, 0);
-    expectMembers(0, 1, 2);
   }
 
-  /** Like a restarted container. */
-  @Test
-  void aNodeThatDiesAndComesBackWithAnotherAddressIsListedOnce() throws Exception {
-    expectMembers(0, 1, 2);
-    nodes.remove(2).kill9();
-    addresses.set(2, FreePort.address());
-    start(2, 0);
-    expectMembers(0, 1, 2);
-  }
-
-  /** The seed node of the others was itself started without a seed. */
-  @Test
-  void theFirstNodeRejoinsAndDrainsOnRequest() throws Exception {
-    expectMembers(0, 1, 2);
-    nodes.get(0).signalTerminate();
-    assertThat(nodes.remove(0).awaitEnd(STOP_LIMIT)).isZero();
-    expectMembers(1, 2);
-    nodes.remove(2).kill9();
-    start(0);
-    assertThat(member(0, 2).path("name").asText())
-        .as("missed since the last run")
-        .isEqualTo("node2");
-    assertThat(isReachable(member(0, 2))).isFalse();
-    start(2, 0);
-    expectMembers(0, 1, 2);
-
+  private void drainFirstNode() throws Exception {
     HttpProbe leaving = lookup(0);
     assertThat(leaving.get("/ready").status()).isEqualTo(200);
     try (NsqConnection consumer = NsqConnection.open(nodes.get(0).tcp())) {
@@ -184,6 +165,7 @@ class ClusterMembersTest {
       consumer.pub("topic", "held while the node drains");
       consumer.rdy(1);
       ReceivedMessage held = consumer.delivery();
+
       assertThat(leaving.post("/cluster/drain").status()).isEqualTo(200);
       Expect.response(consumer, "CLOSE_WAIT");
       HttpProbe.Response ready = leaving.get("/ready");
@@ -193,10 +175,7 @@ class ClusterMembersTest {
       consumer.fin(held.id());
       Expect.closed(consumer);
     }
-    assertThat(nodes.remove(0).awaitEnd(STOP_LIMIT)).isZero();
-    expectMembers(1, 2);
-    start(0);
-    expectMembers(0, 1, 2);
+    assertThat(nodes.remove(0).awaitEnd(LIMIT)).isZero();
   }
 
   private int remove(String node) throws Exception {

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Many topics on the Cassandra store. */
 @Tag("long")
+@Tag("campaign")
 @HeraldOnly("has no such store")
 @Timeout(900)
 @StartsCluster

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Many topics on the replicated store. */
 @Tag("long")
+@Tag("campaign")
 @HeraldOnly("has no such store")
 @Timeout(900)
 @StartsCluster
