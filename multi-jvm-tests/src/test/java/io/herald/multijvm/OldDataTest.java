@@ -32,7 +32,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Reads what each release has stored with {@link EveryFeature}. The archives of a release never
- * change. {@code -Dherald.data=VERSION -Dtest='OldDataTest#write*'} adds those of a new one.
+ * change. The {@code write} methods add those of a new one with {@code -Dherald.data=VERSION}; they
+ * are tagged as campaigns so that CI does not select them.
  */
 @HeraldOnly("has other files")
 @StartsCluster
@@ -112,15 +113,16 @@ class OldDataTest {
   @Tag("long")
   void anEmbeddedStoreIsReadAfterAShutdown(Path release) throws Exception {
     StoredData data = unpack(release, "embedded");
-    run("verify", "--data-path=" + dataPath(0));
+    HeraldTool.run("verify", "--data-path=" + dataPath(0));
     verifyAndRestart(data.atItsTime(embedded()));
   }
 
   @ParameterizedTest
   @MethodSource("releases")
+  @Tag("long")
   void aBackupIsRestored(Path release) throws Exception {
     StoredData data = unpack(release, "backup");
-    run("restore", directory.resolve("backup").toString(), "--data-path=" + dataPath(0));
+    HeraldTool.run("restore", directory.resolve("backup").toString(), "--data-path=" + dataPath(0));
     verify(data.atItsTime(embedded()));
   }
 
@@ -129,7 +131,7 @@ class OldDataTest {
   @Tag("long")
   void aReplicaIsReadByItself(Path release) throws Exception {
     StoredData data = unpack(release, "replicated");
-    run("cluster", "recover", "--standalone", "--data-path=" + dataPath(0));
+    HeraldTool.run("cluster", "recover", "--standalone", "--data-path=" + dataPath(0));
     verify(data.atItsTime(embedded()));
   }
 
@@ -198,6 +200,8 @@ class OldDataTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeEmbedded() throws Exception {
     start(embedded());
@@ -219,6 +223,8 @@ class OldDataTest {
 
   /** A fourth node makes the groups split, and is then removed. */
   @Test
+  @Tag("long")
+  @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeCluster() throws Exception {
     start(replica(0), replica(1), replica(2));
@@ -236,6 +242,8 @@ class OldDataTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeKeyspace() throws Exception {
     SharedCassandra.applySchema(CASSANDRA.process(), OLD_KEYSPACE);
@@ -288,6 +296,7 @@ class OldDataTest {
   private LaunchOptions single(LaunchOptions options) {
     return EveryFeature.configure(options)
         .withDataPath(dataPath(0))
+        .with("--busy-poll=false")
         .with("--tcp-address", NodeAddresses.text(addresses.get(0).tcp()))
         .with("--http-address", NodeAddresses.text(addresses.get(0).http()));
   }
@@ -332,11 +341,6 @@ class OldDataTest {
     ChildProcess last = processes.remove(processes.size() - 1);
     last.signalTerminate();
     assertThat(last.awaitEnd(LIMIT)).as(last::logTail).isZero();
-  }
-
-  private static void run(String... arguments) throws Exception {
-    HeraldTool.Result result = HeraldTool.result(arguments);
-    assertThat(result.exitCode()).as(result.output()).isZero();
   }
 
   private StoredData unpack(Path release, String name) throws IOException {
