@@ -22,7 +22,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import javax.net.SocketFactory;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -35,6 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Unauthenticated peers and certificate renewal on both ports of replicated nodes. */
 class ClusterPortsTest {
   private static final String SECRET = "7f3c9a1e5b8d2046e1a7";
+  private static final ClusterKeys OWN = keys("--cluster-secret=" + SECRET); // costly to derive
   private static final int BYTES_MAX = 300;
 
   private static final Duration RAFT_TIMEOUT = Duration.ofMinutes(3);
@@ -52,7 +58,7 @@ class ClusterPortsTest {
 
   @Test
   void onlyPeersWithTheSecretGetAResponse() throws Exception {
-    Fork node = start(0, Map.of("HERALD_CLUSTER_SECRET", SECRET + "\n"));
+    Fork node = start(Map.of("HERALD_CLUSTER_SECRET", SECRET + "\n"));
     Optional<ClusterKeys> own = Optional.of(own());
     Await.until(() -> "Raft answers", RAFT_TIMEOUT, () -> answers(own));
 
@@ -94,34 +100,59 @@ class ClusterPortsTest {
     Path tls = Files.createDirectory(directory.resolve("tls"));
     ca.writeCa(tls.resolve("ca.pem"));
     ca.issueExpired("node", KeyKind.EC_P256).writeTo(tls);
-    for (int node = 0; node < ports.size(); node++) {
-      start(node, Map.of("HERALD_CLUSTER_TLS_PATH", tls.toString()));
-    }
-    for (Fork node : nodes) {
+    ExecutorService threads = Executors.newCachedThreadPool();
+    List<Future<NodeUnderTest>> starts = new ArrayList<>();
+    try (SeenLog log = new SeenLog()) {
+      for (int port : ports) {
+        String[] flags = flags(port, "--cluster-tls-path=" + tls, "--drain-timeout=1s");
+        starts.add(
+            threads.submit(() -> new NodeUnderTest(directory.resolve("node" + port), flags)));
+      }
       Await.until(
-          "the reason is logged",
+          () -> "each node logs the reason: " + log.lines(),
           RAFT_TIMEOUT,
-          node::errors,
-          lines -> lines.stream().anyMatch(line -> line.matches(".*Cannot use the node at .*")));
-    }
+          () -> log.lines().stream().filter(this::rejectsANode).count() >= ports.size());
+      assertThat(starts).noneMatch(Future::isDone);
 
-    ca.issue("node", KeyKind.EC_P256).writeTo(tls);
-    for (Fork node : nodes) {
-      Await.until("it is ready", RAFT_TIMEOUT, node::lines, lines -> lines.contains("READY"));
+      ca.issue("node", KeyKind.EC_P256).writeTo(tls);
+      Await.until(
+          () -> "all are ready", RAFT_TIMEOUT, () -> starts.stream().allMatch(Future::isDone));
+      List<Callable<Object>> stops = new ArrayList<>();
+      for (Future<NodeUnderTest> start : starts) {
+        stops.add(Executors.callable(start.get().running().stop()));
+      }
+      for (Future<Object> stop : threads.invokeAll(stops)) {
+        stop.get();
+      }
+    } finally {
+      threads.shutdownNow();
     }
   }
 
-  private Fork start(int node, Map<String, String> environment) throws IOException {
-    Path own = Files.createDirectories(directory.resolve("node" + node));
-    List<String> flags = new ArrayList<>(List.of("start", "--store=replicated"));
-    for (String server : List.of("tcp", "http", "lookup-tcp", "lookup-http", "console")) {
-      flags.add("--" + server + "-address=127.0.0.1:0");
+  private boolean rejectsANode(String line) {
+    // The port is the cluster port, or the one for Raft.
+    return ports.stream()
+        .flatMap(port -> Stream.of(port, port + 1))
+        .anyMatch(port -> line.contains("Cannot use the node at 127.0.0.1:" + port + ","));
+  }
+
+  private Fork start(Map<String, String> environment) throws IOException {
+    List<String> words = new ArrayList<>(List.of("start"));
+    for (String server : List.of("tcp", "http", "lookup-tcp", "lookup-http")) {
+      words.add("--" + server + "-address=127.0.0.1:0");
     }
-    flags.add("--cluster-address=127.0.0.1:" + ports.get(node));
-    ports.forEach(port -> flags.add("--cluster-seed=127.0.0.1:" + port));
-    Fork started = Fork.main(own, environment, Main.class, flags.toArray(String[]::new));
+    words.addAll(List.of(flags(ports.get(0))));
+    Fork started = Fork.main(directory, environment, Main.class, words.toArray(String[]::new));
     nodes.add(started);
     return started;
+  }
+
+  private String[] flags(int port, String... more) {
+    List<String> flags = new ArrayList<>(List.of(more));
+    flags.addAll(
+        List.of("--store=replicated", "--console-address=", "--cluster-address=127.0.0.1:" + port));
+    ports.forEach(seed -> flags.add("--cluster-seed=127.0.0.1:" + seed));
+    return flags.toArray(String[]::new);
   }
 
   private static ClusterKeys keys(String flag) {
@@ -162,6 +193,6 @@ class ClusterPortsTest {
   }
 
   private static ClusterKeys own() {
-    return keys("--cluster-secret=" + SECRET);
+    return OWN;
   }
 }

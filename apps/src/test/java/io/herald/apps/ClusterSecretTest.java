@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -21,7 +20,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Which peers a node with a {@code --cluster-secret} accepts, and how rejections are logged. */
 @Tag("long")
@@ -30,7 +28,6 @@ class ClusterSecretTest {
   private static final String SECRET = "--cluster-secret=7f3c9a1e5b8d2046e1a7";
   private static final String DIFFERENT =
       "it has a different --cluster-secret or --cluster-name than this node";
-  private static final Duration LIMIT = Duration.ofSeconds(10);
 
   private final SeenLog log = new SeenLog();
   private ClusterNode seed;
@@ -65,14 +62,6 @@ class ClusterSecretTest {
     }
   }
 
-  @Test
-  void nodesWithTheSameSecretJoin() {
-    try (ClusterNode node = ClusterNode.start(SECRET)) {
-      expectMember(node);
-      assertThat(log.lines()).noneMatch(line -> line.contains("luster port"));
-    }
-  }
-
   @ParameterizedTest
   @CsvSource({
     "--cluster-secret=incorrect horse battery, " + DIFFERENT,
@@ -94,21 +83,19 @@ class ClusterSecretTest {
     }
   }
 
-  /** The first of these once kept Akka busy until a restart. */
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "AKKA\3\u00dc\u00dd\u00de\u00df",
-        "AKKA\1\0\0\0\0",
-        "\26\3\1\2\0\1\0\1\u00fc\3\3", // the beginning of a handshake
-        "GET / HTTP/1.0\r\n\r\n",
-        ""
-      })
-  void garbageFromUnknownPeersDoesNotKeepNodesOut(String bytes) throws IOException {
+  @Test
+  void nodesWithTheSameSecretJoinDespiteGarbageFromUnknownPeers() throws IOException {
+    List<String> garbage =
+        List.of(
+            "AKKA\3\u00dc\u00dd\u00de\u00df", // once kept Akka busy until a restart
+            "AKKA\1\0\0\0\0",
+            "\26\3\1\2\0\1\0\1\u00fc\3\3", // the beginning of a handshake
+            "GET / HTTP/1.0\r\n\r\n",
+            "");
     List<Socket> intruders = new ArrayList<>();
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < 20 * garbage.size(); i++) {
       Socket intruder = new Socket(InetAddress.getLoopbackAddress(), seed.endpoint().port());
-      intruder.getOutputStream().write(bytes.getBytes(ISO_8859_1));
+      intruder.getOutputStream().write(garbage.get(i % garbage.size()).getBytes(ISO_8859_1));
       if (i % 2 == 0) {
         intruder.shutdownOutput();
       }
@@ -123,7 +110,7 @@ class ClusterSecretTest {
   }
 
   private static void expectEnd(Socket socket) throws IOException {
-    socket.setSoTimeout((int) LIMIT.multipliedBy(3).toMillis());
+    socket.setSoTimeout(Await.limitMillis());
     try (socket) {
       socket.getInputStream().readAllBytes(); // perhaps an alert
     } catch (SocketTimeoutException open) {

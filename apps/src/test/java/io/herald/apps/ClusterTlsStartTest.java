@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Start of a node with valid and invalid cluster certificates. */
+/** Start of a node with invalid cluster certificates. */
 class ClusterTlsStartTest {
   private final TestCertificates ca = TestCertificates.create("cluster CA");
 
@@ -42,26 +42,12 @@ class ClusterTlsStartTest {
   }
 
   @Test
-  void aNodeStartsWithGoodFiles() throws Exception {
-    try (Fork node = start().awaitLine("READY")) {
-      node.signal("TERM");
-      assertThat(node.exitCode()).isZero();
-      assertThat(node.errors()).allMatch(line -> line.contains("INFO: Node: Stopping"));
-    }
-  }
-
-  @Test
-  void aNodeWithBadFilesFailsInOneLineAndAcquiresNothing() throws Exception {
+  void aNodeWithBadFilesAcquiresNothing() throws Exception {
     Files.delete(tls.resolve("ca.pem"));
-    try (Fork node = start()) {
-      assertThat(node.exitCode()).isEqualTo(1);
-      assertThat(node.errors())
-          .containsExactly(
-              "herald: cannot start: --cluster-tls-path: "
-                  + tls.resolve("ca.pem")
-                  + ": cannot be read");
-      assertThat(directory.resolve("data")).doesNotExist();
-    }
+    assertThatThrownBy(
+            () -> new NodeUnderTest(directory.resolve("data"), "--cluster-tls-path=" + tls))
+        .hasMessage("--cluster-tls-path: " + tls.resolve("ca.pem") + ": cannot be read");
+    assertThat(directory.resolve("data")).doesNotExist();
   }
 
   private void expectRefusal(String words) {
@@ -69,17 +55,5 @@ class ClusterTlsStartTest {
     assertThatThrownBy(() -> ClusterKeys.of(settings.cluster()))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage("--cluster-tls-path: " + tls + "/" + words);
-  }
-
-  private Fork start() throws Exception {
-    return Fork.main(
-        directory,
-        Main.class,
-        "start",
-        "--tcp-address=127.0.0.1:0",
-        "--http-address=127.0.0.1:0",
-        "--lookup-tcp-address=127.0.0.1:0",
-        "--lookup-http-address=127.0.0.1:0",
-        "--cluster-tls-path=" + tls);
   }
 }

@@ -68,6 +68,8 @@ class DocumentationTest {
   @Test
   void everyCommandIsUnderstood() throws IOException {
     List<String> problems = new ArrayList<>();
+    CommandLine herald =
+        HeraldCommand.complete(new PrintStream(new ByteArrayOutputStream(), true, UTF_8));
     int count = 0;
     for (Path page : pages()) {
       List<String> lines =
@@ -86,7 +88,7 @@ class DocumentationTest {
         Map<String, String> variables =
             hasSecret ? Map.of(SECRET, "7f3c9a1e5b8d2046e1a7") : Map.of();
         for (Matcher found = COMMAND.matcher(lines.get(i)); found.find(); count++) {
-          String problem = problem(words(found.group(1)), variables);
+          String problem = problem(herald, words(found.group(1)), variables);
           if (!problem.isEmpty()) {
             problems.add(ROOT.relativize(page) + ": " + found.group().strip() + ": " + problem);
           }
@@ -206,7 +208,8 @@ class DocumentationTest {
   }
 
   /** What is wrong with a command line that is not run; empty if nothing is. */
-  private static String problem(List<String> words, Map<String, String> variables) {
+  private static String problem(
+      CommandLine herald, List<String> words, Map<String, String> variables) {
     if (words.isEmpty() || ELSEWHERE.contains(words.get(0))) {
       return "";
     }
@@ -214,8 +217,6 @@ class DocumentationTest {
     if (isConfig || words.get(0).equals("start")) {
       return refusal(words.subList(isConfig ? 2 : 1, words.size()), variables);
     }
-    CommandLine herald =
-        HeraldCommand.complete(new PrintStream(new ByteArrayOutputStream(), true, UTF_8));
     try {
       herald.parseArgs(
           Tools.isCalledBy(words.get(0))

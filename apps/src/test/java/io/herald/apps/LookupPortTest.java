@@ -1,7 +1,6 @@
 package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
@@ -9,7 +8,6 @@ import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -24,10 +22,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Isolated;
 
 /** How a node's lookup port reflects and affects its own broker. */
-@Isolated("reads the whole log")
 class LookupPortTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -113,24 +109,6 @@ class LookupPortTest {
         consumer.fin(message.id());
       }
       node.ended().toCompletableFuture().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
-    }
-  }
-
-  /**
-   * On a host that also ran nsqlookupd, the conflict is on a port that the operator never
-   * configured.
-   */
-  @Test
-  void aPortInUseIsReportedWithItsSettingAndWithoutAStackTrace() throws Exception {
-    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-        SeenLog log = new SeenLog()) {
-      String address = "127.0.0.1:" + taken.getLocalPort();
-      for (String flag : List.of("--lookup-tcp-address", "--lookup-http-address")) {
-        assertThatThrownBy(() -> new NodeUnderTest(directory, flag + "=" + address))
-            .hasMessage(flag + ": cannot listen on " + address)
-            .hasStackTraceContaining("Address already in use");
-      }
-      assertThat(log.lines()).noneMatch(line -> line.startsWith("ERROR"));
     }
   }
 

@@ -4,11 +4,13 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.SettingsLoader;
+import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -35,7 +37,7 @@ class NodeStatsdTest {
   void statsdReceivesTheNodesMetrics() throws Exception {
     try (DatagramSocket daemon =
         new DatagramSocket(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))) {
-      daemon.setSoTimeout((int) DEADLINE.toMillis());
+      daemon.setSoTimeout(10);
       RunningNode node = start(daemon.getLocalPort());
       try {
         String prefix = "test.node_example_" + node.http().port() + ".";
@@ -96,14 +98,24 @@ class NodeStatsdTest {
   /** Aggregates metrics as statsd does until one has the expected value. */
   private void receiveUntil(
       DatagramSocket daemon, Map<String, Long> values, String name, long value) throws IOException {
-    long deadline = System.nanoTime() + DEADLINE.toNanos();
-    while (values.getOrDefault(name, -1L) != value) {
-      assertThat(System.nanoTime()).as("%s in %s", name, values).isLessThan(deadline);
-      DatagramPacket packet = new DatagramPacket(new byte[70_000], 70_000);
-      daemon.receive(packet);
-      assertThat(packet.getLength()).isLessThanOrEqualTo(PACKET_BYTES);
-      new String(packet.getData(), 0, packet.getLength(), US_ASCII).lines().forEach(this::take);
-    }
+    Await.until(
+        () -> name + " in " + values,
+        DEADLINE,
+        () -> {
+          try {
+            while (values.getOrDefault(name, -1L) != value) {
+              DatagramPacket packet = new DatagramPacket(new byte[70_000], 70_000);
+              daemon.receive(packet);
+              assertThat(packet.getLength()).isLessThanOrEqualTo(PACKET_BYTES);
+              new String(packet.getData(), 0, packet.getLength(), US_ASCII)
+                  .lines()
+                  .forEach(this::take);
+            }
+            return true;
+          } catch (SocketTimeoutException drained) {
+            return false;
+          }
+        });
   }
 
   private void take(String line) {
