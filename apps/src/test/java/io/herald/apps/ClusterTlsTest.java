@@ -35,30 +35,34 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import scala.jdk.javaapi.FutureConverters;
 
 /** Which nodes can join each other, with real actor systems and generated certificates. */
 @Isolated("reads the whole log")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ClusterTlsTest {
   private static final String REFUSED = "WARN: Refused a connection to the cluster port: ";
 
   /** How long to wait for a refusal that must not come. */
   private static final int SILENCE_MILLIS = 300;
 
-  @TempDir private Path directory;
-
   private final TestCertificates ca = TestCertificates.create("cluster CA");
+  private final TestIdentity seedIdentity = ca.issue("seed", KeyKind.RSA_2048); // takes seconds
   private final TestCertificates otherCa = TestCertificates.create("other CA");
-  private final SeenLog log = new SeenLog();
+  private SeenLog log;
+  private Path directory;
   private Path seedFiles;
   private ClusterNode seed;
 
   @BeforeEach
-  void start() throws IOException {
+  void start(@TempDir Path temporary) throws IOException {
+    directory = temporary;
+    log = new SeenLog();
     AkkaStartupLog.restore(); // nodes of other tests may have turned lines off
-    seedFiles = files("seed", ca.issue("seed", KeyKind.RSA_2048), KeyFormat.PKCS1);
+    seedFiles = files("seed", seedIdentity, KeyFormat.PKCS1);
     seed = ClusterNode.start(seedFiles).alone();
   }
 

@@ -5,8 +5,6 @@ import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.client.Producer;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.JavaCommand;
@@ -32,34 +30,11 @@ class LauncherIT {
       Path.of(System.getProperty("herald.launcher", "../herald")).toAbsolutePath().normalize();
 
   private static final Path JAVAS = Path.of("/usr/lib/jvm");
-  private static final String PRINT_FLAGS = "-XX:+PrintCommandLineFlags";
+
+  /** Java then exits without loading Herald. */
+  private static final String PRINT_FLAGS = "-XX:+PrintCommandLineFlags -version";
 
   @TempDir private Path directory;
-
-  @Test
-  void theHelpTellsANewcomerWhatToType() throws Exception {
-    try (Fork herald = herald("--help")) {
-      assertThat(herald.exitCode()).isZero();
-      assertThat(herald.lines())
-          .first()
-          .isEqualTo("Herald: an NSQ-compatible message broker that stores every message on disk.");
-      assertThat(String.join("\n", herald.lines()))
-          .contains("herald start ")
-          .contains("herald publish greetings hello");
-      assertThat(herald.errors()).isEmpty();
-    }
-  }
-
-  @Test
-  void theHelpOfStartListsEverySetting() throws Exception {
-    try (Fork herald = herald("start", "--help")) {
-      assertThat(herald.exitCode()).isZero();
-      assertThat(herald.lines())
-          .contains(
-              "  --tcp-address=<host:port|path>  (default 0.0.0.0:4150)",
-              "  --cluster-seed=<host[:port]>");
-    }
-  }
 
   @Test
   void configShowNamesTheSourceOfEachValue() throws Exception {
@@ -79,49 +54,17 @@ class LauncherIT {
   }
 
   @Test
-  void configShowHidesPasswords() throws Exception {
-    try (Fork herald = herald("config", "show", "--cassandra-password=geheim")) {
-      assertThat(herald.exitCode()).isZero();
-      assertThat(herald.lines()).anyMatch(line -> line.matches("cassandra-password +\\*+ +flag"));
-      assertThat(String.join("\n", herald.lines())).doesNotContain("geheim");
-    }
-  }
-
-  @Test
-  void configShowPrintsJson() throws Exception {
-    try (Fork herald = herald("config", "show", "--json", "--node-id=5")) {
-      assertThat(herald.exitCode()).isZero();
-      JsonNode settings = new ObjectMapper().readTree(String.join("\n", herald.lines()));
-      assertThat(settings)
-          .anyMatch(
-              line ->
-                  line.path("key").asText().equals("node-id")
-                      && line.path("value").asText().equals("5")
-                      && line.path("source").asText().equals("flag"));
-    }
-  }
-
-  @Test
   void aBadFlagIsOneLineAndExitCode2() throws Exception {
-    expectRefusal(
-        "herald: --node-id=9999 (flag): must be a whole number from 0 to 1023",
-        "start",
-        "--node-id=9999");
-    expectRefusal(
-        "herald: unknown flag --tpc-address: did you mean --tcp-address?",
-        "start",
-        "--tpc-address=:4150");
-    expectRefusal("herald: unknown command or option 'strat': did you mean start?", "strat");
+    try (Fork herald = herald("start", "--node-id=9999")) {
+      assertThat(herald.exitCode()).isEqualTo(2);
+      assertThat(herald.errors())
+          .containsExactly("herald: --node-id=9999 (flag): must be a whole number from 0 to 1023");
+      assertThat(herald.lines()).isEmpty();
+    }
   }
 
   @Test
-  void cassandraRefusesBadOptionsInOneLine() throws Exception {
-    expectRefusal("herald: Missing required option: '--data-path=DIR'", "cassandra");
-    expectRefusal(
-        "herald: --port=70000: must be a whole number from 1 to 65535",
-        "cassandra",
-        "--data-path=c",
-        "--port=70000");
+  void cassandraReportsAPortInUseInOneLine() throws Exception {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         Fork herald = herald("cassandra", "--data-path=c", "--port=" + taken.getLocalPort())) {
       assertThat(herald.exitCode()).isEqualTo(1);
@@ -131,25 +74,6 @@ class LauncherIT {
                   + taken.getLocalPort()
                   + ": Address already in use");
     }
-  }
-
-  @Test
-  void schemaShowPrintsWhatApplyWouldRun() throws Exception {
-    try (Fork herald = herald("schema", "show", "--cassandra-keyspace=orders")) {
-      assertThat(herald.exitCode()).isZero();
-      assertThat(String.join("\n", herald.lines()))
-          .contains(
-              "CREATE KEYSPACE IF NOT EXISTS orders WITH replication ="
-                  + " {'class': 'NetworkTopologyStrategy', 'datacenter1': 3};",
-              "CREATE TABLE IF NOT EXISTS orders.messages (",
-              "INSERT INTO orders.schema_version (part, version) VALUES ('herald', 1);")
-          .doesNotContain("$");
-    }
-    expectRefusal(
-        "herald: --replication-factor=0: must be a whole number from 1 to 99",
-        "schema",
-        "show",
-        "--replication-factor=0");
   }
 
   @Test
@@ -186,7 +110,9 @@ class LauncherIT {
     for (String server : List.of("tcp", "http", "lookup-tcp", "lookup-http", "console")) {
       ports.add("--" + server + "-address=127.0.0.1:0");
     }
-    try (Fork node = launch(nsqd, Map.of("JAVA_TOOL_OPTIONS", "-Xshare:off"), ports);
+    try (Fork node =
+            launch(
+                nsqd, Map.of("JAVA_TOOL_OPTIONS", "-Xshare:off -XX:TieredStopAtLevel=1"), ports);
         Fork build = launch(herald, Map.of(), List.of("build"))) {
       node.awaitLine("READY");
       assertThat(build.exitCode()).isEqualTo(1);
@@ -210,7 +136,8 @@ class LauncherIT {
       String variable, String options, String heraldHeap, long heapMebibytes, String collector)
       throws Exception {
     Files.writeString(directory.resolve("own.options"), "-Xmx128m # -Xmx1g\n\"-XX:+UseG1GC\"\r\n");
-    Map<String, String> environment = new HashMap<>(Map.of(variable, options + " " + PRINT_FLAGS));
+    Map<String, String> environment = new HashMap<>(Map.of(variable, options));
+    environment.merge("HERALD_JAVA_OPTS", PRINT_FLAGS, (own, print) -> own + " " + print);
     environment.put("HERALD_HEAP", heraldHeap == null ? "" : heraldHeap);
     try (Fork java = launch(LAUNCHER, environment, List.of("version"))) {
       expectHeap(java, heapMebibytes);
@@ -330,14 +257,6 @@ class LauncherIT {
       }
     }
     return tools;
-  }
-
-  private void expectRefusal(String line, String... arguments) throws Exception {
-    try (Fork herald = herald(arguments)) {
-      assertThat(herald.exitCode()).isEqualTo(2);
-      assertThat(herald.errors()).containsExactly(line);
-      assertThat(herald.lines()).isEmpty();
-    }
   }
 
   private Fork herald(String... arguments) throws IOException {

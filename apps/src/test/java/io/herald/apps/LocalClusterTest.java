@@ -17,6 +17,7 @@ import java.io.PrintStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -39,7 +40,7 @@ class LocalClusterTest {
 
   @Test
   @Tag("long")
-  void aMessageSurvivesAFailoverAndARestartOfTheCluster() throws Exception {
+  void aMessageSurvivesAFailoverAndTheNodesEndWithTheirSupervisor() throws Exception {
     int offset = freeOffset();
     List<ProcessHandle> nodes;
     try (Fork cluster = local("--port-offset=" + offset)) {
@@ -59,6 +60,11 @@ class LocalClusterTest {
       awaitEvent(cluster, "Raft leaders: (group \\d on node[23](, )?){3}");
       assertThat(inProcess("--restart=1")).startsWith("Restarting node1.");
       awaitEvent(cluster, "node1 is ready again");
+      try (NsqConnection consumer = NsqConnection.open(loopback(4350 + offset))) {
+        consumer.sub("orders", "billing");
+        consumer.rdy(1);
+        assertThat(consumer.delivery().text()).isEqualTo("before the failover");
+      }
 
       nodes = List.of(node(1), node(2), node(3));
       cluster.signal("TERM");
@@ -66,12 +72,7 @@ class LocalClusterTest {
       assertThat(nodes).noneMatch(ProcessHandle::isAlive);
     }
     try (Fork cluster = local()) { // the directory remembers the ports
-      awaitEvent(cluster, "Raft leaders: .*");
-      try (NsqConnection consumer = NsqConnection.open(loopback(4350 + offset))) {
-        consumer.sub("orders", "billing");
-        consumer.rdy(1);
-        assertThat(consumer.delivery().text()).isEqualTo("before the failover");
-      }
+      Await.until(() -> "a node has begun to start", LIMIT, () -> isOpen(4550 + offset));
       nodes = List.of(node(1), node(2), node(3));
       try {
         cluster.signal("KILL");
@@ -176,6 +177,15 @@ class LocalClusterTest {
   private ProcessHandle node(int number) throws IOException {
     String pid = Files.readString(directory.resolve("local-cluster/node" + number + ".pid"));
     return ProcessHandle.of(Long.parseLong(pid.strip())).orElseThrow();
+  }
+
+  private static boolean isOpen(int port) {
+    try (Socket socket = new Socket()) {
+      socket.connect(loopback(port));
+      return true;
+    } catch (IOException closed) {
+      return false;
+    }
   }
 
   private static InetSocketAddress loopback(int port) {

@@ -224,6 +224,13 @@ echo "$@"
     assertThat(run(script)).isEqualTo(run(script, "topic", "-h"));
   }
 
+  /** For example after a drain. */
+  @Test
+  void aSupervisedNodeThatExitsWith0IsNotRestarted() throws Exception {
+    install();
+    assertThat(run(script, "start", "--supervise")).containsExactly("start");
+  }
+
   @Test
   void aLinkIsTheProgramOfItsName() throws Exception {
     install();
