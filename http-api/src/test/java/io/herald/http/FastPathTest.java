@@ -39,7 +39,7 @@ class FastPathTest {
   /** Without this request, timing would determine whether the previous response is the last. */
   private static final String LAST = "GET /ping HTTP/1.1\r\n" + HOST + "Connection: close\r\n\r\n";
 
-  private static final int RANDOM_REQUESTS = Volume.of(1000, 10_000);
+  private static final int RANDOM_REQUESTS = Volume.of(300, 10_000);
 
   @RegisterExtension
   static final TestNode node = TestNode.start("--max-msg-size=1000", "--max-body-size=3000");

@@ -26,9 +26,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
 /** Token authentication: rejections, audit log entries, and reloading the callers file. */
@@ -63,22 +60,24 @@ class HttpAuthTest {
     logger(org.slf4j.Logger.ROOT_LOGGER_NAME).detachAppender(all);
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "GET, /nothing/here",
-    "OPTIONS, /stats",
-    "OPTIONS, /nothing",
-    "DELETE, /stats",
-    "HEAD, /ping",
-    "GET, /ping/",
-    "GET, /PING",
-    "POST, //pub"
-  })
-  void anUnknownCallerCannotDiscoverPaths(String method, String target) {
-    Reply reply = http.send(method, target, new byte[0]);
+  @Test
+  void anUnknownCallerCannotDiscoverPaths() {
+    for (String request :
+        List.of(
+            "GET /nothing/here",
+            "OPTIONS /stats",
+            "OPTIONS /nothing",
+            "DELETE /stats",
+            "HEAD /ping",
+            "GET /ping/",
+            "GET /PING",
+            "POST //pub")) {
+      String[] words = request.split(" ", 2);
+      Reply reply = http.send(words[0], words[1], new byte[0]);
 
-    assertThat(reply.code()).isEqualTo(401);
-    assertThat(reply.headers()).doesNotContainKeys("allow", "location");
+      assertThat(reply.code()).as(request).isEqualTo(401);
+      assertThat(reply.headers()).as(request).doesNotContainKeys("allow", "location");
+    }
   }
 
   @Test
@@ -89,55 +88,54 @@ class HttpAuthTest {
     assertThat(asOps("GET", "/ping/").code()).isEqualTo(301);
   }
 
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "Authorization: TOKEN",
-        "Authorization: Basic TOKEN",
-        "Authorization: Bearer",
-        "Authorization: Bearer ",
-        "Authorization: BearerTOKEN",
-        "Authorization: Bearer TOKENx",
-        "X-Authorization: Bearer TOKEN"
-      })
-  void acceptsOnlyBearerTokens(String header) {
+  @Test
+  void acceptsOnlyBearerTokens() {
     String token = callers.header("ops").substring("Authorization: Bearer ".length());
-
-    assertThat(http.send("GET", "/info", new byte[0], header.replace("TOKEN", token)).code())
-        .isEqualTo(401);
+    for (String header :
+        List.of(
+            "Authorization: TOKEN",
+            "Authorization: Basic TOKEN",
+            "Authorization: Bearer",
+            "Authorization: Bearer ",
+            "Authorization: BearerTOKEN",
+            "Authorization: Bearer TOKENx",
+            "X-Authorization: Bearer TOKEN")) {
+      assertThat(http.send("GET", "/info", new byte[0], header.replace("TOKEN", token)).code())
+          .as(header)
+          .isEqualTo(401);
+    }
     assertThat(http.get("/info?access_token=" + token).code()).isEqualTo(401);
     assertThat(http.send("GET", "/info", new byte[0], "authorization: bearer  " + token).code())
         .isEqualTo(200);
   }
 
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "topic=secret&topic=orders",
-        "topic=orders&topic=secret",
-        "topic=secret%26topic=orders",
-        "Topic=orders&topic=secret",
-        "topic=",
-        "topic",
-        "topic=orders%00secret",
-        "topic=orders%23ephemeral",
-        "topic=%6frders2",
-        "topic=orders;topic=secret",
-        "channel=orders",
-        ""
-      })
-  void aLimitedCallerCannotReachAnotherTopic(String query) {
+  @Test
+  void aLimitedCallerCannotReachAnotherTopic() {
     client(1, "secret");
-    node.broker.stats().topic(new TopicName("secret"));
-    for (String path : List.of("/pub", "/mpub")) {
-      assertThat(asOrders("POST", path + "?" + query, "x").code()).isEqualTo(403);
+    for (String query :
+        List.of(
+            "topic=secret&topic=orders",
+            "topic=orders&topic=secret",
+            "topic=secret%26topic=orders",
+            "Topic=orders&topic=secret",
+            "topic=",
+            "topic",
+            "topic=orders%00secret",
+            "topic=orders%23ephemeral",
+            "topic=%6frders2",
+            "topic=orders;topic=secret",
+            "channel=orders",
+            "")) {
+      for (String path : List.of("/pub", "/mpub")) {
+        assertThat(asOrders("POST", path + "?" + query, "x").code()).as(query).isEqualTo(403);
+      }
+      for (String format : List.of("json", "text")) {
+        String stats = "/stats?format=" + format + "&" + query;
+        assertThat(asOrders("GET", stats, "").text()).doesNotContain("secret");
+        assertThat(asOps("GET", stats.replace(query, "")).text()).contains("secret");
+      }
+      assertThat(node.broker.publishes).isEmpty();
     }
-    for (String format : List.of("json", "text")) {
-      String stats = "/stats?format=" + format + "&" + query;
-      assertThat(asOrders("GET", stats, "").text()).doesNotContain("secret");
-      assertThat(asOps("GET", stats.replace(query, "")).text()).contains("secret");
-    }
-    assertThat(node.broker.publishes).isEmpty();
   }
 
   @Test

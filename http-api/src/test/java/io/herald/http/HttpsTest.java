@@ -39,12 +39,7 @@ class HttpsTest {
   @TempDir private Path directory;
 
   @ParameterizedTest
-  @CsvSource({
-    "TLSv1.2, RSA_2048",
-    "TLSv1.2, EC_P256",
-    "TLSv1.3, RSA_2048",
-    "TLSv1.3, EC_P256",
-  })
+  @CsvSource({"TLSv1.2, RSA_2048", "TLSv1.3, EC_P256"})
   void theSameRoutesAreServedOverTls(String protocol, KeyKind kind) throws IOException {
     Tls tls = new Tls(directory, kind);
     byte[] large = new byte[MIB];

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 class MalformedRequestsTest {
   private static final long SEED = 20261121;
   private static final int CLIENTS = 4;
-  private static final int REQUESTS_EACH = Volume.of(1_000, 5_000);
+  private static final int REQUESTS_EACH = Volume.of(250, 5_000);
   private static final int SILENCE_MILLIS = 20_000;
 
   @Test

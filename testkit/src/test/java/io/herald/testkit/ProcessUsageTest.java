@@ -12,10 +12,14 @@ class ProcessUsageTest {
 
   @Test
   void cpuTimeMatchesWhatTheRuntimeReports() {
-    Duration reported = ProcessHandle.current().info().totalCpuDuration().orElseThrow();
+    Duration before = reportedCpu();
+    Duration cpu = usage.cpu();
 
-    assertThat(usage.cpu())
-        .isBetween(reported.minusMillis(20), reported.plus(Duration.ofSeconds(10)));
+    assertThat(cpu).isBetween(before.minusMillis(20), reportedCpu().plusMillis(20));
+  }
+
+  private static Duration reportedCpu() {
+    return ProcessHandle.current().info().totalCpuDuration().orElseThrow();
   }
 
   @Test

@@ -79,7 +79,7 @@ class TlsConnectionTest {
 
   @Test
   void aClientCertificateIsPresented() throws Exception {
-    TestIdentity client = CA.issue("client", KeyKind.RSA_2048);
+    TestIdentity client = CA.issue("client", KeyKind.EC_P256);
     Future<String> peer = serving.submit(echo(0));
     try (NsqConnection connection = connect()) {
       connection.upgradeTls(CA.clientContext(client));

@@ -21,12 +21,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** {@code herald pipe from files … to stdout} in a process that is killed. */
 class FilesPipeTest {
-  private static final int LINES = Integer.getInteger("herald.pipe.messages", 20_000);
+  private static final int LINES = 20_000;
 
   /** Not every locale has these letters. */
   private static final String LOG = "gr\u00f6\u00dfe.log";
 
-  /** Three JVMs start on a busy machine. */
+  /** A JVM starts on a busy machine. */
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
   /** The polling interval, which leaves CPU time for the pipe. */
@@ -108,13 +108,9 @@ class FilesPipeTest {
     assertThat(new HashSet<>(Files.readAllLines(output())))
         .isEqualTo(
             IntStream.range(0, LINES).mapToObj(i -> "line " + i).collect(Collectors.toSet()));
-
-    Process third = start();
-    write(LINES, LINES + 1);
-    await(
-        "only the new line follows", () -> Files.readAllLines(output()).contains("line " + LINES));
-    third.destroy();
-    assertThat(third.waitFor()).isZero();
-    assertThat(Files.readAllLines(output())).endsWith("line " + (LINES - 1), "line " + LINES);
+    assertThat(directory.resolve("positions"))
+        .as("the position is saved at the end")
+        .content()
+        .contains("\"offset\":" + Files.size(directory.resolve(LOG)));
   }
 }

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("fast")
 class ReadySharesModelTest {
-  private static final int STEPS = Volume.steps();
+  private static final int STEPS = Volume.of(100_000, 1_000_000);
   private static final int STEPS_PER_RUN = 2000;
 
   /** A message from a connection to a channel. */

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("fast")
 class ChannelLedgerModelTest {
-  private static final int STEPS = Volume.steps();
+  private static final int STEPS = Volume.of(100_000, 1_000_000);
   private static final int STEPS_PER_RUN =
       25_000; // then the channel is drained and a new run starts
   private static final int BACKLOG_MAX = 20_000;

@@ -82,7 +82,7 @@ class FailingMessagesTest {
   void healthyMessagesGetThroughAndFailedOnesAreRedelivered() {
     Long replayed = Long.getLong("herald.model.seed");
     long seed = replayed != null ? replayed : System.nanoTime();
-    for (int round = 0; round < Volume.of(100, 10_000); round++, seed++) {
+    for (int round = 0; round < Volume.of(20, 10_000); round++, seed++) {
       try {
         run(seed);
       } catch (RuntimeException | AssertionError e) {

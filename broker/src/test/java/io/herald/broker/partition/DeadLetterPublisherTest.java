@@ -35,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -42,6 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A channel of a real partition dead-letters a message, and the test simulates the dead-letter
  * topic.
  */
+@Order(1)
 class DeadLetterPublisherTest {
   @TempDir private Path directory;
 

@@ -135,6 +135,7 @@ class InspectPartitionTest {
     List<Received> got = IntStream.range(0, 4).mapToObj(n -> consumer.next()).toList();
     long first = got.get(0).offset();
     consumer.ready(3);
+    long beforeRequeue = System.currentTimeMillis();
     consumer.requeue(got.get(1), LONG);
     consumer.finish(got.get(0));
     world.open("late");
@@ -144,7 +145,7 @@ class InspectPartitionTest {
     assertThat(deferred.state()).isEqualTo(State.DEFERRED);
     assertThat(deferred.attempts()).isEqualTo(1);
     assertThat(deferred.untilMillis())
-        .isBetween(System.currentTimeMillis() + LONG / 2, System.currentTimeMillis() + LONG);
+        .isBetween(beforeRequeue + LONG / 2, System.currentTimeMillis() + LONG);
     ChannelTrace inFlight = inC(first + 2);
     assertThat(inFlight.state()).isEqualTo(State.IN_FLIGHT);
     assertThat(inFlight.remoteAddress()).isEqualTo("test:1");

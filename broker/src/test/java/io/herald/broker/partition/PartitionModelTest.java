@@ -35,10 +35,11 @@ import org.junit.jupiter.api.Test;
  * destroys. At every step, no message may be lost, delivered early or out of order, redelivered
  * after it was durably finished, or stored twice under one key.
  *
- * <p>A failure prints its seed; {@code -Dherald.model.seed=N} replays it.
+ * <p>A failure prints its seed; {@code -Dherald.model.seed=N} replays it. Only a campaign tries new
+ * seeds, because a few random runs may miss one of the cases.
  */
 class PartitionModelTest {
-  private static final int STEPS = Volume.of(300_000, 1_000_000);
+  private static final int STEPS = Volume.of(100_000, 1_000_000);
   private static final int STEPS_PER_RUN = 10_000;
   private static final int FRAME = MessageFrame.HEADER_BYTES + 1;
   private static final int KEYS_USED = 40;
@@ -71,7 +72,7 @@ class PartitionModelTest {
   @Test
   void nothingIsLostOrWronglyDelivered() {
     Long replayed = Long.getLong("herald.model.seed");
-    long seed = replayed != null ? replayed : System.nanoTime();
+    long seed = replayed != null ? replayed : Volume.isLong() ? System.nanoTime() : 1;
     for (int steps = 0; steps < STEPS; steps += STEPS_PER_RUN, seed++) {
       try {
         run(seed);

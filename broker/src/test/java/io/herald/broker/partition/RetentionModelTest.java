@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("fast")
 class RetentionModelTest {
-  private static final int STEPS = Volume.steps();
+  private static final int STEPS = Volume.of(100_000, 1_000_000);
   private static final int STEPS_PER_RUN = 10_000;
   private static final int CHANNELS = 3;
 

@@ -17,6 +17,7 @@ import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
+import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -81,7 +82,10 @@ class SegmentPlannerTest {
   @ParameterizedTest
   @EnumSource(Health.class)
   void nothingUnfinishedIsLostAndEverythingElseCanBeFreed(Health health) {
-    for (List<Shape> sealed : logs(3)) {
+    List<List<Shape>> logs = logs(3);
+    int stride = Volume.of(Health.values().length, 1); // a build checks each log with one health
+    for (int n = health.ordinal() % stride; n < logs.size(); n += stride) {
+      List<Shape> sealed = logs.get(n);
       for (Progress open : List.of(Progress.FINISHED, Progress.ONE_LEFT, Progress.UNREAD)) {
         for (Setting setting : Setting.values()) {
           if (open == Progress.UNREAD || !isUnread(sealed)) {

@@ -34,6 +34,7 @@ import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.io.NotSerializableException;
 import java.lang.reflect.RecordComponent;
@@ -78,7 +79,7 @@ class BrokerSerializerTest {
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
     assertThat(TYPES).hasSizeGreaterThan(30);
     for (Class<?> type : TYPES) {
-      for (int n = 0; n < 200; n++) {
+      for (int n = 0; n < Volume.of(20, 200); n++) {
         Object message = messages.message(type);
         String manifest = serializer.manifest(message);
         byte[] bytes = serializer.toBinary(message);
@@ -128,7 +129,8 @@ class BrokerSerializerTest {
     Random random = new Random(seed);
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
     int refused = 0;
-    for (int n = 0; n < 20_000; n++) {
+    int count = Volume.of(3_000, 20_000);
+    for (int n = 0; n < count; n++) {
       Object message = messages.message(TYPES.get(random.nextInt(TYPES.size())));
       byte[] bytes = serializer.toBinary(message);
       for (int changes = 1 + random.nextInt(3); changes > 0; changes--) {
@@ -140,7 +142,7 @@ class BrokerSerializerTest {
         refused++;
       }
     }
-    assertThat(refused).as("seed %d", seed).isBetween(1000, 19_999);
+    assertThat(refused).as("seed %d", seed).isBetween(count / 20, count - 1);
   }
 
   @Test
@@ -170,7 +172,7 @@ class BrokerSerializerTest {
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
     CBORMapper newer = CBORMapper.builder().enable(CBORGenerator.Feature.STRINGREF).build();
     for (Class<?> type : TYPES) {
-      for (int n = 0; n < 10 && !StreamLayouts.BY_TYPE.containsKey(type); n++) {
+      for (int n = 0; n < Volume.of(3, 10) && !StreamLayouts.BY_TYPE.containsKey(type); n++) {
         Object message = messages.message(type);
         JsonNode tree = newer.readTree(serializer.toBinary(message));
         addUnknown(message, tree, comeFirst);

@@ -2,6 +2,7 @@ package io.herald.broker.shard;
 
 import akka.actor.typed.ActorRef;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.herald.broker.api.AppendTarget;
@@ -63,6 +64,12 @@ final class RandomMessages {
           PartitionProtocol.Command.class,
           TopicRequest.class);
 
+  private static final JavaClasses CLASSES =
+      new ClassFileImporter()
+          .withImportOption(new ImportOption.DoNotIncludeTests())
+          .importPackages(
+              "io.herald.broker", "io.herald.cluster.routing", "io.herald.cluster.placement");
+
   private final Random random;
   private final List<ActorRef<?>> actors;
   private final List<Class<?>> types;
@@ -75,17 +82,13 @@ final class RandomMessages {
 
   /** The broker's non-private implementations of these interfaces, sorted by name. */
   static List<Class<?>> types(List<Class<?>> families) {
-    return new ClassFileImporter()
-            .withImportOption(new ImportOption.DoNotIncludeTests())
-            .importPackages(
-                "io.herald.broker", "io.herald.cluster.routing", "io.herald.cluster.placement")
-            .stream()
-            .filter(type -> !type.isInterface())
-            .filter(type -> families.stream().anyMatch(type::isAssignableTo))
-            .<Class<?>>map(JavaClass::reflect)
-            .filter(type -> !Modifier.isPrivate(type.getModifiers()))
-            .sorted(Comparator.comparing(Class::getName))
-            .toList();
+    return CLASSES.stream()
+        .filter(type -> !type.isInterface())
+        .filter(type -> families.stream().anyMatch(type::isAssignableTo))
+        .<Class<?>>map(JavaClass::reflect)
+        .filter(type -> !Modifier.isPrivate(type.getModifiers()))
+        .sorted(Comparator.comparing(Class::getName))
+        .toList();
   }
 
   /** A message of this class. */

@@ -18,6 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** PEM files as OpenSSL and other tools write them. */
 class PemFileTest {
   private static final TestCertificates CA = TestCertificates.create("a CA");
+  private static final TestIdentity RSA = CA.issue("node", KeyKind.RSA_2048); // takes seconds
 
   @TempDir private Path directory;
 
@@ -30,7 +31,7 @@ class PemFileTest {
     "EC_P256, SEC1_WITH_PARAMETERS"
   })
   void everyKeyFormatCanBeLoaded(KeyKind kind, KeyFormat format) throws Exception {
-    TestIdentity node = CA.issue("node", kind);
+    TestIdentity node = kind == KeyKind.RSA_2048 ? RSA : CA.issue("node", kind);
     node.writeCertificate(file("cert.pem"));
     node.writeKey(file("key.pem"), format);
     assertThat(PemFile.read(file("key.pem")).firstKey().getAlgorithm())
@@ -57,7 +58,7 @@ class PemFileTest {
   void aMismatchedKeyIsRejected() {
     CA.issue("node", KeyKind.EC_P256).writeTo(directory);
     CA.issue("other", KeyKind.EC_P256).writeKey(file("other.pem"), KeyFormat.PKCS8);
-    CA.issue("rsa", KeyKind.RSA_2048).writeKey(file("rsa.pem"), KeyFormat.PKCS1);
+    RSA.writeKey(file("rsa.pem"), KeyFormat.PKCS1);
     for (String wrong : new String[] {"other.pem", "rsa.pem"}) {
       assertThatThrownBy(() -> KeyMaterial.context(file("cert.pem"), file(wrong), null))
           .isInstanceOf(TlsFileException.class)

@@ -144,7 +144,7 @@ class ServerTlsTest {
   void requireVerifyAcceptsOnlyCertificatesFromItsCa() throws Exception {
     String ca = "--tls-root-ca-file=" + directory.resolve("ca.pem");
     try (ServerTls tls = start("--tls-client-auth-policy=require-verify", ca)) {
-      TestIdentity friend = CA.issue("friend", KeyKind.RSA_2048);
+      TestIdentity friend = CA.issue("friend", KeyKind.EC_P256);
       TestIdentity untrusted = OTHER_CA.issue("friend", KeyKind.EC_P256);
       TestIdentity late = CA.issueExpired("friend", KeyKind.EC_P256);
       assertThat(connect(tls, CA.clientContext(friend), "TLSv1.3")).isNotNull();

@@ -57,12 +57,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Real topics with a very short idle timeout, as children of their topic and in a shard. */
+@Order(1)
 class PassivationTest {
   private static final ChannelName CHANNEL = new ChannelName("c");
 

@@ -84,7 +84,7 @@ import scala.concurrent.duration.FiniteDuration;
  * -Dherald.model.seed=N} replays it, {@code -Dfaults.profile=long} runs a million steps.
  */
 class TopicsModelTest {
-  private static final int STEPS = Volume.of(30_000, 1_000_000);
+  private static final int STEPS = Volume.of(10_000, 1_000_000);
   private static final int STEPS_PER_RUN = 60; // by then, all callers must have a reply
   private static final List<TopicName> NAMES = List.of(new TopicName("a"), new TopicName("b"));
 

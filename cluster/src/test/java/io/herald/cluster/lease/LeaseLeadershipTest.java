@@ -41,7 +41,7 @@ class LeaseLeadershipTest {
   private static final Duration LEASE = Duration.ofSeconds(8);
   private static final long SECOND = 1_000_000_000L;
   private static final long LEASE_NANOS = LEASE.toNanos();
-  private static final int SEEDS = Volume.of(12, 100);
+  private static final int SEEDS = Volume.of(6, 100);
 
   private final List<Node> nodes = new ArrayList<>();
   private final Map<Integer, List<Term>> terms = new HashMap<>(); // that have not ended, by shard

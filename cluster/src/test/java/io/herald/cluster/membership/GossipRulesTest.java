@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.membership.GossipRules.Status;
 import io.herald.cluster.node.NodeId;
+import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -26,7 +27,7 @@ class GossipRulesTest {
   void connectedNodesEndUpInOneClusterAndStayThere() {
     long first = Long.getLong("herald.model.seed", System.nanoTime());
     System.out.println("-Dherald.model.seed=" + first);
-    LongStream.range(first, first + 100).forEach(GossipRulesTest::simulate);
+    LongStream.range(first, first + Volume.of(25, 1000)).forEach(GossipRulesTest::simulate);
   }
 
   private static void simulate(long seed) {

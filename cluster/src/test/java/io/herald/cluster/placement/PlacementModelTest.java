@@ -20,12 +20,12 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A cluster whose nodes join and leave and whose loads change. After each change, the model runs
- * until no more shards move. {@code -Dherald.model.seed=N} replays a run.
+ * until no more shards move. {@code -Dherald.model.seed=N} replays a run. The default is fixed
+ * except in a campaign, because two checks are statistical.
  */
 @Tag("fast")
 class PlacementModelTest {
-  private static final int STEPS = Volume.steps();
-  private static final int STEPS_FOR_STATISTICS = 300_000;
+  private static final int STEPS = Volume.of(50_000, 1_000_000);
   private static final int STEPS_PER_CLUSTER = 2_000;
   private static final double IDLE = 10;
   private static final double SHARED_LOAD_MAX = 5000;
@@ -43,7 +43,7 @@ class PlacementModelTest {
 
   @Test
   void randomSteps() {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
+    long seed = Long.getLong("herald.model.seed", Volume.isLong() ? System.nanoTime() : 1);
     random = new Random(seed);
     try {
       for (int step = 0; step < STEPS; step++) {
@@ -52,10 +52,8 @@ class PlacementModelTest {
         }
         step();
       }
-      if (STEPS >= STEPS_FOR_STATISTICS) {
-        assertThat(settlingMoves).isGreaterThan(1000);
-        assertThat(movesBack * 50).as("moves back, times 50").isLessThan(settlingMoves);
-      }
+      assertThat(settlingMoves).isGreaterThan(STEPS / 300);
+      assertThat(movesBack * 50).as("moves back, times 50").isLessThan(settlingMoves);
     } catch (AssertionError | RuntimeException failure) {
       throw new AssertionError("-Dherald.model.seed=" + seed, failure);
     }

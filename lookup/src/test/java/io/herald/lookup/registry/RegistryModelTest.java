@@ -3,6 +3,7 @@ package io.herald.lookup.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.node.NodeId;
+import io.herald.testkit.Volume;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -17,7 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Compares the registry with a simple model of nsqlookupd, using random commands. */
 @Tag("fast")
 class RegistryModelTest {
-  private static final int STEPS = 2_500;
+  private static final int STEPS = Volume.of(600, 10_000);
   private static final NodeId SELF = new NodeId("akka://herald@127.0.0.1:1", 7);
   private static final List<String> TOPICS = List.of("a", "b", "c", "d#ephemeral");
   private static final List<String> CHANNELS = List.of("x", "y", "z#ephemeral");

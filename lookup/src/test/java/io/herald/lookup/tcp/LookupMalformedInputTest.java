@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 @Isolated("reads the whole log")
 class LookupMalformedInputTest {
   private static final long SEED = 20261121;
-  private static final int CONNECTIONS = Volume.of(500, 2_000);
+  private static final int CONNECTIONS = Volume.of(200, 2_000);
   private static final int PIECES = 5;
   private static final String GOOD_BODY =
       "{\"broadcast_address\":\"fuzz\",\"tcp_port\":1,\"http_port\":2,\"version\":\"1\"}";

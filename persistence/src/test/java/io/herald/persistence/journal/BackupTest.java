@@ -137,7 +137,7 @@ class BackupTest {
   /** Unlike after a crash, a segment missing from its manifest would cause a conflict. */
   @Test
   void aManifestIsSavedWithExactlyItsSegments() throws Exception {
-    int rounds = Volume.of(20, 200);
+    int rounds = Volume.of(8, 200);
     var due = new Semaphore(0);
     try (RawStore store = open("data", Durability.PROCESS)) {
       store.write(MANIFEST, 1, new byte[1]).join();

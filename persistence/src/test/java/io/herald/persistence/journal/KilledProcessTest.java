@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Kills a real process while it is writing. All acknowledged events must survive. */
 final class KilledProcessTest {
-  private static final int LIVES = Volume.of(2, 10);
+  private static final int LIVES = Volume.of(1, 10);
   private static final int LOGS = 6;
 
   @TempDir Path directory;

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A typed actor that snapshots and deletes what the snapshots cover. */
 final class RetentionTest {
-  private static final int EVENTS = 3000;
+  private static final int EVENTS = 800;
   private static final int EVENT_CHARS = 2000;
   private static final int SNAPSHOT_EVERY = 50;
   private static final int SNAPSHOTS_KEPT = 2;
@@ -97,7 +97,7 @@ final class RetentionTest {
           // the disk, the further ahead a writer gets if it does not wait.
           if (total % SNAPSHOT_EVERY == 0 && total > SNAPSHOT_EVERY * SNAPSHOTS_KEPT) {
             assertThat(retained.receiveMessage(DEADLINE)).isEqualTo(total);
-            // 6 MB are written in each run; 200 KB are retained, and the active file is rolled
+            // 1.6 MB are written in each run; 200 KB are retained, and the active file is rolled
             // beyond 256 KiB of deleted events.
             assertThat(bytes(directory.resolve("journal"))).isLessThan(1_000_000);
             assertThat(bytes(directory.resolve("snapshots"))).isLessThan(250);

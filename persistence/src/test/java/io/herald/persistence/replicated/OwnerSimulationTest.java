@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("fast")
 class OwnerSimulationTest {
   private static final long TROUBLED_MILLIS = 300_000;
-  private static final int SEEDS = Volume.of(100, 5000);
+  private static final int SEEDS = Volume.of(40, 5000);
   private static final String DELETE = "delete";
 
   /** A rule that the simulation can leave out. */

@@ -21,7 +21,6 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Adding and removing machines and disks. */
 @Tag("long")
@@ -114,7 +113,7 @@ class ReplicaMembersTest extends ThreeMachines {
   }
 
   @Test
-  @EnabledIf("io.herald.testkit.Volume#isLong")
+  @Tag("campaign")
   void fiveMachinesRestartInAnyOrderAfterAllHaveStopped() throws Exception {
     for (int i = 0; i < machines.length; i++) {
       stop(i);

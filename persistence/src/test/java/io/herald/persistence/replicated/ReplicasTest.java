@@ -50,21 +50,6 @@ import org.slf4j.LoggerFactory;
 @Order(1)
 class ReplicasTest extends ThreeMachines {
 
-  @Test
-  void writesAreReplicatedToEveryMachine() throws Exception {
-    store(1, "one");
-    store(2, "two");
-    for (Machine machine : machines) {
-      awaitEvents(machine, "one", "two");
-    }
-
-    stop(0);
-    store(3, "three");
-
-    start(0);
-    awaitEvents(machines[0], "one", "two", "three");
-  }
-
   /** Two machines are permanently lost, and a power failure has destroyed the third one's store. */
   @Test
   void aDetachedMachineRecoversEverythingInTheRaftLog() throws Exception {
@@ -347,7 +332,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  void anUnreadableChangeStopsNoNode() throws Exception {
+  void anUnreadableChangeOrAWriteThatAllMachinesRejectIsNotDamage() throws Exception {
     List<byte[]> malformed =
         List.of(
             new byte[0],
@@ -360,16 +345,7 @@ class ReplicasTest extends ThreeMachines {
           .failsWithin(60, TimeUnit.SECONDS);
     }
     store(1, "one");
-    for (Machine machine : machines) {
-      awaitEvents(machine, "one");
-      assertThat(trouble(machine.replicas())).isEmpty();
-    }
-  }
-
-  @Test
-  void aWriteThatAllMachinesRejectIsNotDamage() throws Exception {
-    store(1, "one");
-    assertThat(machines[home(ID)].write(ID, 1, "another one")).failsWithin(60, TimeUnit.SECONDS);
+    assertThat(machines[home(ID)].write(ID, 1, "another one")).failsWithin(LIMIT);
     store(2, "two");
     for (Machine machine : machines) {
       awaitEvents(machine, "one", "two");

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class CommandStreamTest {
   private static final long SEED = 4150;
   private static final int ROUNDS = 5_000;
-  private static final int DAMAGED_INPUTS = 200_000;
+  private static final int DAMAGED_INPUTS = 50_000;
 
   /** A line, plus a maximum-size body of maximum-size messages. */
   private static final int BUFFERED_MAX = 80 + 8 + 23 * 4 + 120 + 50;

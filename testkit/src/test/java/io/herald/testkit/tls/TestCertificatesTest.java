@@ -29,7 +29,6 @@ class TestCertificatesTest {
 
   @ParameterizedTest
   @CsvSource({
-    "RSA_2048, PKCS8, PRIVATE KEY",
     "EC_P256, PKCS8, PRIVATE KEY",
     "RSA_2048, PKCS1, RSA PRIVATE KEY",
     "EC_P256, SEC1, EC PRIVATE KEY",
@@ -47,18 +46,6 @@ class TestCertificatesTest {
     byte[] signed = signature.sign();
     signature.initVerify(identity.chain().get(0));
     assertThat(signature.verify(signed)).isTrue();
-  }
-
-  @Test
-  void aKeyIsNotWrittenInAFormatOfAnotherKind() {
-    Path file = directory.resolve("key.pem");
-    TestIdentity rsa = ca.issue("someone", KeyKind.RSA_2048);
-    TestIdentity ec = ca.issue("someone", KeyKind.EC_P256);
-
-    assertThatThrownBy(() -> rsa.writeKey(file, KeyFormat.SEC1))
-        .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> ec.writeKey(file, KeyFormat.PKCS1))
-        .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test

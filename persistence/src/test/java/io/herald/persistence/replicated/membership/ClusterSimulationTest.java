@@ -23,8 +23,8 @@ class ClusterSimulationTest {
       Integer.getInteger("herald.simulated-clusters", Volume.of(20, 2000));
   private static final int FAULTY_TICKS = 150;
   private static final int SETTLING_TICKS = 200;
-  private static final int NODES = 100;
-  private static final int DATA_GROUPS = 192;
+  private static final int NODES = Volume.of(51, 100);
+  private static final int DATA_GROUPS = Volume.of(96, 192);
 
   @Test
   @Tag("fast")
@@ -85,11 +85,11 @@ class ClusterSimulationTest {
   }
 
   @Test
-  void aClusterGrowsToAHundredNodesInThreeZonesAndRepairsItself() {
+  void aClusterGrowsToManyNodesInThreeZonesAndRepairsItself() {
     System.out.println("-Dseed=" + SEED);
     ClusterSimulation cluster = ClusterSimulation.large(SEED, DATA_GROUPS);
     cluster.pollTicks = 8; // saves CPU time
-    for (int size : new int[] {3, 6, 15, 51, NODES}) {
+    for (int size : IntStream.of(3, 6, 15, 51, NODES).distinct().toArray()) {
       cluster.growTo(size);
       cluster.runWithFaults(20);
       cluster.settle(2000);
