@@ -55,7 +55,8 @@ class WrongClockTest {
             directory.resolve("data"),
             "orders",
             new Limits(1, 1 << 20, AGE, 0), // a segment for each message
-            "--dedup-window=1h");
+            "--dedup-window=1h",
+            "--dedup-keys-max=3");
     unusedSince = NodeClock.instant();
     startPartition();
   }
@@ -137,6 +138,17 @@ class WrongClockTest {
     assertThat(isRepeat("during")).as("the key has expired").isFalse();
     configure("6h"); // wakes the channel without consumers, whose timer does not see time pass
     Await.until("ttl and retention have deleted the old messages", this::stored, left -> left == 1);
+  }
+
+  @Test
+  void withTheRightClockAKeyLastsForTheWindowOrUntilItIsOneTooMany() {
+    assertThat(List.of("a", "b", "c", "d")).noneMatch(this::isRepeat);
+    pass(Duration.ofMinutes(50));
+    assertThat(List.of("b", "c", "d")).allMatch(this::isRepeat);
+    assertThat(isRepeat("a")).isFalse();
+
+    pass(Duration.ofMinutes(11));
+    assertThat(isRepeat("d")).isFalse();
   }
 
   @Test

@@ -75,7 +75,9 @@ class PublisherTest {
 
     assertThatThrownBy(() -> outcome(refused))
         .hasRootCauseInstanceOf(BrokerException.class)
-        .hasMessageContaining("the disk is full");
+        .hasMessageContaining("the disk is full")
+        .extracting(failure -> ((BrokerException) failure.getCause()).reason())
+        .isEqualTo(BrokerException.Reason.NOT_STORED);
   }
 
   @Test
