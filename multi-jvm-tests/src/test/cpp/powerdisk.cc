@@ -1,6 +1,6 @@
 // A disk whose power can be cut: an in-memory file system that tracks what was fsynced.
 //
-// PowerTest runs a node on it, breaks the disk, and checks that everything the node has
+// The fault tests run nodes on it, break the disk, and check that everything a node has
 // acknowledged is still there.
 //
 // Each file exists twice: `cached` is what programs read, as from the page cache, and `stored` is

@@ -3,8 +3,8 @@ package io.herald.multijvm.faults;
 import static io.herald.multijvm.faults.history.Invariant.I11_REMEMBERED;
 
 import io.herald.multijvm.faults.harness.ClusterNode;
-import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.testkit.Await;
+import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,22 +15,17 @@ import java.util.concurrent.Future;
 
 /**
  * Creates, deletes, pauses, publishes to and empties topics and channels as fast as the node
- * responds, and kills the node after every other run. The node must then have exactly the latest
- * state.
+ * responds, and kills the node afterward. The node must then have exactly the latest state.
  */
-record AdminStorm(ClusterShape shape) implements Fault {
+final class AdminStorm {
   private static final int ACTORS = 3;
-  private static final int REQUESTS = 150;
+  private static final int REQUESTS = Volume.of(60, 150);
   private static final Duration LOADING_LIMIT = Duration.ofSeconds(30);
   private static final Duration LOOKUP_LIMIT = Duration.ofSeconds(10);
 
-  @Override
-  public String name() {
-    return "20 storm of topics and channels";
-  }
+  private AdminStorm() {}
 
-  @Override
-  public void strike(Stage stage) throws Exception {
+  static void strike(Stage stage) throws Exception {
     ClusterNode node = stage.cluster().any(stage.random());
     List<AdminModel> models = new ArrayList<>();
     ExecutorService threads = Executors.newFixedThreadPool(ACTORS);
@@ -48,7 +43,7 @@ record AdminStorm(ClusterShape shape) implements Fault {
     } finally {
       threads.shutdownNow();
     }
-    if (stage.random().nextBoolean()) {
+    if (stage.variant(true, false)) {
       stage.during(
           "kill -9 of " + node,
           () -> {

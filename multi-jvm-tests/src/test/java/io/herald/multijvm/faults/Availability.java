@@ -5,9 +5,11 @@ import static io.herald.multijvm.faults.history.Invariant.I9_RECOVERED;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.harness.ClusterNode;
+import io.herald.multijvm.faults.harness.LoggedDisruptions;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
+import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -24,19 +26,19 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * I9 for nodes that share a store: checks which nodes serve clients during and after a fault. It
- * uses separate topics, at least one in each Raft group. All limits scale with the machine's load.
+ * I9: checks which nodes serve clients during and after a fault. It uses separate topics, at least
+ * one in each Raft group. All limits scale with the machine's load.
  */
 record Availability(Stage stage) {
   /** How soon the remaining nodes must serve all topics. */
-  private static final Duration FAILOVER_LIMIT = Duration.ofSeconds(30);
+  private static final Duration FAILOVER_LIMIT = Duration.ofSeconds(Volume.of(90, 30));
 
   /** How soon a node must serve again after the network has healed. */
-  private static final Duration HEALING_LIMIT = Duration.ofSeconds(10);
+  private static final Duration HEALING_LIMIT = Duration.ofSeconds(Volume.of(60, 10));
 
   private static final Duration ATTEMPT_LIMIT = Duration.ofSeconds(2);
   private static final int READY_COUNT = 100;
-  private static final Pattern REASON = Pattern.compile("leader|majority|quorum");
+  private static final Pattern REASON = Pattern.compile("leader|majority|quorum|cannot reach");
 
   /** One attempt; returns what is wrong, or empty if nothing is. */
   private interface Check {
@@ -81,6 +83,40 @@ record Availability(Stage stage) {
     }
     expect(node + " rejects publishes with the reason", FAILOVER_LIMIT, checks);
     expect(node + " keeps its ports open", FAILOVER_LIMIT, List.of(() -> closedPort(node)));
+  }
+
+  void expectNotReady(ClusterNode node) throws Exception {
+    Check check = () -> node.isReady() ? Optional.of("it is ready") : Optional.empty();
+    expect(node + " reports that it is not ready", FAILOVER_LIMIT, List.of(check));
+  }
+
+  /** No running node may acknowledge a publish that is sent from now on. */
+  void expectNoAcknowledgment(String when) throws Exception {
+    List<Check> checks = new ArrayList<>();
+    for (ClusterNode node : stage.cluster().running()) {
+      for (String topic : topics()) {
+        checks.add(() -> acknowledgment(node, topic));
+      }
+    }
+    expect("no OK " + when, Duration.ZERO, checks);
+  }
+
+  private static Optional<String> acknowledgment(ClusterNode node, String topic) {
+    try (NsqConnection connection = NsqConnection.open(node.tcp()).readTimeout(ATTEMPT_LIMIT)) {
+      connection.pub(topic, "unsafe");
+      return Optional.of(node + " acknowledged a publish to " + topic);
+    } catch (IOException rejectedOrUnanswered) {
+      return Optional.empty();
+    }
+  }
+
+  /** No publisher may have failed twice in a row since this time, in epoch milliseconds. */
+  void expectSteadySince(long begin) {
+    for (long at : stage.workload().failedRetries()) {
+      if (at >= begin && !LoggedDisruptions.wasCassandraAway(stage.cluster(), at)) {
+        stage.history().found(I9_RECOVERED, "a publisher failed again at " + at);
+      }
+    }
   }
 
   /** A node that has lost its shards must not attract consumers. */

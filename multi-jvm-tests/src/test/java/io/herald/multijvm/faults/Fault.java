@@ -6,7 +6,7 @@ import io.herald.multijvm.faults.load.Workload;
 
 /** A failure that is injected and then repaired. */
 interface Fault {
-  /** Its number in docs/reliability.md and what it does, such as {@code 3 kill -9 of all}. */
+  /** What it does, such as {@code kill -9 of all}. */
   String name();
 
   /** The nodes it needs. */

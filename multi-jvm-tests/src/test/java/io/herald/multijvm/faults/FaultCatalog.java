@@ -1,94 +1,157 @@
 package io.herald.multijvm.faults;
 
+import static io.herald.multijvm.faults.harness.ClusterShape.FIVE_REPLICATED;
+import static io.herald.multijvm.faults.harness.ClusterShape.ONE_POWERED;
+import static io.herald.multijvm.faults.harness.ClusterShape.THREE_LOCAL_PARTED;
+import static io.herald.multijvm.faults.harness.ClusterShape.THREE_REPLICATED_PARTED;
+import static io.herald.multijvm.faults.harness.ClusterShape.THREE_REPLICATED_TIMED;
+import static io.herald.multijvm.faults.harness.ClusterShape.THREE_SHARDED_PARTED;
+import static io.herald.multijvm.faults.harness.ClusterShape.TWO_SHARDED_PARTED;
+
+import io.herald.multijvm.faults.Scenario.Step;
 import io.herald.multijvm.faults.harness.ClusterShape;
-import java.util.ArrayList;
+import io.herald.multijvm.faults.history.Limits;
+import io.herald.multijvm.faults.load.Workload.Plan;
+import io.herald.testkit.Volume;
+import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Stream;
 
-/** All faults, grouped by cluster shape so that each cluster starts only once. */
+/** All rounds. Those with the same shape are adjacent, so that they share their nodes. */
 final class FaultCatalog {
-  /** The faults of the short profile. */
-  static final List<Entry> SHORT =
-      List.of(
-          new Entry(new Nothing(ClusterShape.ONE), 3, 8_000),
-          new Entry(new LostConsumers(ClusterShape.ONE), 1, 8_000),
-          new Entry(new AdminStorm(ClusterShape.ONE), 2, 15_000),
-          new Entry(new Pause(ClusterShape.ONE), 1, 8_000),
-          new Entry(new KillAll(ClusterShape.ONE), 2, 15_000),
-          new Entry(new RollingStop(ClusterShape.ONE), 1, 8_000),
-          new Entry(new RudeClients(ClusterShape.ONE_PROXIED), 2, 8_000),
-          new Entry(new KillOne(ClusterShape.THREE_LOCAL), 1, 10_000),
-          new Entry(new LeaveAndJoin(ClusterShape.THREE_LOCAL), 1, 10_000),
-          new Entry(new KillAllButOne(ClusterShape.THREE_LOCAL), 1, 10_000),
-          new Entry(new KillAll(ClusterShape.FIVE_REPLICATED), 1, 10_000),
-          new Entry(NetworkFault.isolation(ClusterShape.THREE_REPLICATED_PARTED), 1, 10_000),
-          new Entry(NetworkFault.blockedRaftPort(ClusterShape.THREE_REPLICATED_PARTED), 1, 10_000),
-          new Entry(NetworkFault.cutLink(ClusterShape.THREE_REPLICATED_PARTED), 1, 10_000),
-          new Entry(new LostQuorum(ClusterShape.THREE_REPLICATED_PARTED), 1, 10_000),
-          new Entry(new KillOne(ClusterShape.THREE_SHARDED), 1, 10_000),
-          new Entry(new Zombie(ClusterShape.THREE_SHARDED), 1, 10_000),
-          new Entry(new RollingStop(ClusterShape.THREE_SHARDED), 1, 10_000),
-          new Entry(new CutFromCassandra(ClusterShape.THREE_SHARDED), 1, 10_000),
-          new Entry(new KillCassandra(ClusterShape.THREE_SHARDED), 1, 10_000));
+  /** A topic in each Raft group, so that every leader has load. */
+  private static final Plan PLAN = new Plan(3, 1, Volume.of(300, 1000), 200, false);
 
-  /** The additional faults of the long profile. */
-  private static final List<Entry> LONGER =
+  /** The rounds of {@link OneNodeFaultsTest}. */
+  static final List<Fault> ONE_NODE =
       List.of(
-          new Entry(new KillOne(ClusterShape.THREE_ALONE), 4, 30_000),
-          new Entry(new KillAll(ClusterShape.THREE_LOCAL), 2, 30_000),
-          new Entry(new Zombie(ClusterShape.THREE_LOCAL), 1, 10_000),
-          new Entry(new RollingStop(ClusterShape.THREE_LOCAL), 1, 10_000),
-          new Entry(new Pause(ClusterShape.THREE_LOCAL), 3, 30_000),
-          new Entry(new LostConsumers(ClusterShape.THREE_LOCAL), 2, 20_000),
-          new Entry(new Partitions(ClusterShape.THREE_LOCAL_PARTED), 3, 20_000),
-          new Entry(new CutAndHeal(ClusterShape.THREE_LOCAL_PARTED), 2, 20_000),
-          new Entry(new KillAllButOne(ClusterShape.TWO_LOCAL), 2, 20_000),
-          new Entry(new KillAllButOne(ClusterShape.FIVE_LOCAL), 1, 20_000),
-          new Entry(new Nothing(ClusterShape.THREE_SHARDED), 1, 8_000),
-          new Entry(new KillAll(ClusterShape.THREE_SHARDED), 1, 10_000),
-          new Entry(new KillAllButOne(ClusterShape.THREE_SHARDED), 1, 10_000),
-          new Entry(new Pause(ClusterShape.THREE_SHARDED), 2, 10_000),
-          new Entry(new PauseCassandra(ClusterShape.THREE_SHARDED), 2, 10_000),
-          new Entry(new LeaveAndJoin(ClusterShape.THREE_SHARDED), 1, 10_000),
-          new Entry(new Partitions(ClusterShape.THREE_SHARDED_PARTED), 3, 20_000),
-          new Entry(NetworkFault.blockedClusterPort(ClusterShape.THREE_SHARDED_PARTED), 1, 10_000),
-          new Entry(NetworkFault.cutLink(ClusterShape.THREE_SHARDED_PARTED), 1, 10_000),
-          new Entry(new Nothing(ClusterShape.THREE_REPLICATED), 20, 10_000),
-          new Entry(new KillOne(ClusterShape.THREE_REPLICATED), 2, 10_000),
-          new Entry(new KillAll(ClusterShape.THREE_REPLICATED), 2, 10_000),
-          new Entry(new Pause(ClusterShape.THREE_REPLICATED), 2, 10_000),
-          new Entry(new Zombie(ClusterShape.THREE_REPLICATED), 1, 10_000),
-          new Entry(new RollingStop(ClusterShape.THREE_REPLICATED), 1, 10_000),
-          new Entry(new LoseOneNode(ClusterShape.THREE_REPLICATED), 2, 10_000),
-          new Entry(new CpuStarvation(ClusterShape.THREE_REPLICATED), 1, 10_000),
-          new Entry(new KillOne(ClusterShape.FIVE_REPLICATED), 1, 10_000),
-          new Entry(new DegradedRollingStop(ClusterShape.FIVE_REPLICATED), 1, 10_000),
-          new Entry(new RollingStop(ClusterShape.FIVE_REPLICATED), 1, 10_000),
-          new Entry(new Partitions(ClusterShape.THREE_REPLICATED_PARTED), 3, 20_000),
-          new Entry(
-              NetworkFault.blockedClusterPort(ClusterShape.THREE_REPLICATED_PARTED), 2, 10_000),
-          new Entry(NetworkFault.oneWayLoss(ClusterShape.THREE_REPLICATED_PARTED), 2, 10_000),
-          new Entry(NetworkFault.resets(ClusterShape.THREE_REPLICATED_PARTED), 2, 10_000),
-          new Entry(ReplicaDiskFault.CUT_ALL, 3, 10_000),
-          new Entry(ReplicaDiskFault.FAIL_FSYNCS, 3, 10_000),
-          new Entry(ReplicaDiskFault.SLOW, 1, 10_000),
-          new Entry(ReplicaDiskFault.HANGING, 1, 10_000),
-          new Entry(new ClocksApart(ClusterShape.THREE_REPLICATED_TIMED), 2, 10_000),
-          new Entry(new Halves(ClusterShape.TWO_SHARDED_PARTED), 2, 10_000));
+          round(
+              "clients and crashes",
+              ONE_POWERED,
+              ClientFaults::loseConsumers,
+              ClientFaults::misbehave,
+              AdminStorm::strike,
+              NodeFaults::restartOne),
+          power(
+              "power cuts",
+              PowerFaults.SLOW_DISK,
+              PowerFaults.FAILED_FSYNCS,
+              PowerFaults.COMPRESSING));
+
+  /** The rounds of {@link FaultsTest}. */
+  static final List<Fault> CLUSTERS =
+      List.of(
+          round(
+              "nodes and network",
+              THREE_LOCAL_PARTED,
+              NetworkFaults::isolateAll,
+              NodeFaults::killOneByOne),
+          replicaDisks(
+              "disks",
+              ReplicaDiskFaults::slowDown,
+              ReplicaDiskFaults::failFsyncs,
+              ReplicaDiskFaults::cutAll),
+          round(
+              "nodes and network",
+              THREE_REPLICATED_PARTED,
+              NodeFaults::loseOne, // first, because it would erase differences between replicas
+              NodeFaults::pauseUntilReplaced,
+              NetworkFaults::isolate,
+              NetworkFaults::cutLink,
+              NetworkFaults::blockRaftPort,
+              NetworkFaults::blockClusterPort,
+              NodeFaults::loseQuorum),
+          round(
+              "nodes, network and Cassandra",
+              THREE_SHARDED_PARTED,
+              NodeFaults::pauseUntilReplaced,
+              NetworkFaults::isolate,
+              NetworkFaults::cutLink,
+              CassandraFaults::cutOne,
+              CassandraFaults::cutAll,
+              NodeFaults::killOneByOne));
+
+  /** Also runs on a cluster that had to form without CPU time. */
+  static final Fault STARVATION =
+      new Scenario(
+          "CPU starvation",
+          ClusterShape.THREE_REPLICATED,
+          Plan.LIGHT,
+          Limits.DEFAULT,
+          List.of(NodeFaults::starve));
+
+  private static final List<Fault> ONLY_IN_CAMPAIGNS =
+      List.of(
+          round("pauses and crashes", ONE_POWERED, NodeFaults::pauseBriefly, NodeFaults::killAll),
+          power("failed writes", PowerFaults.FAILED_WRITES, PowerFaults.READ_ONLY),
+          power("full disk", PowerFaults.FULL_DISK, PowerFaults.CRASH, PowerFaults.ANY_CHANGE),
+          power("starting and stopping", PowerFaults.STARTING, PowerFaults.STOPPING),
+          processes(
+              THREE_LOCAL_PARTED, NodeFaults::pauseUntilReplaced, ClientFaults::loseConsumers),
+          processes(THREE_REPLICATED_PARTED, NetworkFaults::loseOneWay, NetworkFaults::reset),
+          replicaDisks(
+              "random disk faults",
+              ReplicaDiskFaults::failSomeFsyncs,
+              ReplicaDiskFaults::cutAllAtAnyChange),
+          processes(
+              THREE_SHARDED_PARTED,
+              NetworkFaults::blockClusterPort,
+              NetworkFaults::loseOneWay,
+              CassandraFaults::pause,
+              CassandraFaults::kill),
+          round("halves", TWO_SHARDED_PARTED, NetworkFaults::cutInHalf),
+          processes(FIVE_REPLICATED, NodeFaults::restartEachWithoutOne),
+          new Scenario(
+              "clocks apart",
+              THREE_REPLICATED_TIMED,
+              PLAN,
+              withClocksApart(Limits.DEFAULT),
+              List.of(NodeFaults::skewClock)),
+          STARVATION);
 
   private FaultCatalog() {}
 
-  /** All faults of the long profile. */
-  static List<Entry> all() {
-    List<Entry> all = new ArrayList<>(SHORT);
-    all.addAll(LONGER);
-    return all;
+  /** The rounds of {@link FaultCampaignTest}. */
+  static List<Fault> all() {
+    return Stream.of(ONE_NODE, CLUSTERS, ONLY_IN_CAMPAIGNS)
+        .flatMap(List::stream)
+        .sorted(Comparator.comparing(fault -> fault.shape().name()))
+        .toList();
   }
 
-  /**
-   * A fault and the size of one round.
-   *
-   * @param strikes the minimum number of injections
-   * @param acknowledged the minimum number of messages to verify
-   */
-  record Entry(Fault fault, int strikes, long acknowledged) {}
+  private static Fault round(String name, ClusterShape shape, Step... steps) {
+    return new Scenario(name, shape, PLAN, Limits.DEFAULT, List.of(steps));
+  }
+
+  /** Crashes, pauses and restarts, among other faults. */
+  private static Fault processes(ClusterShape shape, Step... others) {
+    Stream<Step> usual =
+        Stream.of(
+            NodeFaults::killOne,
+            NodeFaults::killAll,
+            NodeFaults::pauseBriefly,
+            NodeFaults::restartEach);
+    return round("processes", shape, Stream.concat(usual, Stream.of(others)).toArray(Step[]::new));
+  }
+
+  /** The messages are large, so that segments and the commit log roll. */
+  private static Fault power(String name, Step... steps) {
+    Plan plan = new Plan(2, 1, 500, 2000, true);
+    return new Scenario(name, ONE_POWERED, plan, PowerFaults.LIMITS, List.of(steps));
+  }
+
+  private static Fault replicaDisks(String name, Step... steps) {
+    return new Scenario(name, THREE_REPLICATED_PARTED, PLAN, PowerFaults.LIMITS, List.of(steps));
+  }
+
+  private static Limits withClocksApart(Limits usual) {
+    return new Limits(
+        usual.settle(),
+        usual.late(),
+        usual.recovery(),
+        usual.duplicateShare(),
+        usual.residentBytes(),
+        Duration.ofSeconds(2L * NodeFaults.APART_SECONDS));
+  }
 }

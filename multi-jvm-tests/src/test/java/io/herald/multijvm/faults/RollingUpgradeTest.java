@@ -37,7 +37,7 @@ class RollingUpgradeTest {
     try (TestCluster cluster = TestCluster.start(upgrade.shape(), upgrade.previous())) {
       RoundResult result = new Round(upgrade, seed, cluster).play(1, 500);
       System.out.println(result.row());
-      FaultsTest.assertKept(result);
+      Rounds.assertKept(result);
       for (ClusterNode node : cluster.nodes()) {
         assertThat(node.logOfAllLives().lines()).noneMatch(line -> line.contains("serializ"));
       }

@@ -98,7 +98,7 @@ final class Round {
       if (!failures.isEmpty()) {
         history.found(I10_ORDERLY, node + " logged " + failures);
       }
-      for (String log : cluster.shape().isOnPowerDisk() ? List.<String>of() : node.ownRestarts()) {
+      for (String log : node.ownRestarts()) {
         history.found(I14_UNINTERRUPTED, node + " exited or restarted by itself: " + log);
       }
     }

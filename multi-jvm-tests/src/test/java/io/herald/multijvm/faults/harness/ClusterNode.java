@@ -209,6 +209,12 @@ public final class ClusterNode implements AutoCloseable {
     isPaused = false;
   }
 
+  /** SIGKILL for a node that had the right to exit by itself. */
+  public void killAfterDiskFault() {
+    stoppedByTest.add(process);
+    kill9();
+  }
+
   /** True if it exits within the limit. */
   public boolean endsWithin(Duration limit) throws Exception {
     return Await.isMetWithin(limit, () -> !process.isAlive());

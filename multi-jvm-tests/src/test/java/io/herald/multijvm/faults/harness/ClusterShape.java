@@ -29,7 +29,8 @@ public record ClusterShape(
     boolean hasOwnClocks,
     List<String> flags) {
   /** An unresponsive node counts as unreachable 3 s after its last heartbeat. */
-  private static final List<String> QUICK_DETECTION = List.of("--cluster-failure-after=3s");
+  private static final List<String> QUICK_DETECTION =
+      List.of("--cluster-failure-after=3s", "--busy-poll=false");
 
   /**
    * An unresponsive node's partitions fail over about 9 s after its last heartbeat, and a node that
@@ -37,66 +38,30 @@ public record ClusterShape(
    * because Cassandra competes for the CPU.
    */
   private static final List<String> QUICK_TAKEOVER =
-      List.of("--cluster-failure-after=3s", "--lease-duration=6s", "--rebalance-interval=2s");
+      List.of(
+          "--cluster-failure-after=3s",
+          "--lease-duration=6s",
+          "--rebalance-interval=2s",
+          "--busy-poll=false");
 
   private static final String COPIES = "--store=replicated";
 
-  /** Starting nodes starve the others, and repeated failovers would postpone splits and moves. */
-  private static final List<String> ELASTIC =
-      List.of(
-          COPIES,
-          "--cluster-failure-after=8s",
-          "--replace-after=20s",
-          "--rebalance-interval=3s",
-          "--busy-poll=false");
-
-  /** One node with the embedded store. */
-  public static final ClusterShape ONE =
-      new ClusterShape("one node", 1, false, false, false, false, List.of());
-
-  /** One node that clients reach through a proxy. */
-  public static final ClusterShape ONE_PROXIED =
-      new ClusterShape("one node behind a proxy", 1, false, true, false, false, List.of());
-
   /**
-   * One node that must lose nothing in a power cut. In each round, it creates several segments and
-   * deletes some.
+   * One node behind a proxy that must lose nothing in a power cut. It soon creates several segments
+   * and deletes some.
    */
   public static final ClusterShape ONE_POWERED =
       new ClusterShape(
           "one node",
           1,
           false,
-          false,
+          true,
           false,
           false,
           true,
           false,
           List.of(
-              "--durability=power",
-              "--segment-bytes=1MiB",
-              "--retention-age=0s",
-              "--retention-check-interval=200ms"));
-
-  /** Three independent nodes that do not form a cluster, like nsqd instances. */
-  public static final ClusterShape THREE_ALONE =
-      new ClusterShape("three nodes alone", 3, false, false, false, false, List.of());
-
-  /** A cluster of three independent nodes (local placement). */
-  public static final ClusterShape THREE_LOCAL =
-      new ClusterShape("three local nodes", 3, true, false, false, false, QUICK_DETECTION);
-
-  /** A cluster of two independent nodes. */
-  public static final ClusterShape TWO_LOCAL =
-      new ClusterShape("two local nodes", 2, true, false, false, false, QUICK_DETECTION);
-
-  /** A cluster of five independent nodes. */
-  public static final ClusterShape FIVE_LOCAL =
-      new ClusterShape("five local nodes", 5, true, false, false, false, QUICK_DETECTION);
-
-  /** One node with the Cassandra store. */
-  public static final ClusterShape ONE_CASSANDRA =
-      new ClusterShape("one node on Cassandra", 1, false, false, true, false, List.of());
+              "--segment-bytes=1MiB", "--retention-age=0s", "--retention-check-interval=200ms"));
 
   /** Two nodes with the Cassandra store; a partition moves only when its node stops. */
   public static final ClusterShape TWO_SHARDED =
@@ -108,10 +73,6 @@ public record ClusterShape(
           true,
           false,
           List.of("--lease-duration=6s", "--rebalance-interval=1h"));
-
-  /** Three nodes with the Cassandra store (sharded placement). */
-  public static final ClusterShape THREE_SHARDED =
-      new ClusterShape("three sharded nodes", 3, true, false, true, false, QUICK_TAKEOVER);
 
   /** Three independent nodes, each in a network namespace. */
   public static final ClusterShape THREE_LOCAL_PARTED =
@@ -129,34 +90,22 @@ public record ClusterShape(
   public static final ClusterShape THREE_REPLICATED =
       new ClusterShape("three replicas", 3, true, false, false, false, List.of(COPIES));
 
-  /** Three replicated nodes that others will join. */
-  public static final ClusterShape THREE_ELASTIC =
-      new ClusterShape("three replicas, elastic", 3, true, false, false, false, ELASTIC);
-
-  /** Four replicated nodes, which soon rebuild the replicas of a silent one. */
-  public static final ClusterShape FOUR_ELASTIC =
-      new ClusterShape("four nodes, three replicas", 4, true, false, false, false, ELASTIC);
-
   /** Five nodes with the replicated store and three replicas of everything. */
   public static final ClusterShape FIVE_REPLICATED =
       new ClusterShape("five nodes, three replicas", 5, true, false, false, false, List.of(COPIES));
 
-  /** Three replicated nodes, each in a network namespace. */
+  /** Three replicated nodes, each in a network namespace and on a disk whose power can be cut. */
   public static final ClusterShape THREE_REPLICATED_PARTED =
-      new ClusterShape("three replicas, apart", 3, true, false, false, true, List.of(COPIES));
-
-  /** Three replicated nodes, each on a separate disk whose power can be cut. */
-  public static final ClusterShape THREE_REPLICATED_POWERED =
       new ClusterShape(
-          "three replicas, power can be cut",
+          "three replicas, apart",
           3,
           true,
           false,
           false,
-          false,
+          true,
           true,
           false,
-          List.of(COPIES, "--segment-bytes=1MiB", "--cluster-failure-after=8s"));
+          List.of(COPIES, "--segment-bytes=1MiB", "--busy-poll=false"));
 
   /** Three replicated nodes, each with a separate clock. */
   public static final ClusterShape THREE_REPLICATED_TIMED =

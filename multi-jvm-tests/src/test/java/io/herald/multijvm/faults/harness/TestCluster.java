@@ -227,7 +227,7 @@ public final class TestCluster implements AutoCloseable {
     return nodes.get(random.nextInt(nodes.size()));
   }
 
-  /** A random node that owns partitions, or any node if none reports owning one. */
+  /** A random node that owns partitions, or any running node if none reports owning one. */
   public ClusterNode anyOwner(Random random) throws InterruptedException {
     List<ClusterNode> owners = new ArrayList<>();
     for (ClusterNode node : running()) {
@@ -235,7 +235,8 @@ public final class TestCluster implements AutoCloseable {
         owners.add(node);
       }
     }
-    return owners.isEmpty() ? any(random) : owners.get(random.nextInt(owners.size()));
+    List<ClusterNode> choice = owners.isEmpty() ? running() : owners;
+    return choice.get(random.nextInt(choice.size()));
   }
 
   /** Sends SIGKILL to all live nodes. */

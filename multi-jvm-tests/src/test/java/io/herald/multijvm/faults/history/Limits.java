@@ -10,8 +10,7 @@ import java.time.Duration;
  *     on a busy machine may stall for seconds
  * @param recovery how soon publishing and consuming must resume after a fault
  * @param duplicateShare the fraction of a round's deliveries that may be of finished messages,
- *     since a crash can undo the latest FINs. It is higher for a short round than for a whole run,
- *     for which FaultsTest allows 1%
+ *     since a crash can undo the latest FINs
  * @param residentBytes the maximum resident memory of a node
  * @param clocksApart the maximum clock skew. A message deferred by one node and delivered by
  *     another may be early or late by this much

@@ -95,9 +95,6 @@ public final class Workload implements AutoCloseable {
     public static final Plan DEFAULT = new Plan(2, 2, Volume.of(1000, 2500), 200, false);
     public static final Plan LIGHT = new Plan(2, 2, Volume.of(400, 2500), 200, false);
 
-    /** A topic in each of up to six Raft groups. */
-    public static final Plan EVERY_GROUP = new Plan(6, 1, Volume.of(120, 600), 200, false);
-
     /** Plain topics, and one keyed topic. */
     public Plan(
         int topics, int publishers, int messagesPerSecond, int paddingMax, boolean isVaried) {

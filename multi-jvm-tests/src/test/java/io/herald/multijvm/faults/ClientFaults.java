@@ -4,24 +4,20 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.multijvm.RawClient;
 import io.herald.multijvm.faults.harness.ClusterNode;
-import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.FaultProxy;
 import io.herald.multijvm.faults.harness.ProxyRules;
 import io.herald.multijvm.faults.history.ChannelKey;
 import io.herald.multijvm.faults.load.Composer;
 import io.herald.multijvm.faults.load.Composer.Command;
 import io.herald.testkit.CommandBytes;
-import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 
-/**
- * Clients that send partial commands, send one byte at a time, disconnect midway or never read, and
- * a network that does the same to other clients.
- */
-record RudeClients(ClusterShape shape) implements Fault {
+/** Clients that vanish or misbehave. */
+final class ClientFaults {
   private static final byte[] MAGIC = CommandBytes.MAGIC.getBytes(US_ASCII);
   private static final int BATCH = 50;
   private static final int DRIBBLED = 5;
@@ -29,13 +25,22 @@ record RudeClients(ClusterShape shape) implements Fault {
   private static final int SLOW_BYTES_PER_SECOND = 50_000;
   private static final int SMALL_PIECE_BYTES = 7;
 
-  @Override
-  public String name() {
-    return "16 rude clients";
+  private ClientFaults() {}
+
+  /** Consumers vanish with messages in flight, and then let messages time out. */
+  static void loseConsumers(Stage stage) {
+    stage.workload().resetConsumers();
+    stage.go(200, 800);
+    stage.workload().forgetMessages();
+    stage.go(2000, 3000);
+    stage.workload().rememberMessages();
   }
 
-  @Override
-  public void strike(Stage stage) throws Exception {
+  /**
+   * Clients send partial commands, send one byte at a time, disconnect midway or never read. The
+   * network then does the same to other clients.
+   */
+  static void misbehave(Stage stage) throws Exception {
     ClusterNode node = stage.cluster().any(stage.random());
     Composer composer = stage.workload().composer(stage.workload().anyTopic());
     for (int i = 0; i < 20; i++) {
@@ -44,7 +49,16 @@ record RudeClients(ClusterShape shape) implements Fault {
     }
     dribble(stage, node, composer);
     readNothing(stage, node);
-    spoilNetwork(stage, node.proxy());
+    spoil(
+        stage,
+        node.proxy(),
+        stage.variant(
+            ProxyRules.inPieces(SMALL_PIECE_BYTES),
+            ProxyRules.delayed(Duration.ofMillis(50)),
+            ProxyRules.slow(SLOW_BYTES_PER_SECOND),
+            ProxyRules.SILENT,
+            ProxyRules.oneWay(true),
+            ProxyRules.oneWay(false)));
   }
 
   /** None of the batch may be stored. */
@@ -82,12 +96,7 @@ record RudeClients(ClusterShape shape) implements Fault {
         for (byte one : command.bytes()) {
           connection.send(new byte[] {one});
         }
-        Frame answer = connection.reply();
-        if (answer.type() == Frame.ERROR) {
-          stage.history().failed(command.send(), answer.text());
-        } else {
-          stage.history().ok(command.send());
-        }
+        stage.recordAnswers(connection, List.of(command.send()));
       }
     }
   }
@@ -103,27 +112,15 @@ record RudeClients(ClusterShape shape) implements Fault {
     }
   }
 
-  private static void spoilNetwork(Stage stage, FaultProxy proxy) throws Exception {
-    switch (stage.random().nextInt(5)) {
-      case 0 -> spoil(stage, proxy, "pieces", ProxyRules.inPieces(SMALL_PIECE_BYTES));
-      case 1 -> spoil(stage, proxy, "delay", ProxyRules.delayed(Duration.ofMillis(50)));
-      case 2 -> spoil(stage, proxy, "slow", ProxyRules.slow(SLOW_BYTES_PER_SECOND));
-      case 3 -> spoil(stage, proxy, "silence", ProxyRules.SILENT);
-      default -> spoil(stage, proxy, "one way", ProxyRules.oneWay(stage.random().nextBoolean()));
-    }
-  }
-
   /** Finally cuts all connections, possibly in the middle of a frame. */
-  private static void spoil(Stage stage, FaultProxy proxy, String name, ProxyRules rules)
-      throws Exception {
+  private static void spoil(Stage stage, FaultProxy proxy, ProxyRules rules) throws Exception {
     stage.during(
-        name,
+        rules.toString(),
         () -> {
           proxy.rules(rules);
           stage.go(1000, 2500);
           proxy.cut();
           proxy.heal();
         });
-    stage.go(300, 1000);
   }
 }

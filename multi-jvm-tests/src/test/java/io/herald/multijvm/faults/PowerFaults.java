@@ -1,15 +1,10 @@
 package io.herald.multijvm.faults;
 
-import static io.herald.multijvm.faults.history.Invariant.I1_KEPT;
-
+import io.herald.multijvm.faults.Scenario.Step;
 import io.herald.multijvm.faults.harness.ClusterNode;
-import io.herald.multijvm.faults.harness.ClusterShape;
-import io.herald.multijvm.faults.harness.PowerDisk;
 import io.herald.multijvm.faults.history.Limits;
-import io.herald.multijvm.faults.load.Workload;
-import io.herald.persistence.MissingSegments;
-import io.herald.persistence.journal.StoreCheck;
 import io.herald.testkit.Await;
+import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,31 +12,20 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Injects a disk fault into a node and then cuts the power. Everything that the node acknowledged
+ * Disk faults on a single node, each followed by a power cut. Everything that the node acknowledged
  * before or during the fault must survive the restart.
  */
-record PowerFault(String name, Harm harm) implements Fault {
-  /** The fault to inject under load. If the power is still on afterward, it is then cut. */
-  interface Harm {
-    void strike(Stage stage) throws Exception;
-  }
-
-  /** Picks one of the other faults each time, for the best coverage in a limited time. */
-  static final PowerFault ANY = new PowerFault("any failure, power cut", PowerFault::strikeAny);
-
-  static final List<PowerFault> ALL =
-      List.of(
-          ANY,
-          new PowerFault("power cut", PowerFault::cutAtAnyChange),
-          new PowerFault("fsyncs fail, power cut", PowerFault::failFsyncs),
-          new PowerFault("power cuts while starting", PowerFault::cutStarts),
-          new PowerFault("writes fail, power cut", PowerFault::failWrites),
-          new PowerFault("power cut while stopping", PowerFault::cutStop),
-          new PowerFault("full disk, power cut", PowerFault::fill),
-          new PowerFault("slow disk, power cut", PowerFault::slowDown),
-          new PowerFault("kill -9, power cut", PowerFault::kill),
-          new PowerFault("read-only disk, power cut", PowerFault::forbidWrites),
-          new PowerFault("power cut while compressing", PowerFault::cutCompression));
+final class PowerFaults {
+  static final Step ANY_CHANGE = cutAfter("any change", PowerFaults::cutAtAnyChange);
+  static final Step FAILED_FSYNCS = cutAfter("failed fsyncs", PowerFaults::failFsyncs);
+  static final Step FAILED_WRITES = cutAfter("failed writes", stage -> fail("eiowrite ", stage));
+  static final Step STARTING = cutAfter("part of a start", PowerFaults::cutStarts);
+  static final Step STOPPING = cutAfter("part of a shutdown", PowerFaults::cutStop);
+  static final Step FULL_DISK = cutAfter("a full disk", PowerFaults::fill);
+  static final Step SLOW_DISK = cutAfter("slow fsyncs", PowerFaults::slowDown);
+  static final Step CRASH = cutAfter("kill -9", PowerFaults::kill);
+  static final Step READ_ONLY = cutAfter("a read-only disk", PowerFaults::forbidWrites);
+  static final Step COMPRESSING = cutAfter("part of a compression", PowerFaults::cutCompression);
 
   private static final List<String> CUT_MODES = List.of("drop", "prefix", "random");
 
@@ -75,6 +59,7 @@ record PowerFault(String name, Harm harm) implements Fault {
 
   private static final List<Integer> FAILURES = List.of(1, 1, 3, 3, 10, 1_000_000);
 
+  /** A FIN is persisted after about a second, which is a large part of a short round. */
   static final Limits LIMITS =
       new Limits(
           Duration.ofSeconds(10),
@@ -88,46 +73,43 @@ record PowerFault(String name, Harm harm) implements Fault {
   private static final Duration CUT_LIMIT = Duration.ofSeconds(2);
   private static final Duration END_LIMIT = Duration.ofSeconds(20);
 
-  @Override
-  public ClusterShape shape() {
-    return ClusterShape.ONE_POWERED;
+  private PowerFaults() {}
+
+  /** Injects a fault while channels are changing, and cuts the power if it is still on. */
+  private static Step cutAfter(String name, Step harm) {
+    return stage -> {
+      try (ChannelChanges changes = ChannelChanges.begin(stage)) {
+        Path format = node(stage).dataPath().resolve("format");
+        Await.until("a segment is compressed", () -> Files.readString(format), "2\n"::equals);
+        stage.go(200, 1500);
+        stage.during(
+            "power cut after " + name,
+            () -> {
+              harm.strike(stage);
+              cutAndRestart(stage, stage.cluster().nodes());
+            });
+        changes.check();
+      }
+    };
   }
 
-  /** A high rate, so that segments and the commit log roll. */
-  @Override
-  public Workload.Plan plan() {
-    return new Workload.Plan(2, 1, 800, 2000, true);
-  }
-
-  /** A FIN is persisted after about a second, which is a large part of a short round. */
-  @Override
-  public Limits limits() {
-    return LIMITS;
-  }
-
-  @Override
-  public void strike(Stage stage) throws Exception {
-    PowerDisk disk = node(stage).disk();
-    try (ChannelChanges changes = ChannelChanges.begin(stage)) {
-      Path format = node(stage).dataPath().resolve("format");
-      Await.until(
-          "a segment is compressed", END_LIMIT, () -> Files.readString(format), "2\n"::equals);
-      stage.go(200, 1500);
-      stage.during(
-          name,
-          () -> {
-            harm.strike(stage);
-            if (disk.isOn()) {
-              order(stage, "cut " + cutMode(stage));
-            }
-            node(stage).kill9();
-            stage.history().note(disk.report());
-            disk.heal();
-            stage.cluster().recover();
-          });
-      changes.check();
+  static void cutAndRestart(Stage stage, List<ClusterNode> nodes) throws Exception {
+    for (ClusterNode node : nodes) {
+      if (node.disk().isOn()) {
+        order(stage, node, "cut " + cutMode(stage));
+      }
     }
-    stage.go(200, 1000);
+    restart(stage, nodes);
+  }
+
+  /** Repairs the disks of these nodes and restarts them. They may have exited by themselves. */
+  static void restart(Stage stage, List<ClusterNode> nodes) throws Exception {
+    for (ClusterNode node : nodes) {
+      node.killAfterDiskFault();
+      stage.history().note(node + ": " + node.disk().report());
+      node.disk().heal();
+    }
+    stage.cluster().recover();
   }
 
   private static ClusterNode node(Stage stage) {
@@ -143,12 +125,8 @@ record PowerFault(String name, Harm harm) implements Fault {
     node.disk().order(commands);
   }
 
-  static <T> T any(List<T> list, Stage stage) {
-    return list.get(stage.random().nextInt(list.size()));
-  }
-
-  static String cutMode(Stage stage) {
-    return any(CUT_MODES, stage) + " " + stage.random().nextInt(Integer.MAX_VALUE);
+  private static String cutMode(Stage stage) {
+    return stage.any(CUT_MODES) + " " + stage.random().nextInt(Integer.MAX_VALUE);
   }
 
   /** The power will be cut at one of the next changes. */
@@ -158,7 +136,7 @@ record PowerFault(String name, Harm harm) implements Fault {
 
   static void armCut(Stage stage, ClusterNode node, int latest) throws IOException {
     int number = 1 + stage.random().nextInt(latest);
-    order(stage, node, "cutat " + number + " " + cutMode(stage) + " " + any(CHANGES, stage));
+    order(stage, node, "cutat " + number + " " + cutMode(stage) + " " + stage.any(CHANGES));
   }
 
   private static void awaitCut(Stage stage) throws IOException {
@@ -169,12 +147,6 @@ record PowerFault(String name, Harm harm) implements Fault {
     Await.isMetWithin(CUT_LIMIT, () -> !node.disk().isOn());
   }
 
-  private static void strikeAny(Stage stage) throws Exception {
-    PowerFault fault = any(ALL.subList(1, ALL.size()), stage);
-    stage.history().note(fault.name());
-    fault.harm().strike(stage);
-  }
-
   private static void cutAtAnyChange(Stage stage) throws Exception {
     armCut(stage, 100);
     awaitCut(stage);
@@ -182,23 +154,19 @@ record PowerFault(String name, Harm harm) implements Fault {
 
   /** Cuts the power while the temporary file is written, or just before or after its rename. */
   private static void cutCompression(Stage stage) throws Exception {
-    String step = any(COMPRESSION_STEPS, stage);
+    String step = stage.any(COMPRESSION_STEPS);
     order(stage, "cutat 1 " + cutMode(stage) + " " + step);
     Await.isMetWithin(HARM_LIMIT, () -> !node(stage).disk().isOn());
   }
 
   private static void failFsyncs(Stage stage) throws Exception {
-    order(stage, "failed " + any(List.of("lost", "evicted", "torn"), stage));
+    order(stage, "failed " + stage.any(List.of("lost", "evicted", "torn")));
     fail("eiofsync ", stage);
-  }
-
-  private static void failWrites(Stage stage) throws Exception {
-    fail("eiowrite ", stage);
   }
 
   /** Fails once, several times or permanently. A graceful shutdown does not help. */
   private static void fail(String command, Stage stage) throws Exception {
-    order(stage, command + any(FAILURES, stage) + " " + any(FILES, stage));
+    order(stage, command + stage.any(FAILURES) + " " + (Volume.isLong() ? stage.any(FILES) : ""));
     runForAWhile(stage);
     if (stage.random().nextBoolean()) {
       end(stage);
@@ -223,7 +191,7 @@ record PowerFault(String name, Harm harm) implements Fault {
     order(stage, "cut " + cutMode(stage));
     int cuts = 1 + stage.random().nextInt(2);
     for (int i = 0; i < cuts; i++) {
-      node(stage).kill9();
+      node(stage).killAfterDiskFault();
       node(stage).disk().heal();
       armCut(stage, 60);
       try {
@@ -246,9 +214,9 @@ record PowerFault(String name, Harm harm) implements Fault {
   }
 
   private static void slowDown(Stage stage) throws Exception {
-    int fsync = stage.random().nextInt(500);
+    int fsync = stage.variant(300, 10, 100, 500);
     order(stage, "fsyncms " + fsync, "writems " + stage.random().nextInt(20));
-    stage.go(500, 3000);
+    stage.go(1000, 3000);
     armCut(stage, 20);
     awaitCut(stage);
   }
@@ -264,15 +232,5 @@ record PowerFault(String name, Harm harm) implements Fault {
   private static void forbidWrites(Stage stage) throws Exception {
     order(stage, "readonly 1");
     stage.go(500, 2000);
-  }
-
-  /** Stops the node and reads all that it has stored. */
-  @Override
-  public void inspect(Stage stage) throws Exception {
-    node(stage).stop();
-    StoreCheck.run(
-        node(stage).dataPath(),
-        damage -> stage.history().found(I1_KEPT, "damage: " + damage),
-        new MissingSegments());
   }
 }

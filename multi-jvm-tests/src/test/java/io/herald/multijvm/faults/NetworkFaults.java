@@ -1,0 +1,187 @@
+package io.herald.multijvm.faults;
+
+import io.herald.multijvm.faults.harness.ClusterNode;
+import io.herald.testkit.Await;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.FutureTask;
+
+/** Faults of the network between nodes, while clients can reach all of them. */
+final class NetworkFaults {
+  private static final int RESET_PERCENT = 3;
+
+  /** Longer than a node waits for other seeds before it starts a cluster. */
+  private static final int APART_MILLIS = 12_000;
+
+  /** Damages the network, and returns the nodes that must keep serving. */
+  private interface Harm {
+    List<ClusterNode> strike(ClusterNode leader, List<ClusterNode> others) throws Exception;
+  }
+
+  private NetworkFaults() {}
+
+  private static void aroundLeader(Stage stage, String name, Harm harm) throws Exception {
+    Availability availability = new Availability(stage);
+    ClusterNode leader = stage.anyOwner();
+    stage.during(
+        name + " at " + leader,
+        () -> {
+          List<ClusterNode> serving = harm.strike(leader, stage.cluster().others(leader));
+          availability.expectThrough(serving, "after " + name);
+          stage.linger(4000, 10_000);
+          availability.expectThrough(serving, "during " + name);
+          heal(stage);
+        });
+  }
+
+  private static void heal(Stage stage) throws Exception {
+    stage.cluster().network().heal();
+    new Availability(stage).expectHealed();
+    stage.cluster().awaitUp();
+  }
+
+  static void isolate(Stage stage) throws Exception {
+    aroundLeader(
+        stage,
+        "isolation",
+        (leader, others) -> {
+          for (ClusterNode other : others) {
+            dropBothWays(stage, leader, other);
+          }
+          new Availability(stage).expectThrough(others, "after the isolation");
+          new Availability(stage).expectRefusal(leader);
+          return others;
+        });
+  }
+
+  /** Both ends still reach the third node, so all nodes must serve. */
+  static void cutLink(Stage stage) throws Exception {
+    aroundLeader(
+        stage,
+        "a cut link",
+        (leader, others) -> {
+          dropBothWays(stage, leader, stage.any(others));
+          return stage.cluster().nodes();
+        });
+  }
+
+  private static void dropBothWays(Stage stage, ClusterNode one, ClusterNode other)
+      throws IOException {
+    stage.cluster().network().drop(one.index(), other.index(), 100);
+    stage.cluster().network().drop(other.index(), one.index(), 100);
+  }
+
+  static void blockRaftPort(Stage stage) throws Exception {
+    aroundLeader(
+        stage,
+        "a blocked Raft port",
+        (leader, others) -> {
+          blockPort(stage, leader, leader.clusterPort() + 1);
+          return others;
+        });
+  }
+
+  static void blockClusterPort(Stage stage) throws Exception {
+    aroundLeader(
+        stage,
+        "a blocked cluster port",
+        (leader, others) -> {
+          if (blockPort(stage, leader, leader.clusterPort())) {
+            new Availability(stage).expectNotReady(leader);
+          }
+          return others;
+        });
+  }
+
+  /** Returns whether the node cannot use this port of the other nodes either. */
+  private static boolean blockPort(Stage stage, ClusterNode node, int port) throws IOException {
+    boolean isOutgoingToo = stage.variant(true, false);
+    stage.history().note(isOutgoingToo ? "both directions" : "incoming connections only");
+    stage.cluster().network().blockPort(node.index(), port, isOutgoingToo);
+    return isOutgoingToo;
+  }
+
+  /** Drops some or all of the packets that the leader either sends or receives. */
+  static void loseOneWay(Stage stage) throws Exception {
+    int percent = stage.variant(100, 10);
+    boolean isOutgoing = stage.variant(true, false);
+    aroundLeader(
+        stage,
+        "the loss of " + percent + "% of " + (isOutgoing ? "sent" : "received") + " packets",
+        (leader, others) -> {
+          for (ClusterNode other : others) {
+            ClusterNode from = isOutgoing ? leader : other;
+            ClusterNode to = isOutgoing ? other : leader;
+            stage.cluster().network().drop(from.index(), to.index(), percent);
+          }
+          return others;
+        });
+  }
+
+  /** The node's own connections break so often that its clients may have to use another node. */
+  static void reset(Stage stage) throws Exception {
+    aroundLeader(
+        stage,
+        "TCP resets",
+        (leader, others) -> {
+          for (ClusterNode other : others) {
+            stage.cluster().network().reset(other.index(), leader.index(), RESET_PERCENT);
+          }
+          return others;
+        });
+  }
+
+  /** Isolates independent nodes from each other. Each keeps serving, and they reconnect. */
+  static void isolateAll(Stage stage) throws Exception {
+    Availability availability = new Availability(stage);
+    long begin = System.currentTimeMillis();
+    stage.during(
+        "isolation of all",
+        () -> {
+          blockAll(stage);
+          for (ClusterNode node : stage.cluster().nodes()) {
+            Await.until(node + " is alone", node::membersUp, count -> count == 1);
+          }
+          stage.linger(5000, 15_000);
+          availability.expectThrough(stage.cluster().nodes(), "while isolated");
+          heal(stage);
+        });
+    availability.expectSteadySince(begin);
+  }
+
+  private static void blockAll(Stage stage) throws IOException {
+    for (ClusterNode from : stage.cluster().nodes()) {
+      for (ClusterNode to : stage.cluster().others(from)) {
+        stage.cluster().network().block(from.index(), to.index());
+      }
+    }
+  }
+
+  /**
+   * Isolates two nodes that both reach Cassandra. Each topic stays available through its leader.
+   * They form one cluster again after healing, even if the first seed restarts while it is cut off.
+   */
+  static void cutInHalf(Stage stage) throws Exception {
+    List<ClusterNode> nodes = stage.cluster().nodes();
+    FutureTask<Void> restart =
+        new FutureTask<>(
+            () -> {
+              stage.cluster().startMissing();
+              return null;
+            });
+    stage.during(
+        "cut in half",
+        () -> {
+          if (stage.random().nextBoolean()) {
+            nodes.get(0).kill9();
+          }
+          blockAll(stage);
+          new Thread(restart, "restart").start();
+          stage.go(APART_MILLIS, APART_MILLIS + 2000);
+          new Availability(stage).expectThroughAny(nodes, "while cut in half");
+          stage.cluster().network().heal();
+          restart.get();
+          heal(stage);
+        });
+  }
+}
