@@ -224,11 +224,18 @@ public final class RaftFiles implements StateMachine.DataApi {
       next = segment.first();
       ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(segment.file()));
       bytes.position(Math.min(SEGMENT_HEADER_BYTES, bytes.limit()));
-      for (ByteBuffer entry = entry(bytes); entry != null; entry = entry(bytes)) {
+      while (next <= segment.last()) {
+        ByteBuffer entry = entry(bytes);
+        if (entry == null) {
+          break;
+        }
         entries.accept(next++, entry);
       }
       if (!segment.isOpen() && next <= segment.last()) {
         throw new DamagedException(group, next);
+      }
+      if (!segment.isOpen() && bytes.hasRemaining()) {
+        truncateAgain(segment, bytes.position());
       }
     }
     if (next >= 0 && next <= durable) {
@@ -241,6 +248,16 @@ public final class RaftFiles implements StateMachine.DataApi {
       }
     }
     return Math.max(next - 1, durable);
+  }
+
+  /**
+   * Ratis truncates a segment that conflicts with the leader's log, and renames it, without an
+   * fsync. After a power failure, the discarded entries may be back under the new name.
+   */
+  private static void truncateAgain(Segment segment, long length) throws IOException {
+    try (FileChannel file = FileChannel.open(segment.file(), StandardOpenOption.WRITE)) {
+      file.truncate(length);
+    }
   }
 
   /** Parses an entry that {@link #read} has found. */

@@ -105,6 +105,14 @@ class RaftFilesTest {
     assertThat(open).doesNotExist();
   }
 
+  @Test
+  void aTruncationThatAPowerFailureHasUndoneIsRepeated() throws Exception {
+    Path truncated = segment("log_0-2", 5); // 3 and 4 were of a deposed leader
+    segment("log_inprogress_3", 1);
+    assertThat(read(3)).containsExactly(0L, 1L, 2L, 3L);
+    assertThat(truncated).hasSameBinaryContentAs(segment("expected", 3));
+  }
+
   private List<Long> read(long durable) throws IOException {
     return read(durable, -1);
   }
