@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.datastax.oss.driver.api.core.DriverTimeoutException;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Addresses where no Cassandra is running. Tests against a real server are in multi-jvm-tests. */
@@ -28,6 +31,28 @@ class CassandraConnectionTest {
         "Cassandra at one.invalid:9042, two.invalid:9042 is not responding: unknown host two.invalid",
         "one.invalid:9042",
         "two.invalid:9042");
+  }
+
+  /** A single Cassandra node satisfies every consistency level, so no other test would notice. */
+  @Test
+  void everyRequestNeedsAQuorum() {
+    CassandraContact contact = contact("127.0.0.1:9042");
+    Config plugins =
+        CassandraConfig.of(contact)
+            .withFallback(ConfigFactory.defaultReferenceUnresolved())
+            .resolve()
+            .getConfig("akka.persistence.cassandra");
+    Config profiles = CassandraConfig.driver(contact).getConfig("datastax-java-driver.profiles");
+    String leases = CassandraConnection.statement("").getExecutionProfileName();
+    Stream<String> ofPlugins =
+        Stream.of("write", "read", "snapshot.write", "snapshot.read", "query.read")
+            .map(use -> plugins.getString(use + "-profile"));
+
+    assertThat(Stream.concat(ofPlugins, Stream.of(leases)))
+        .extracting(name -> profiles.getString(name + ".basic.request.consistency"))
+        .containsOnly("QUORUM");
+    assertThat(profiles.getString(leases + ".basic.request.serial-consistency"))
+        .isEqualTo("SERIAL");
   }
 
   @Test

@@ -130,11 +130,16 @@ final class CommitLogTest {
       storage.copyDurable(store.store().dataDirectory().path(), root.resolve("b"));
     }
     assertThat(commitFiles(root.resolve("b"))).isNotEmpty();
-    try (var store = open(root.resolve("b"), new PowerCutStorage(root.resolve("b")))) {
+    var replayed = new PowerCutStorage(root.resolve("b"));
+    try (var store = open(root.resolve("b"), replayed)) {
+      replayed.copyDurable(store.store().dataDirectory().path(), root.resolve("c"));
       check(store, 2);
       assertThat(store.store().repairReports()).isEmpty();
       writeAll(store, 3);
       check(store, 3);
+    }
+    try (var store = open(root.resolve("c"), new PowerCutStorage(root.resolve("c")))) {
+      check(store, 2); // after a second cut, which follows the replay
     }
     assertThat(commitFiles(root.resolve("b"))).as("a clean end leaves nothing").isEmpty();
   }
