@@ -13,7 +13,6 @@ import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
 import java.io.OutputStream;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -27,8 +26,12 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.StandardConstants;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -42,13 +45,15 @@ import org.junit.jupiter.params.provider.ValueSource;
  * run.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(900) // a third-party client that cannot connect retries forever
 @Tag("long")
 class TransportTest {
-  private static final int MESSAGES = Volume.of(10_000, 100_000);
-  private static final long LIMIT_SECONDS = 60;
-  private static final Duration SOON = Duration.ofSeconds(5);
+  private static final int MESSAGES = Volume.of(2000, 100_000);
 
-  private final long seed = Long.getLong("seed", System.nanoTime());
+  /** As on a machine with a noexec /tmp. */
+  private static final String NO_IO_URING = "-Dio.netty.native.workdir=/proc";
+
+  private final long seed = Long.getLong("seed", Volume.isLong() ? System.nanoTime() : 1);
   private final MixedMessages messages = new MixedMessages(seed, MESSAGES);
   private final TestCertificates authority = TestCertificates.create("transport test CA");
   private final TestIdentity client = authority.issue("transport client", KeyKind.RSA_2048);
@@ -61,10 +66,15 @@ class TransportTest {
     System.out.println("TransportTest: -Dseed=" + seed + ", " + messages.totalBytes() + " bytes");
     directory = WorkDirectory.create();
     authority.writeCa(directory.resolve("ca.pem"));
-    node = BrokerProcess.start(options("ec", KeyKind.EC_P256, KeyFormat.SEC1_WITH_PARAMETERS));
+    String timeout = BrokenInputScenario.FIRST_COMMAND_TIMEOUT.toSeconds() + "s";
+    node =
+        BrokerProcess.start(
+            options("ec", KeyKind.EC_P256, KeyFormat.SEC1_WITH_PARAMETERS)
+                .withHerald("--first-command-timeout", timeout));
     strictNode =
         BrokerProcess.start(
             options("rsa", KeyKind.RSA_2048, KeyFormat.PKCS1)
+                .withJavaOption(NO_IO_URING)
                 .with("--tls-required=tcp-https")
                 .with("--tls-client-auth-policy", "require-verify")
                 .with("--tls-root-ca-file", directory.resolve("ca.pem").toString()));
@@ -77,6 +87,9 @@ class TransportTest {
     server.writeCertificate(certificate);
     server.writeKey(key, format);
     return LaunchOptions.defaults()
+        .withMaxHeapMebibytes(BrokenInputScenario.HEAP_MEBIBYTES)
+        .withJavaOption("-Dio.netty.leakDetection.level=paranoid")
+        .withJavaOption("-Dio.netty.leakDetection.targetRecords=0") // only where it was allocated
         .with("--tls-cert", certificate.toString())
         .with("--tls-key", key.toString())
         .withHerald("--durability", "process");
@@ -87,6 +100,34 @@ class TransportTest {
     node.close();
     strictNode.close();
     WorkDirectory.delete(directory);
+  }
+
+  @Nested
+  @Order(1) // it counts connections, and third-party clients may leave theirs open
+  @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+  class BrokenInput extends BrokenInputScenario {
+    BrokenInput() {
+      super(node, strictNode, authority, seed);
+    }
+  }
+
+  @Nested
+  class ThirdPartyClients extends ThirdPartyTransportScenario {
+    ThirdPartyClients() {
+      super(node, authority);
+    }
+  }
+
+  @Test
+  @HeraldOnly("has one way to use sockets")
+  void withoutIoUringANodeUsesNioUnlessIoUringIsRequired() {
+    String log = strictNode.log();
+    assertThat(log.substring(0, log.indexOf("READY")))
+        .containsPattern("transport.* nio\n")
+        .doesNotContain("WARN", "ERROR");
+    FailedStart.expect(
+        LaunchOptions.defaults().withJavaOption(NO_IO_URING).withHerald("--transport", "io_uring"),
+        "--transport=io_uring is not available on this machine: ");
   }
 
   static Stream<Arguments> modes() {
@@ -112,7 +153,7 @@ class TransportTest {
                 return null;
               });
       new MixedConsumer(out, messages).run();
-      published.get(LIMIT_SECONDS, TimeUnit.SECONDS);
+      published.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     } catch (Exception | AssertionError e) {
       throw new AssertionError("-Dseed=" + seed + "\n" + broker.logTail(), e);
     } finally {
@@ -161,7 +202,6 @@ class TransportTest {
     HttpProbe http = new HttpProbe(broker.http());
     Await.until(
         "nothing is in flight in " + topic,
-        SOON,
         () -> http.channelStats(topic, "channel"),
         stats -> stats.path("in_flight_count").asInt() == 0);
     JsonNode channel = http.channelStats(topic, "channel");

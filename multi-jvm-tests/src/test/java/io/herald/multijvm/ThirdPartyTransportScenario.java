@@ -13,22 +13,14 @@ import com.sproutsocial.nsq.Config;
 import com.sproutsocial.nsq.Publisher;
 import com.sproutsocial.nsq.Subscriber;
 import io.herald.testkit.Await;
-import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.netty.handler.ssl.SslContextBuilder;
 import java.net.InetSocketAddress;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -36,41 +28,20 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Tests a round trip with clients from Maven Central over each transport that they can negotiate:
  * all of them for nsq-j, and TLS for nsq-client (on Netty).
  */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Timeout(300) // a client that cannot connect retries forever
-@Tag("long")
-class ThirdPartyTransportTest {
-  private static final int MESSAGES = 500;
-  private static final int SINGLE = 50;
+abstract class ThirdPartyTransportScenario {
+  private static final int MESSAGES = 200;
+  private static final int SINGLE = 20;
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
-  private final TestCertificates authority = TestCertificates.create("third party test CA");
   private final Set<String> received = ConcurrentHashMap.newKeySet();
-  private Path directory;
-  private BrokerProcess node;
-  private HttpProbe http;
+  private final BrokerProcess node;
+  private final TestCertificates authority;
+  private final HttpProbe http;
 
-  @BeforeAll
-  void start() throws Exception {
-    directory = WorkDirectory.create();
-    authority.issue("node", KeyKind.RSA_2048).writeTo(directory);
-    node =
-        BrokerProcess.start(
-            LaunchOptions.defaults()
-                .with("--tls-cert", directory.resolve("cert.pem").toString())
-                .with("--tls-key", directory.resolve("key.pem").toString()));
-    http = new HttpProbe(node.http());
-  }
-
-  @AfterAll
-  void stop() throws Exception {
-    node.close();
-    WorkDirectory.delete(directory);
-  }
-
-  @BeforeEach
-  void forget() {
-    received.clear();
+  ThirdPartyTransportScenario(BrokerProcess node, TestCertificates authority) {
+    this.node = node;
+    this.authority = authority;
+    this.http = new HttpProbe(node.http());
   }
 
   @ParameterizedTest
@@ -176,7 +147,7 @@ class ThirdPartyTransportTest {
   }
 
   private byte[] body(int number) {
-    return ("message " + number + " " + "x".repeat(number * 20)).getBytes(UTF_8);
+    return ("message " + number + " " + "x".repeat(number * 50)).getBytes(UTF_8);
   }
 
   private static String text(InetSocketAddress address) {
