@@ -27,6 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * -Dherald.overflow.backlog=N} sets the backlog that the flood builds first.
  */
 @Tag("long")
+@Tag("campaign")
 class FloodTest {
   private static final int BACKLOG = Integer.getInteger("herald.overflow.backlog", 100_000);
   private static final int QUIET_PUBLISHERS = 20;

@@ -33,6 +33,8 @@ import org.junit.jupiter.api.Timeout;
  */
 @HeraldOnly("keeps deferred messages in memory, in a separate queue for each channel")
 @Timeout(900)
+@Tag("long")
+@Tag("campaign")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ManyDeferredTest {
   private static final Duration LIMIT = Duration.ofMinutes(3);
@@ -66,7 +68,6 @@ class ManyDeferredTest {
   }
 
   @Test
-  @Tag("long")
   void aMillionDeferredMessagesAreHeldWhileOthersAreDelivered() throws Exception {
     rate("live"); // warm-up
     double before = rate("live");

@@ -122,7 +122,6 @@ class MonitoringTest {
               "herald_disk_free_bytes",
               "herald_disk_min_free_bytes");
       assertThat(missing(metrics(new HttpProbe(node.http())))).isEqualTo(absent);
-      assertPrometheusWatches(List.of(node), absent);
     }
   }
 

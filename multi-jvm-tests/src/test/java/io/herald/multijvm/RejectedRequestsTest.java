@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Every port counts what it rejects. The node is not shared, so the counts are exact. */
 @HeraldOnly("does not count rejections")
+@Tag("long")
 class RejectedRequestsTest {
   private static final Pattern SERIES =
       Pattern.compile(
@@ -146,7 +147,6 @@ class RejectedRequestsTest {
   }
 
   @Test
-  @Tag("long")
   void syslogNgGetsPastAnOversizedLineWithTheGuidesConfiguration(@TempDir Path directory)
       throws Exception {
     Optional<Path> program = Programs.find("syslog-ng");

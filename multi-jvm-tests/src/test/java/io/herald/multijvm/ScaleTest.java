@@ -18,6 +18,7 @@ import org.junit.jupiter.api.TestInstance;
 /** 1,000 idle connections on 100 topics of 2 channels, with a heap of 512 MiB. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
+@Tag("campaign")
 class ScaleTest {
   private static final int CONNECTIONS = 1000;
   private static final int TOPICS = 100;

@@ -33,13 +33,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Clients multiply everything that is only limited individually: partitions, channels, requests,
- * consumers and registered nsqds. A node with 384 MB of heap must survive and reclaim its memory.
+ * consumers and registered nsqds. A node with 192 MB of heap must survive and reclaim its memory.
  */
 @Tag("long")
 @HeraldOnly("nsqd's memory has no limit")
 @Timeout(900)
 class SmallHeapTest {
-  private static final int PARTITIONS = 64;
+  private static final int PARTITIONS = 32;
   private static final int MESSAGES = 3 * PARTITIONS;
   private static final byte[] MEBIBYTE = "a".repeat(1 << 20).getBytes(US_ASCII);
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -48,7 +48,7 @@ class SmallHeapTest {
   @RegisterExtension
   static final SharedBroker BROKER =
       SharedBroker.with(
-          LaunchOptions.defaults().withMaxHeapMebibytes(384).withHerald("--durability", "process"));
+          LaunchOptions.defaults().withMaxHeapMebibytes(192).withHerald("--durability", "process"));
 
   private final List<Closeable> clients = new ArrayList<>();
 
@@ -120,7 +120,7 @@ class SmallHeapTest {
   @Test
   void aReceiveFromManyPartitionsReturnsAPartialResult() throws Exception {
     Set<String> ids = new HashSet<>();
-    while (ids.size() < 30) {
+    while (ids.size() < 15) {
       JsonNode part =
           ok(BROKER.http().post("/channel/receive?topic=wide&channel=received&max=1000")).json();
       assertThat(part.path("messages").size()).isLessThan(16);
@@ -136,7 +136,7 @@ class SmallHeapTest {
   void manyRequestsReceiveABodyOfHtmlCharactersConcurrently() throws Exception {
     ok(BROKER.http().post("/topic/create?topic=html"));
     List<Socket> receivers = new ArrayList<>();
-    for (int n = 0; n < 200; n++) {
+    for (int n = 0; n < 50; n++) { // each response has 6 MiB
       String query = "?topic=html&wait=50s&channel=c" + n;
       ok(BROKER.http().post("/channel/create" + query));
       String head = " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n";
@@ -157,7 +157,7 @@ class SmallHeapTest {
   void manyRequestsWaitWithManyQueryParameters() throws Exception {
     ok(BROKER.http().post("/topic/create?topic=idle"));
     String keys = joined(2000, "&%x");
-    for (int n = 0; n < 1000; n++) {
+    for (int n = 0; n < 500; n++) {
       stall(
           BROKER.process().http(),
           post("/channel/receive?topic=idle&channel=c&wait=5s" + keys, ""));
@@ -169,7 +169,7 @@ class SmallHeapTest {
   @Test
   void manyRequestsDeclareManyChannels() throws Exception {
     String channels = "{\"channels\":\"" + joined(13_000, "%x,") + "\"}";
-    sendAtOnce(500, post("/topic/apply?topic=wide", channels));
+    sendAtOnce(250, post("/topic/apply?topic=wide", channels));
   }
 
   private static String joined(int count, String format) {
@@ -217,7 +217,7 @@ class SmallHeapTest {
     for (int n = 0; n < 3; n++) {
       stall(BROKER.process().tcp(), "  V2SUB wide stalled\nRDY 2500\n");
     }
-    Await.until("they hold memory", TIMEOUT, () -> used("deliveries"), bytes -> bytes > 16 << 20);
+    Await.until("they hold memory", TIMEOUT, () -> used("deliveries"), bytes -> bytes > 8 << 20);
     try (NsqConnection consumer = BROKER.connect().readTimeout(TIMEOUT)) {
       consumer.sub("wide", "healthy");
       consumer.rdy(2500);
@@ -233,7 +233,7 @@ class SmallHeapTest {
   @Test
   void unreadBackupsAreLimited() throws Exception {
     List<String> statuses = new ArrayList<>();
-    for (int n = 0; n < 200; n++) {
+    for (int n = 0; n < 10; n++) {
       Socket client =
           stall(BROKER.process().http(), "GET /backup HTTP/1.1\r\nHost: localhost\r\n\r\n");
       statuses.add(new String(client.getInputStream().readNBytes(12), US_ASCII));

@@ -21,6 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** A node reports discarded and stuck messages by channel, even if it sums all other metrics. */
 @HeraldOnly("nsqd has no such metrics")
+@Tag("long")
 class UnconsumedMessagesTest {
   /** Not the default node, on which other tests use up the named series. */
   @RegisterExtension
@@ -156,7 +157,6 @@ class UnconsumedMessagesTest {
   }
 
   @Test
-  @Tag("long")
   void corruptionAndACrashAreReportedButACleanRestartIsNot(@TempDir Path data) throws Exception {
     LaunchOptions options = LaunchOptions.defaults().withDataPath(data);
     try (BrokerProcess node = BrokerProcess.start(options)) {
