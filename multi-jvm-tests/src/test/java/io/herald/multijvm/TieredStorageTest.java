@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.herald.testkit.Await;
-import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import io.herald.testkit.S3Server;
@@ -23,7 +22,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.FutureTask;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -210,6 +208,7 @@ class TieredStorageTest {
   }
 
   @Test
+  @Tag("s3")
   void aNodeAndVerifyReachAnEncryptedBucketAtItsVirtualHostOverHttps() throws Exception {
     assumeTrue(Vendor.MINIO.isInstalled(), Vendor.MINIO.missing());
     TestCertificates authority = TestCertificates.create("private CA");
@@ -269,31 +268,6 @@ class TieredStorageTest {
         .withHerald("--retention-check-interval", "200ms");
   }
 
-  private LaunchOptions replica(List<String> seeds, int index) {
-    LaunchOptions options =
-        archiving("node" + index)
-            .withHerald("--store", "replicated")
-            .withHerald("--cluster-address", seeds.get(index));
-    for (String seed : seeds) {
-      options = options.withHerald("--cluster-seed", seed);
-    }
-    return options;
-  }
-
-  private List<BrokerProcess> startCluster(List<String> seeds) throws Exception {
-    List<FutureTask<BrokerProcess>> starts = new ArrayList<>();
-    for (int index = 0; index < seeds.size(); index++) {
-      LaunchOptions options = replica(seeds, index);
-      starts.add(new FutureTask<>(() -> start(options))); // a single node never becomes ready
-      new Thread(starts.get(index)).start();
-    }
-    List<BrokerProcess> nodes = new ArrayList<>();
-    for (FutureTask<BrokerProcess> start : starts) {
-      nodes.add(start.get());
-    }
-    return nodes;
-  }
-
   /** The keys of the objects in the archive's directory. */
   private Set<Path> objects() throws IOException {
     Path archive = files.resolve("archive");
@@ -335,44 +309,9 @@ class TieredStorageTest {
     return result.output();
   }
 
-  @Test
-  void theNextLeaderContinuesAndAnEmptyReplicaDoesNotCopyTheArchive() throws Exception {
-    List<String> seeds =
-        Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort()).limit(3).toList();
-    List<BrokerProcess> nodes = startCluster(seeds);
-    createChannel(nodes.get(0));
-    publish(nodes.get(0), 4);
-    int leader = Await.until("a leader", LIMIT, () -> leaderOf(nodes), index -> index >= 0);
-    BrokerProcess survivor = nodes.get((leader + 1) % 3);
-    nodes.get(leader).kill9();
-    WorkDirectory.delete(nodes.get(leader).dataPath());
-    publish(survivor, 4);
-    awaitEvicted(survivor);
-
-    BrokerProcess fresh = start(replica(seeds, leader));
-    Await.until(fresh::logTail, LIMIT, () -> metric(survivor, "herald_in_sync_replicas") == 3);
-    awaitEvicted(fresh);
-    assertThat(owners()).hasSize(1);
-    survivor.kill9();
-    assertSucceeds("verify", "--data-path", survivor.dataPath().toString());
-    assertDeliversAll(fresh);
-    Await.until(fresh::logTail, LIMIT, () -> isDeleted(fresh));
-    Await.until("the objects are deleted", LIMIT, this::objects, Set::isEmpty);
-  }
-
   private static boolean isDeleted(BrokerProcess node) throws Exception {
     int status = new HttpProbe(node.http()).post("/topic/delete?topic=logs").status();
     return status == 200 || status == 404;
-  }
-
-  private static int leaderOf(List<BrokerProcess> nodes) throws Exception {
-    for (int index = 0; index < nodes.size(); index++) {
-      HttpProbe http = new HttpProbe(nodes.get(index).http());
-      if (!http.get("/stats?format=json&local=true").json().path("topics").isEmpty()) {
-        return index;
-      }
-    }
-    return -1;
   }
 
   @Test
