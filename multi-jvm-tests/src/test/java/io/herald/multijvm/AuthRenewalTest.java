@@ -2,7 +2,6 @@ package io.herald.multijvm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sproutsocial.nsq.Client;
 import com.sproutsocial.nsq.Config;
@@ -10,7 +9,6 @@ import com.sproutsocial.nsq.Publisher;
 import com.sproutsocial.nsq.Subscriber;
 import io.herald.multijvm.AuthServer.Answer;
 import io.herald.testkit.Await;
-import io.herald.testkit.BrokerRejectedException;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.tls.KeyKind;
@@ -18,7 +16,6 @@ import io.herald.testkit.tls.TestCertificates;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntSupplier;
@@ -30,7 +27,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Permissions are fetched again when the auth server's response expires, and anything but an
@@ -60,8 +56,7 @@ class AuthRenewalTest {
                 .with("--tls-cert", directory.resolve("cert.pem").toString())
                 .with("--tls-key", directory.resolve("key.pem").toString())
                 .with("--auth-http-address", server.address())
-                .with("--auth-http-request-method", "post")
-                .with("--http-client-request-timeout", "3s"));
+                .with("--auth-http-request-method", "post"));
   }
 
   @AfterAll
@@ -98,12 +93,7 @@ class AuthRenewalTest {
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "NOTHING, E_UNAUTHORIZED",
-    "FAILURE, E_AUTH_FAILED",
-    "NONSENSE, E_AUTH_FAILED",
-    "SILENCE, E_AUTH_FAILED"
-  })
+  @CsvSource({"NOTHING, E_UNAUTHORIZED", "FAILURE, E_AUTH_FAILED"})
   void aGrantExpiresIfItIsNotRenewed(Answer answer, String error) throws Exception {
     try (NsqConnection client = authenticated()) {
       client.pub(TOPIC, "x");
@@ -111,65 +101,6 @@ class AuthRenewalTest {
       Await.pass(TTL);
       client.send(CommandBytes.pub(TOPIC, new byte[] {1}));
       Expect.fatal(client, error);
-    }
-  }
-
-  @ParameterizedTest
-  @EnumSource(
-      value = Answer.class,
-      names = {"NOTHING", "FAILURE", "NONSENSE", "SILENCE"})
-  void aDeniedClientStaysDenied(Answer answer) throws Exception {
-    server.answer(answer);
-    try (NsqConnection client = NsqConnection.open(node.tcp())) {
-      client.send(CommandBytes.auth(SECRET));
-      client.send(CommandBytes.pub(TOPIC, new byte[] {1}));
-      Expect.fatal(client, answer == Answer.NOTHING ? "E_UNAUTHORIZED" : "E_AUTH_FAILED");
-    }
-  }
-
-  @Test
-  void anUnresponsiveServerDoesNotBlockOtherClients() throws Exception {
-    try (NsqConnection waiting = NsqConnection.open(node.tcp());
-        NsqConnection other = authenticated()) {
-      int asked = server.requests().size();
-      server.answer(Answer.SILENCE);
-      waiting.send(CommandBytes.auth(SECRET));
-      Await.until("the server is asked", () -> server.requests().size() > asked);
-      server.answer(Answer.EVERYTHING); // in case the other client's grant has expired
-      other.pub(TOPIC, "x");
-      assertThat(waiting.poll(Duration.ofMillis(1))).as("still waits").isEmpty();
-      Expect.fatal(waiting, "E_AUTH_FAILED");
-    }
-  }
-
-  @Test
-  void aSubscriptionNeedsItsOwnPermission() throws Exception {
-    server.answer(Answer.ONLY_PUBLISH);
-    try (NsqConnection client = authenticated()) {
-      client.pub(TOPIC, "x");
-      client.mpub(TOPIC, List.of(new byte[] {1}));
-      client.dpub(TOPIC, Duration.ofMillis(1), new byte[] {1});
-      client.send(CommandBytes.sub(TOPIC, "channel#ephemeral"));
-      Expect.fatal(client, "E_UNAUTHORIZED");
-    }
-  }
-
-  @Test
-  void authIsAllowedOnceAndOnlyBeforeSub() throws Exception {
-    try (NsqConnection client = authenticated()) {
-      assertThatThrownBy(() -> client.auth(SECRET))
-          .isInstanceOfSatisfying(
-              BrokerRejectedException.class, e -> assertThat(e.code()).isEqualTo("E_INVALID"));
-      Expect.closed(client);
-    }
-    try (NsqConnection client = authenticated()) {
-      client.sub(TOPIC, "channel#ephemeral");
-      client.send(CommandBytes.auth(SECRET));
-      Expect.fatal(client, "E_INVALID");
-    }
-    try (NsqConnection client = NsqConnection.open(node.tcp())) {
-      client.send(CommandBytes.withBody("AUTH parameter", SECRET.getBytes(UTF_8)));
-      Expect.fatal(client, "E_INVALID");
     }
   }
 

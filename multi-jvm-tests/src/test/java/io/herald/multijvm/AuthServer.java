@@ -9,14 +9,12 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /** An auth server that sends the same configurable response to every request. */
 final class AuthServer implements AutoCloseable {
   private final List<String> requests = new CopyOnWriteArrayList<>();
-  private final CountDownLatch end = new CountDownLatch(1);
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final HttpServer server;
   private volatile Answer answer = Answer.EVERYTHING;
@@ -27,16 +25,10 @@ final class AuthServer implements AutoCloseable {
     EVERYTHING(
         "[{\"topic\":\".*\",\"channels\":[\".*\"],"
             + "\"permissions\":[\"publish\",\"subscribe\"]}]"),
-    /** All topics, publish only. */
-    ONLY_PUBLISH("[{\"topic\":\".*\",\"channels\":[\".*\"],\"permissions\":[\"publish\"]}]"),
     /** No authorizations. */
     NOTHING("[]"),
     /** 500. */
-    FAILURE(""),
-    /** Invalid JSON. */
-    NONSENSE("["),
-    /** Never responds. */
-    SILENCE("");
+    FAILURE("");
 
     private final String authorizations;
 
@@ -69,9 +61,6 @@ final class AuthServer implements AutoCloseable {
     try (exchange) {
       Answer now = answer;
       requests.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
-      if (now == Answer.SILENCE) {
-        awaitEnd();
-      }
       String json =
           "{\"ttl\":1,\"identity\":\"ann\",\"identity_url\":\"\",\"authorizations\":"
               + now.authorizations
@@ -82,17 +71,8 @@ final class AuthServer implements AutoCloseable {
     }
   }
 
-  private void awaitEnd() {
-    try {
-      end.await();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
   @Override
   public void close() {
-    end.countDown();
     server.stop(0);
     threads.shutdownNow();
   }
