@@ -11,12 +11,14 @@ import com.microsoft.playwright.Page.GetByRoleOptions;
 import com.microsoft.playwright.Route.FulfillOptions;
 import com.microsoft.playwright.options.AriaRole;
 import com.microsoft.playwright.options.ColorScheme;
+import com.sun.net.httpserver.HttpServer;
 import io.herald.http.access.BearerToken;
 import io.herald.http.access.CallerFile;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.file.Files;
@@ -37,6 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the web console in a real browser. */
 @HeraldOnly("has no console")
+@Tag("long")
 class ConsoleTest {
   private static final Duration SOON = Duration.ofSeconds(10);
 
@@ -389,7 +392,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void anOrderedChannelIsCreatedAndItsBlockedKeyIsRetriedAndSkipped() throws Exception {
     String topic = topic();
     Page page = open("topics");
@@ -440,7 +442,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void settingsShowTheEffectiveValueAndItsSource() throws Exception {
     String topic = finished(1);
 
@@ -460,7 +461,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void aMessageIsPublishedWithAKeyAndHeadersAndPublishedAgainWithBoth() throws Exception {
     String topic = topic();
     BROKER.http().post("/topic/create?topic=" + topic);
@@ -488,7 +488,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void aTopicThatIsDeletedOverHttpDisappears() throws Exception {
     String topic = finished(1);
     Page page = open("topics?filter=" + topic);
@@ -524,7 +523,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void aSearchIsInTheUrlAndTerminates() throws Exception {
     String topic = finished(3);
 
@@ -571,7 +569,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void theGraphTimeRangeIsInTheUrl() throws Exception {
     Page page = open("topics/" + finished(1));
     link(page, "two weeks").click();
@@ -653,7 +650,6 @@ class ConsoleTest {
 
   /** Statistics refresh every two seconds, which used to clear the error. */
   @Test
-  @Tag("long")
   void theErrorOfARejectedChangeStaysOnThePage() throws Exception {
     String topic = finished(1);
 
@@ -673,7 +669,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void keyboardNavigationWorksAndKeepsFocus() throws Exception {
     String topic = finished(1);
 
@@ -694,7 +689,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void aMessageIdCanBeSearchedFromAnyPage() throws Exception {
     String topic = topic();
     BROKER.http().post("/topic/create?topic=" + topic);
@@ -760,7 +754,6 @@ class ConsoleTest {
   }
 
   @Test
-  @Tag("long")
   void aReaderLogsInAndSeesNoWriteActions(@TempDir Path directory) throws Exception {
     String token = BearerToken.random();
     String limited = BearerToken.random();
@@ -812,5 +805,45 @@ class ConsoleTest {
       node.kill9();
       assertThat(page.getByText("This node is not responding.")).containsText("Showing data from");
     }
+  }
+
+  @Test
+  void aCrossSitePageCanPublishButCannotReceiveOrFinish() throws Exception {
+    String topic = BROKER.topic();
+    BROKER.http().post("/topic/create?topic=" + topic);
+    BROKER.http().post("/channel/create?channel=c&topic=" + topic);
+    BROKER.http().post("/pub?topic=" + topic, "ours");
+    HttpServer site = HttpServer.create(new InetSocketAddress("localhost", 0), 0);
+    site.createContext(
+        "/",
+        exchange -> {
+          exchange.sendResponseHeaders(200, 0);
+          exchange.getResponseBody().write("<!doctype html><title>x</title>".getBytes(UTF_8));
+          exchange.close();
+        });
+    site.start();
+    try {
+      Page page =
+          browser.open(
+              InetSocketAddress.createUnresolved("localhost", site.getAddress().getPort()), "");
+      String api = "http://127.0.0.1:" + BROKER.process().http().getPort();
+      String query = "?wait=1s&channel=c&topic=" + topic;
+      page.evaluate(
+          """
+          async urls => {
+            for (const url of urls) await fetch(url, {method: 'POST', mode: 'no-cors', body: 'theirs'});
+          }
+          """,
+          List.of(
+              api + "/channel/receive" + query,
+              api + "/channel/empty" + query,
+              api + "/topic/delete" + query,
+              api + "/pub?topic=" + topic));
+    } finally {
+      site.stop(0);
+    }
+    JsonNode channel = BROKER.http().channelStats(topic, "c");
+    assertThat(channel.path("in_flight_count").asInt()).isZero();
+    assertThat(channel.path("depth").asInt()).as("ours and theirs").isEqualTo(2);
   }
 }
