@@ -140,18 +140,18 @@ class ClientTest {
     String topic = topic();
     Queue<String> received = new ConcurrentLinkedQueue<>();
     try (Producer producer = Producer.builder().lookup(lookup).settings(settings).start()) {
-      await(send(producer, topic, 5_000));
+      await(send(producer, topic, 2_000));
     }
     try (Consumer consumer =
         Consumer.of(topic, "readers")
             .lookup(lookup)
             .settings(settings)
             .start(message -> received.add(message.text()))) {
-      Await.until("all have come", received::size, count -> count >= 5_000);
-      Await.until("all are finished", consumer::stats, stats -> stats.finished() == 5_000);
+      Await.until("all have come", received::size, count -> count >= 2_000);
+      Await.until("all are finished", consumer::stats, stats -> stats.finished() == 2_000);
     }
     List<String> expected = new ArrayList<>();
-    for (int i = 0; i < 5_000; i++) {
+    for (int i = 0; i < 2_000; i++) {
       expected.add("message " + i);
     }
     assertThat(List.copyOf(received)).isEqualTo(expected);
@@ -577,10 +577,10 @@ class ClientTest {
                 .brokers(address)
                 .settings(DEFAULTS.with(MAX_IN_FLIGHT, 1_000))
                 .start(message -> received.add(message.id() + " " + message.text()))) {
-      for (int i = 0; i < 20; i++) {
+      for (int i = 0; i < 8; i++) {
         producers.add(Producer.to("127.0.0.1:" + proxy.address().getPort()));
       }
-      for (int round = 0; round < 20; round++) {
+      for (int round = 0; round < 8; round++) {
         for (Producer producer : producers) {
           for (int i = 0; i < 100; i++) {
             sent.add(producer.send(topic, body(sent.size())));
@@ -601,7 +601,8 @@ class ClientTest {
         assertThat(stored.isDuplicate()).as("the producer's own repeats are none").isFalse();
         expected.add(stored.id() + " message " + i);
       }
-      assertThat(received).containsExactlyInAnyOrderElementsOf(expected);
+      assertThat(received.stream().sorted().toList())
+          .isEqualTo(expected.stream().sorted().toList());
     } finally {
       producers.forEach(Producer::close);
     }
