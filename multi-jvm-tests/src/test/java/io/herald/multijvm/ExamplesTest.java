@@ -2,6 +2,7 @@ package io.herald.multijvm;
 
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.herald.testkit.Await;
@@ -29,6 +30,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ExamplesTest {
   private static final Path ROOT = Path.of("..");
   private static final Duration LIMIT = Duration.ofMinutes(3);
+  private static final Pattern UNREACHABLE =
+      Pattern.compile("Get \"http|GOPROXY=off|403 Forbidden");
   private static final Pattern CODE = Pattern.compile("(?s)```(?:go|js|python)\n(.*?)```");
 
   /**
@@ -63,7 +66,9 @@ class ExamplesTest {
     if (language.equals("go")) {
       // Debian does not package go-nsq, and not every build machine can reach a Go module proxy.
       ChildProcess download = start("go mod download");
-      assumeTrue(download.awaitEnd(LIMIT) == 0, () -> "no go-nsq: " + download.logTail());
+      assumeFalse(
+          download.awaitEnd(LIMIT) != 0 && UNREACHABLE.matcher(download.output()).find(),
+          () -> "no Go module proxy to download go-nsq from: " + download.output());
     }
     succeed(install);
     variables.add("HERALD=" + launcher());
