@@ -12,7 +12,6 @@ import io.herald.cluster.lease.LeaseLeadership;
 import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
 import io.herald.cluster.lease.LeaseThread;
 import io.herald.config.Endpoint;
-import io.herald.persistence.cassandra.CassandraChecks;
 import io.herald.persistence.cassandra.CassandraConnection;
 import io.herald.persistence.cassandra.CassandraContact;
 import io.herald.persistence.cassandra.CassandraLeaseTable;
@@ -76,17 +75,6 @@ class CassandraLeasesTest {
       assertThat(new CassandraLeaseTable(first.connection).sessions())
           .succeedsWithin(LIMIT)
           .isEqualTo(Map.of());
-    }
-  }
-
-  /** Half of the commit log segment that {@code herald cassandra} configures. */
-  @Test
-  void theWriteSizeLimitIsReadFromCassandra() throws Exception {
-    String keyspace = SharedCassandra.newKeyspace();
-    SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
-    try (Node node = new Node(keyspace, FIRST)) {
-      assertThat(new CassandraChecks(node.connection, false).writeBytesMax())
-          .isBetween(7 << 20, 8 << 20);
     }
   }
 

@@ -59,7 +59,9 @@ public final class CassandraProcess implements AutoCloseable {
 
   /** Starts an instance that acknowledges before the fsync and requires a password. */
   static CassandraProcess startPeriodicWithUsers() throws Exception {
-    return start(CassandraOptions.CommitLogSync.PERIODIC, WITH_USERS);
+    List<String> more = new ArrayList<>(WITH_USERS);
+    more.addAll(ONE_LIFE);
+    return start(CassandraOptions.CommitLogSync.PERIODIC, more);
   }
 
   /** Starts an instance that creates tables faster but loses them on restart. */

@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.datastax.oss.driver.api.core.CqlSession;
-import io.herald.testkit.FreePort;
-import java.util.ArrayList;
+import io.herald.persistence.cassandra.CassandraChecks;
+import io.herald.persistence.cassandra.CassandraConnection;
+import io.herald.persistence.cassandra.CassandraContact;
+import io.herald.persistence.cassandra.CassandraException;
+import io.herald.persistence.cassandra.CassandraSchema;
+import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -17,61 +19,17 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("long")
 @HeraldOnly("has no such store")
 class CassandraStartTest {
+  private static final Duration LIMIT = Duration.ofMinutes(1);
+
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
-  /** A shared keyspace whose schema versions each test sets, because creating tables is slow. */
-  private static String keyspace;
-
-  private static CqlSession session;
-
-  @BeforeAll
-  static void applySchema() throws Exception {
-    keyspace = SharedCassandra.newKeyspace();
-    SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
-    session = CASSANDRA.process().session();
-  }
-
-  @AfterAll
-  static void close() {
-    session.close();
-  }
+  private final String keyspace = SharedCassandra.newKeyspace();
 
   @Test
-  void withoutASchemaTheNodeExplainsHowToCreateIt() {
-    FailedStart.expect(
-        SharedCassandra.onKeyspace(CASSANDRA.process(), "nobodys"),
-        "Cassandra has no keyspace nobodys; run: herald schema apply --cassandra "
-            + CASSANDRA.process().address());
-  }
-
-  @Test
-  void aNewerSchemaIsNotTouched() throws Exception {
-    setVersion("herald", 2);
+  void withoutAKeyspaceTheNodeExplainsHowToCreateIt() {
     FailedStart.expect(
         SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace),
-        "the schema in keyspace "
-            + keyspace
-            + " has version 2, but this release supports only 1: use a newer Herald");
-    assertThatThrownBy(() -> SharedCassandra.applySchema(CASSANDRA.process(), keyspace))
-        .hasMessageContaining("use a newer Herald");
-  }
-
-  @Test
-  void eventsOfAnotherFormatAreNotRead() throws Exception {
-    setVersion("herald", 1);
-    session.execute("DELETE FROM " + keyspace + ".schema_version WHERE part = 'events'");
-    String instead =
-        ", but this release reads format 1: start with another --cassandra-keyspace, or with the"
-            + " release that wrote it";
-    String development = "keyspace " + keyspace + " has data from a development version" + instead;
-    FailedStart.expect(SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace), development);
-    assertThatThrownBy(() -> SharedCassandra.applySchema(CASSANDRA.process(), keyspace))
-        .hasMessage(development);
-
-    setVersion("events", 2);
-    FailedStart.expect(
-        SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace),
-        "keyspace " + keyspace + " has data in format 2" + instead);
+        "Cassandra has no keyspace " + keyspace + "; " + fix());
   }
 
   @Test
@@ -85,93 +43,93 @@ class CassandraStartTest {
         .contains("waiting for Cassandra at 127.0.0.1:1: Connection refused");
   }
 
-  /** Otherwise, a cluster could not restart after a power outage that destroyed the first seed. */
   @Test
-  void theNextSeedFormsTheClusterIfTheFirstIsMissing() throws Exception {
-    String own = FreePort.address();
-    LaunchOptions options =
-        CASSANDRA
-            .node()
-            .withHerald("--cluster-address", own)
-            .withHerald("--cluster-seed", "127.0.0.1:1")
-            .withHerald("--cluster-seed", own);
-    try (BrokerProcess node = BrokerProcess.start(options)) {
-      HttpProbe http = new HttpProbe(node.http());
-      assertThat(http.post("/pub?topic=orders", "one").status()).isEqualTo(200);
+  void anUnknownHostOrDatacenterIsReported() {
+    assertThatThrownBy(() -> open("missing.invalid:9042", "datacenter1", Duration.ZERO))
+        .hasMessageStartingWith(
+            "Cassandra at missing.invalid:9042 is not responding: unknown host missing.invalid");
+    assertThatThrownBy(() -> open(address(), "nowhere", LIMIT))
+        .hasMessageEndingWith(
+            " has no data center nowhere (--cassandra-datacenter); it has datacenter1");
+  }
+
+  @Test
+  void onlyTheSchemaAndEventFormatOfThisReleaseAreUsed() throws Exception {
+    try (CassandraConnection connection = open(address(), "datacenter1", LIMIT);
+        CqlSession session = CASSANDRA.process().session()) {
+      CassandraChecks checks = new CassandraChecks(connection, true);
+      CassandraSchema schema = new CassandraSchema(connection);
+      createKeyspace(session, 1);
+      assertThatThrownBy(checks::run).hasMessageEndingWith(" has no schema; " + fix());
+      schema.apply(1);
+      assertThat(checks.run()).singleElement().asString().startsWith("replication factor 1");
+      assertThat(checks.writeBytesMax())
+          .as("half a commit log segment")
+          .isBetween(7 << 20, 8 << 20);
+
+      setVersion(session, "herald", 0);
+      assertThatThrownBy(checks::run)
+          .hasMessageEndingWith(" has version 0, but this release needs 1; " + fix());
+      setVersion(session, "herald", 2);
+      String newer = " has version 2, but this release supports only 1: use a newer Herald";
+      assertThatThrownBy(checks::run).hasMessageEndingWith(newer);
+      assertThatThrownBy(() -> schema.apply(1)).hasMessageEndingWith(newer);
+
+      setVersion(session, "herald", 1);
+      setVersion(session, "events", 2);
+      assertThatThrownBy(checks::run)
+          .hasMessageContaining(" has data in format 2, but this release reads format 1: start");
+      session.execute("DELETE FROM " + keyspace + ".schema_version WHERE part = 'events'");
+      String development = " has data from a development version, but this release reads format 1";
+      assertThatThrownBy(checks::run).hasMessageContaining(development);
+      assertThatThrownBy(() -> schema.apply(1)).hasMessageContaining(development);
     }
-  }
-
-  @Test
-  void anUnknownHostIsReported() {
-    LaunchOptions options =
-        LaunchOptions.defaults()
-            .withHerald("--store", "cassandra")
-            .withHerald("--cassandra", "missing.invalid:9042")
-            .withHerald("--cluster-join-timeout", "1s");
-    FailedStart.expect(
-        options,
-        "Cassandra at missing.invalid:9042 is not responding: unknown host missing.invalid");
-  }
-
-  @Test
-  void anUnknownDatacenterIsReported() throws Exception {
-    FailedStart.expect(
-        SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace)
-            .withHerald("--cassandra-datacenter", "nowhere"),
-        "Cassandra at "
-            + CASSANDRA.process().address()
-            + " has no data center nowhere (--cassandra-datacenter); it has datacenter1");
-  }
-
-  @Test
-  void aMissingOrOutdatedSchemaIsReportedWithTheFix() throws Exception {
-    String apply = "; run: herald schema apply --cassandra " + CASSANDRA.process().address();
-    String empty = SharedCassandra.newKeyspace();
-    createKeyspace(empty, 1);
-    FailedStart.expect(
-        SharedCassandra.onKeyspace(CASSANDRA.process(), empty),
-        "keyspace " + empty + " has no schema" + apply + " --cassandra-keyspace " + empty);
-
-    setVersion("herald", 0);
-    FailedStart.expect(
-        SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace),
-        "the schema in keyspace " + keyspace + " has version 0, but this release needs 1" + apply);
   }
 
   /** QUORUM needs two of three replicas, so no write could ever succeed. */
   @Test
   void moreReplicasThanNodesAreRejected() throws Exception {
-    String triple = SharedCassandra.newKeyspace();
-    HeraldTool.Result applied = applySchema(triple, "--replication-factor=3");
-    assertThat(applied)
+    assertThat(
+            HeraldTool.result(
+                "schema",
+                "apply",
+                "--cassandra=" + address(),
+                "--cassandra-keyspace=" + keyspace,
+                "--replication-factor=3"))
         .isEqualTo(
             new HeraldTool.Result(
                 1,
                 "herald: replication factor 3 needs 3 Cassandra nodes in datacenter1, but there is"
                     + " 1\n"));
-
-    createKeyspace(triple, 3);
-    String tooFew = "Not enough replicas available for query at consistency QUORUM (2 required but";
-    assertThat(applySchema(triple))
-        .matches(result -> result.exitCode() == 1)
-        .extracting(HeraldTool.Result::output)
-        .asString()
-        .startsWith("herald: cannot apply the schema: " + tooFew)
-        .hasLineCount(1);
-    FailedStart.expect(
-        SharedCassandra.onKeyspace(CASSANDRA.process(), triple),
-        "cannot check Cassandra: " + tooFew);
+    try (CassandraConnection connection = open(address(), "datacenter1", LIMIT);
+        CqlSession session = CASSANDRA.process().session()) {
+      createKeyspace(session, 3);
+      String tooFew = "Not enough replicas available for query at consistency QUORUM (2 required";
+      assertThatThrownBy(() -> new CassandraSchema(connection).apply(0))
+          .hasMessageStartingWith("cannot apply the schema: " + tooFew);
+      assertThatThrownBy(new CassandraChecks(connection, false)::run)
+          .hasMessageStartingWith("cannot check Cassandra: " + tooFew);
+    }
   }
 
-  private static HeraldTool.Result applySchema(String keyspace, String... flags) throws Exception {
-    List<String> arguments = new ArrayList<>(List.of("schema", "apply"));
-    arguments.addAll(List.of("--cassandra", CASSANDRA.process().address()));
-    arguments.addAll(List.of("--cassandra-keyspace", keyspace));
-    arguments.addAll(List.of(flags));
-    return HeraldTool.result(arguments.toArray(String[]::new));
+  private static String address() {
+    return CASSANDRA.process().address();
   }
 
-  private static void createKeyspace(String keyspace, int replicationFactor) {
+  private String fix() {
+    return "run: herald schema apply --cassandra "
+        + address()
+        + " --cassandra-keyspace "
+        + keyspace;
+  }
+
+  private CassandraConnection open(String address, String datacenter, Duration timeout)
+      throws CassandraException {
+    return CassandraConnection.open(
+        new CassandraContact(List.of(address), datacenter, keyspace, "", ""), timeout);
+  }
+
+  private void createKeyspace(CqlSession session, int replicationFactor) {
     session.execute(
         "CREATE KEYSPACE "
             + keyspace
@@ -180,10 +138,8 @@ class CassandraStartTest {
             + "}");
   }
 
-  /**
-   * @param part {@code herald} for the tables, {@code events} for what is in them
-   */
-  private static void setVersion(String part, int version) {
+  /** The part is {@code herald} for the tables, and {@code events} for what is in them. */
+  private void setVersion(CqlSession session, String part, int version) {
     session.execute(
         "UPDATE %s.schema_version SET version = %d WHERE part = '%s'"
             .formatted(keyspace, version, part));

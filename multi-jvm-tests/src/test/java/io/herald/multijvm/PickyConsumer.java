@@ -1,4 +1,4 @@
-package io.herald.multijvm.faults;
+package io.herald.multijvm;
 
 import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
