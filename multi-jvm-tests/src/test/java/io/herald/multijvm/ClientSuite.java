@@ -21,9 +21,6 @@ abstract class ClientSuite {
   class Delivery extends DeliveryScenario {}
 
   @Nested
-  class HttpPublish extends HttpPublishScenario {}
-
-  @Nested
   @HeraldOnly("has no such endpoints")
   class HttpConsume extends HttpConsumeScenario {}
 
@@ -55,10 +52,6 @@ abstract class ClientSuite {
   @Nested
   @HeraldOnly("has no overflow")
   class Overflow extends OverflowScenario {}
-
-  @Nested
-  @HeraldOnly("has no OTLP endpoint")
-  class Otlp extends OtlpScenario {}
 
   @Nested
   @HeraldOnly("has no partitions")

@@ -1,5 +1,6 @@
 package io.herald.multijvm;
 
+import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -16,4 +17,7 @@ class ClientsOnCassandraTest extends ClientSuite {
   @Order(2)
   @RegisterExtension
   static final SuiteBroker BROKER = SuiteBroker.on(CASSANDRA);
+
+  @Nested
+  class SharedTopics extends SharedTopicScenario {}
 }

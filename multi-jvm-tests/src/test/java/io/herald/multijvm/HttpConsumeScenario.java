@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.Test;
 
-/** Consuming with plain HTTP requests; {@code InspectFailoverTest} does it through two nodes. */
+/** Consuming with plain HTTP requests. */
 abstract class HttpConsumeScenario extends ClientScenario {
   /** A topic of three partitions with the messages 0 to 9, and its channel. */
   private String filled() throws Exception {
@@ -62,7 +62,8 @@ abstract class HttpConsumeScenario extends ClientScenario {
     all.forEach(each -> bodies.add(each.path("body").asText()));
     assertThat(bodies).hasSize(10);
     assertThat(all).allMatch(each -> each.path("attempts").asInt() == 1);
-    JsonNode finished = post("/channel/finish" + query, receipts(all)).json();
+    HttpProbe other = new HttpProbe(broker.owner().http()); // in a cluster, another node
+    JsonNode finished = other.post("/channel/finish" + query, receipts(all)).json();
     assertThat(finished.path("done").asInt()).isEqualTo(10);
     assertThat(finished.path("not_in_flight")).isEmpty();
     assertThat(receive(query + "&wait=1s")).isEmpty();

@@ -233,7 +233,6 @@ abstract class HttpStatsScenario extends ClientScenario {
       consumer.pub(topic, "x");
       Await.until(
           "the message is in the channel",
-          Duration.ofSeconds(5),
           () -> broker.http().channelStats(topic, "channel"),
           stats -> stats.path("depth").asInt() == 1);
       broker.http().post("/channel/pause?topic=" + topic + "&channel=channel");

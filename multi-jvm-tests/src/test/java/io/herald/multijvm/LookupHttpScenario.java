@@ -14,8 +14,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** nsqlookupd's HTTP endpoints (nsq-facts 4). */
 abstract class LookupHttpScenario extends ClientScenario {
-  private static final Duration SOON = Duration.ofSeconds(5);
-
   @Test
   void pingAndInfoRespond() throws Exception {
     HttpProbe lookup = broker.lookup();
@@ -244,7 +242,6 @@ abstract class LookupHttpScenario extends ClientScenario {
   private void awaitListed(String topic, String channel) throws Exception {
     Await.until(
         "/channels has the channel",
-        SOON,
         () -> broker.lookup().get("/channels?topic=" + topic).text(),
         text -> text.equals("{\"channels\":[\"" + channel + "\"]}"));
   }

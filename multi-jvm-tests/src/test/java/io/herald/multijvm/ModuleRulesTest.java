@@ -22,6 +22,7 @@ import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.domain.JavaStaticInitializer;
 import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.herald.broker.shard.BrokerSerializer;
@@ -44,6 +45,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
 /** Enforces the allowed dependencies; see the diagram in ARCHITECTURE.md. */
+@ArchTag("long")
 @AnalyzeClasses(packages = "io.herald", importOptions = DoNotIncludeTests.class)
 class ModuleRulesTest {
   private static final String PROTOCOL = "io.herald.protocol..";

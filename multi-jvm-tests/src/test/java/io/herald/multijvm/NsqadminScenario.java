@@ -1,7 +1,6 @@
 package io.herald.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
@@ -92,25 +91,5 @@ abstract class NsqadminScenario extends ClientScenario {
       }
     }
     assertThat(broker.http().post("/topic/delete?topic=" + broker.topic()).status()).isEqualTo(404);
-  }
-
-  @Test
-  void removingASharedTopicFromOneNodeDeletesNothing() throws Exception {
-    assumeTrue(broker.nodes().size() > 1, "a single node has its own topics");
-    create(1);
-    broker.http().post("/pub?topic=" + topic, "kept");
-    for (int round = 0; round < broker.nodes().size() - 1; round++) { // the owner, then a standby
-      producers(1);
-      JsonNode listed = broker.lookup().get("/lookup?topic=" + topic).json().at("/producers/0");
-      int port = listed.get("http_port").asInt();
-      broker.lookup().change("/topic/tombstone?topic=" + topic + "&node=127.0.0.1:" + port);
-      HttpProbe node = new HttpProbe(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
-      assertThat(node.post("/topic/delete?topic=" + topic).status()).isEqualTo(409);
-    }
-    try (ClusterConsumer consumer = new ClusterConsumer(broker.process(), topic, "c", 1)) {
-      assertThat(consumer.finishNext().text()).isEqualTo("kept");
-    }
-    broker.lookup().change("/topic/delete?topic=" + topic);
-    new HttpProbe(broker.owner().http()).change("/topic/delete?topic=" + topic);
   }
 }

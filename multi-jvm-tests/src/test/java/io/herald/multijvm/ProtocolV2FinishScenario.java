@@ -39,7 +39,7 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
         "REQ " + UNKNOWN + " 1.5\n"
       })
   void malformedCommandsAreInvalidAndCloseTheConnection(String line) throws IOException {
-    try (NsqConnection connection = subscribed(broker.topic(), "{}")) {
+    try (NsqConnection connection = subscribed(broker.idleTopic(), "{}")) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
     }
@@ -58,7 +58,7 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
   })
   void anIdThatIsNotInFlightFailsAndTheConnectionStaysOpen(String line, String code)
       throws IOException {
-    try (NsqConnection connection = subscribed(broker.topic(), "{}")) {
+    try (NsqConnection connection = subscribed(broker.idleTopic(), "{}")) {
       connection.send(line + "\n");
       Expect.nonFatal(connection, code);
     }
@@ -171,38 +171,25 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
   }
 
   @Test
-  void aMessageThatIsNeitherFinishedNorTouchedTimesOut() throws Exception {
+  void aMessageThatTimesOutIsRedeliveredAndCannotBeFinishedLate() throws Exception {
     try (NsqConnection connection = subscribed(topic, shortTimeout)) {
       connection.rdy(1);
       long start = System.nanoTime();
       connection.pub(topic, "x");
       ReceivedMessage first = connection.delivery();
       ReceivedMessage second = connection.delivery();
-
+      connection.rdy(0);
       assertThat(millisSince(start)).isGreaterThanOrEqualTo(timeout.toMillis() - 10);
       assertThat(second.id()).isEqualTo(first.id());
       assertThat(second.attempt()).isEqualTo(2);
-      connection.fin(second.id());
-      Expect.open(connection);
-      JsonNode channel = broker.http().channelStats(topic, "channel");
-      assertThat(channel.path("timeout_count").asInt()).isEqualTo(1);
+      JsonNode channel =
+          Await.until(
+              "it has timed out again",
+              () -> broker.http().channelStats(topic, "channel"),
+              stats ->
+                  stats.path("timeout_count").asInt() >= 2 && stats.path("depth").asInt() == 1);
       assertThat(channel.path("requeue_count").asInt()).isZero();
-    }
-  }
-
-  @Test
-  void afterItsTimeoutAMessageCannotBeFinished() throws Exception {
-    try (NsqConnection connection = subscribed(topic, shortTimeout)) {
-      connection.rdy(1);
-      connection.pub(topic, "x");
-      String id = connection.delivery().id();
-      connection.rdy(0);
-      Await.until(
-          "the message has timed out",
-          Duration.ofSeconds(8),
-          () -> broker.http().channelStats(topic, "channel"),
-          stats -> stats.path("timeout_count").asInt() == 1);
-      connection.fin(id);
+      connection.fin(second.id());
       Expect.nonFatal(connection, "E_FIN_FAILED");
     }
   }

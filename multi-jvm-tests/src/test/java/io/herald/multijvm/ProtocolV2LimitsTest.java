@@ -85,7 +85,6 @@ class ProtocolV2LimitsTest {
       }
       Await.until(
           "one consumer is left",
-          Duration.ofSeconds(5),
           () -> BROKER.http().channelStats(topic, "channel"),
           stats -> stats.path("client_count").asInt() == 1);
       try (NsqConnection third = BROKER.connect()) {

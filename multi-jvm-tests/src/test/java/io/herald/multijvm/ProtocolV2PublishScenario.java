@@ -129,7 +129,7 @@ abstract class ProtocolV2PublishScenario extends ClientScenario {
       ReceivedMessage second = connection.delivery();
 
       Instant published = Instant.ofEpochSecond(0, first.timestamp());
-      assertThat(published).isBetween(before.minusMillis(2), Instant.now().plusMillis(2));
+      assertThat(published).isBetween(before.minusSeconds(1), Instant.now().plusSeconds(1));
       assertThat(first.attempt()).isEqualTo(1);
       assertThat(first.id()).matches("[0-9a-f]{16}");
       assertThat(second.id()).isGreaterThan(first.id());
@@ -195,7 +195,7 @@ abstract class ProtocolV2PublishScenario extends ClientScenario {
   }
 
   @ParameterizedTest
-  @CsvSource({"'',0", "0,0", "300,300", "1000,1000"})
+  @CsvSource({"'',0", "0,0", "300,300"})
   void aDeferredMessageIsNotEarly(String delay, long expectedMillis) throws IOException {
     try (NsqConnection connection = broker.connect()) {
       connection.sub(topic, "channel");

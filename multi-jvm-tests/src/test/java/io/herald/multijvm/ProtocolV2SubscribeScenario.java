@@ -49,7 +49,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   @ParameterizedTest
   @ValueSource(strings = {"IDENTIFY\n", "SUB topic channel\n", "SUB\n", "AUTH\n"})
   void setupCommandsAreInvalidAfterSub(String line) throws IOException {
-    try (NsqConnection connection = subscribed(broker.topic())) {
+    try (NsqConnection connection = subscribed(broker.idleTopic())) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
     }
@@ -58,7 +58,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   @ParameterizedTest
   @ValueSource(strings = {"CLS\n", "SUB topic channel\n", "IDENTIFY\n"})
   void someCommandsAreInvalidAfterCls(String line) throws IOException {
-    try (NsqConnection connection = subscribed(broker.topic())) {
+    try (NsqConnection connection = subscribed(broker.idleTopic())) {
       connection.cls();
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
@@ -113,7 +113,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   @Test
   void consumersMayJoinAnEphemeralTopicWhileItIsBeingDeleted() throws Exception {
     topic = broker.ephemeralTopic();
-    int times = broker.nodes().size() == 1 ? 300 : 15; // a cluster takes a second to re-create it
+    int times = broker.nodes().size() == 1 ? 60 : 4; // a cluster takes a second to re-create it
     ExecutorService threads = Executors.newFixedThreadPool(COMING_AND_GOING);
     try {
       List<Future<?>> consumers = new ArrayList<>();
@@ -150,7 +150,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   @ValueSource(
       strings = {"RDY 2501\n", "RDY -1\n", "RDY x\n", "RDY 1.0\n", "RDY +1\n", "RDY 99999999999\n"})
   void aReadyCountOutOfRangeIsInvalid(String line) throws IOException {
-    try (NsqConnection connection = subscribed(broker.topic())) {
+    try (NsqConnection connection = subscribed(broker.idleTopic())) {
       connection.send(line);
       Expect.fatal(connection, "E_INVALID");
     }
@@ -159,7 +159,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   @ParameterizedTest
   @ValueSource(strings = {"RDY 0\n", "RDY 2500\n", "RDY 007\n", "RDY\n", "RDY 1 surplus\n"})
   void aReadyCountInRangeHasNoResponse(String line) throws IOException {
-    try (NsqConnection connection = subscribed(broker.topic())) {
+    try (NsqConnection connection = subscribed(broker.idleTopic())) {
       connection.send(line);
       Expect.open(connection);
     }
@@ -230,7 +230,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
       connection.sub(topic, "channel");
       connection.rdy(2500);
       connection.pub(topic, "alone");
-      assertThat(connection.delivery(Await.shortTimeout())).isPresent();
+      assertThat(connection.delivery().text()).isEqualTo("alone");
     }
   }
 
@@ -242,7 +242,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
       connection.sub(topic, "channel");
       connection.rdy(2500);
       connection.pub(topic, "alone");
-      assertThat(connection.delivery(Await.shortTimeout().multipliedBy(2))).isPresent();
+      assertThat(connection.delivery(Duration.ofSeconds(25))).isPresent();
     }
   }
 

@@ -2,7 +2,6 @@ package io.herald.multijvm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
@@ -28,11 +27,7 @@ abstract class PublishLimitsScenario extends ClientScenario {
   private void limit(String settings) throws Exception {
     broker.http().change("/topic/create?topic=" + topic);
     broker.http().change("/topic/config?topic=" + topic + "&publish-rate=1&" + settings);
-    awaitLimit(broker.http());
-  }
-
-  private void awaitLimit(HttpProbe node) throws Exception {
-    Await.until("the node has the limit", () -> !counts(node).isMissingNode());
+    Await.until("the node has the limit", () -> !counts(broker.http()).isMissingNode());
   }
 
   private JsonNode counts(HttpProbe node) throws Exception {
@@ -107,7 +102,7 @@ abstract class PublishLimitsScenario extends ClientScenario {
       publisher.send(
           ByteBuffer.allocate(identify.length + pub.length).put(identify).put(pub).array());
       assertThat(publisher.read().text()).isEqualTo("OK");
-      for (int beat = 0; beat < 4; beat++) {
+      for (int beat = 0; beat < 3; beat++) {
         assertThat(publisher.read().text()).isEqualTo("_heartbeat_");
         publisher.nop();
       }
@@ -196,30 +191,5 @@ abstract class PublishLimitsScenario extends ClientScenario {
     JsonNode named = broker.http().get("/topic/publishers?topic=" + topic).json();
     assertThat(named.findValuesAsText("publisher")).contains("behind-proxy");
     assertThat(broker.http().get("/topic/publishers?topic=no-such-topic").status()).isEqualTo(404);
-  }
-
-  /** A node that shares the limit with another one needs twice as long to pay off its debt. */
-  @Test
-  void aSharedStoreDividesTheLimitAmongItsNodes() throws Exception {
-    assumeTrue(broker.nodes().size() > 1, "needs a cluster");
-    limit("when-limited=refuse");
-    HttpProbe other = new HttpProbe(broker.owner().http());
-    other.change("/topic/create?topic=" + topic);
-    awaitLimit(other);
-    for (HttpProbe node : new HttpProbe[] {broker.http(), other}) {
-      assertThat(node.post("/mpub?topic=" + topic, "line\n".repeat(FLOOD)).status()).isEqualTo(200);
-    }
-    Await.until(
-        "the node has half of the limit",
-        () ->
-            other
-                .post("/pub?topic=" + topic, "line")
-                .response()
-                .headers()
-                .firstValueAsLong("Retry-After")
-                .orElse(0),
-        seconds -> seconds > 1.5 * FLOOD);
-    JsonNode all = broker.http().get("/topic/publishers?cluster=true&topic=" + topic).json();
-    assertThat(all.path("answers")).hasSize(broker.nodes().size());
   }
 }

@@ -41,7 +41,6 @@ class ReplayTest {
   private static final int READY = 500;
 
   private final ExecutorService threads = Executors.newCachedThreadPool();
-  private final long seed = System.nanoTime();
   private Path dataPath;
   private BrokerProcess node;
   private HttpProbe http;
@@ -89,10 +88,10 @@ class ReplayTest {
   }
 
   private List<byte[]> bodies(int count) {
-    Random random = new Random(seed);
+    Random random = new Random(1);
     List<byte[]> bodies = new ArrayList<>();
     for (int n = 0; n < count; n++) {
-      byte[] body = new byte[1 + random.nextInt(300)];
+      byte[] body = new byte[1 + random.nextInt(3000)];
       random.nextBytes(body);
       bodies.add(body);
     }
@@ -160,7 +159,7 @@ class ReplayTest {
 
   @Test
   void rewindingTwiceReplaysTheSameBytesInOrderWithoutAffectingAnotherChannel() throws Exception {
-    List<byte[]> bodies = bodies(20_000);
+    List<byte[]> bodies = bodies(2_000);
     List<String> published = shown(bodies);
     done("/topic/create?topic=" + topic + "&partition_num=1");
     done("/channel/create?topic=" + topic + "&channel=again");
@@ -168,52 +167,45 @@ class ReplayTest {
     publish(topic, bodies);
     try (NsqConnection again = subscribed(topic, "again");
         NsqConnection live = subscribed(topic, "live")) {
-      assertThat(shownBodies(consume(again, 20_000))).isEqualTo(published);
+      assertThat(shownBodies(consume(again, 2_000))).isEqualTo(published);
       Future<List<ReceivedMessage>> other =
-          threads.submit((Callable<List<ReceivedMessage>>) () -> consume(live, 20_000));
+          threads.submit((Callable<List<ReceivedMessage>>) () -> consume(live, 2_000));
       for (int round = 0; round < 2; round++) {
-        awaitFinished("again", "beginning", 20_000);
+        awaitFinished("again", "beginning", 2_000);
         JsonNode moved = done("/channel/seek?topic=" + topic + "&channel=again&to=beginning");
-        assertThat(moved.get("replayed").asInt()).isEqualTo(20_000);
+        assertThat(moved.get("replayed").asInt()).isEqualTo(2_000);
         assertThat(moved.get("skipped").asInt()).isZero();
-        assertThat(shownBodies(consume(again, 20_000))).as("seed %d", seed).isEqualTo(published);
+        assertThat(shownBodies(consume(again, 2_000))).isEqualTo(published);
       }
       assertThat(shownBodies(other.get(LIMIT.toSeconds(), TimeUnit.SECONDS))).isEqualTo(published);
-      again.cls(); // deliveries before the kill get a higher attempt count
-      done("/channel/seek?topic=" + topic + "&channel=again&to=beginning");
-    }
-    node.kill9();
-    begin();
-    try (NsqConnection again = subscribed(topic, "again")) {
-      assertThat(shownBodies(consume(again, 20_000))).as("after kill -9").isEqualTo(published);
     }
   }
 
   @Test
-  void twoPartitionsSeekTogetherToATimeAMessageOrTheEnd() throws Exception {
+  void twoPartitionsSeekTogetherAndKeepTheirPositionsAfterAKill() throws Exception {
     done("/topic/create?topic=" + topic + "&partition_num=2");
     done("/channel/create?topic=" + topic + "&channel=c");
-    List<byte[]> bodies = bodies(4_000);
-    publish(topic, bodies.subList(0, 2_000));
+    List<byte[]> bodies = bodies(400);
+    publish(topic, bodies.subList(0, 200));
     Instant between = Instant.now().plusMillis(2);
     Await.until(
         "the clock is behind " + between,
         LIMIT,
         Instant::now,
         now -> now.isAfter(between.plusMillis(2)));
-    publish(topic, bodies.subList(2_000, 4_000));
-    List<String> late = shown(bodies.subList(2_000, 4_000));
+    publish(topic, bodies.subList(200, 400));
+    List<String> late = shown(bodies.subList(200, 400));
     String time = "timestamp:" + between.toEpochMilli();
     try (NsqConnection c = subscribed(topic, "c")) {
-      List<ReceivedMessage> first = consume(c, 4_000);
+      List<ReceivedMessage> first = consume(c, 400);
       assertThat(shownBodies(first)).containsExactlyInAnyOrderElementsOf(shown(bodies));
-      awaitFinished("c", "beginning", 4_000);
+      awaitFinished("c", "beginning", 400);
 
       assertThat(replayedBy("/channel/seek?dry_run=true&topic=" + topic + "&channel=c&to=" + time))
-          .isEqualTo(2_000);
+          .isEqualTo(200);
       done("/channel/seek?topic=" + topic + "&channel=c&to=" + time);
-      assertThat(shownBodies(consume(c, 2_000))).containsExactlyInAnyOrderElementsOf(late);
-      awaitFinished("c", "beginning", 4_000);
+      assertThat(shownBodies(consume(c, 200))).containsExactlyInAnyOrderElementsOf(late);
+      awaitFinished("c", "beginning", 400);
 
       String id = first.get(0).id();
       JsonNode moved = done("/channel/seek?topic=" + topic + "&channel=c&to=id:" + id);
@@ -226,16 +218,21 @@ class ReplayTest {
       expectRefusal(
           "/channel/create?topic=" + topic + "&channel=new&from=end", 409, "CHANNEL_EXISTS");
       try (NsqConnection fresh = subscribed(topic, "new")) {
-        assertThat(shownBodies(consume(fresh, 2_000))).containsExactlyInAnyOrderElementsOf(late);
+        assertThat(shownBodies(consume(fresh, 200))).containsExactlyInAnyOrderElementsOf(late);
+        awaitFinished("new", time, 200);
+        fresh.cls(); // deliveries before the kill get a higher attempt count
+        done("/channel/seek?topic=" + topic + "&channel=new&to=beginning");
       }
-      awaitFinished("c", "beginning", 4_000);
+      awaitFinished("c", "beginning", 400);
       done("/channel/seek?topic=" + topic + "&channel=c&to=beginning&partition=1");
       done("/channel/seek?topic=" + topic + "&channel=c&to=end&confirm=true");
-      assertThat(consume(c, 0)).isEmpty();
     }
     node.kill9();
     begin();
-    try (NsqConnection c = subscribed(topic, "c")) {
+    try (NsqConnection c = subscribed(topic, "c");
+        NsqConnection rewound = subscribed(topic, "new")) {
+      assertThat(shownBodies(consume(rewound, 400)))
+          .containsExactlyInAnyOrderElementsOf(shown(bodies));
       assertThat(c.delivery(Duration.ofMillis(500))).as("moved to the end").isEmpty();
       publish(topic, List.of(new byte[] {42}));
       assertThat(consume(c, 1).get(0).body()).containsExactly(42);

@@ -39,6 +39,10 @@ final class SuiteBroker
   private static final List<String> FLAGS =
       List.of("--segment-bytes=1MiB", "--retention-check-interval=200ms");
 
+  /** The nodes share the CPU, so heartbeats can wait for seconds behind the largest publishes. */
+  private static final List<String> IN_CLUSTER =
+      List.of("--busy-poll=false", "--cluster-failure-after=10s");
+
   private final AtomicInteger names = new AtomicInteger();
   private final Callable<Nodes> start;
   private volatile Nodes nodes;
@@ -78,24 +82,18 @@ final class SuiteBroker
   /** Three nodes with the replicated store. */
   static SuiteBroker replicated() {
     return new SuiteBroker(
-        () -> Nodes.of(TestCluster.start(ClusterShape.THREE_REPLICATED.with(FLAGS))));
+        () ->
+            Nodes.of(
+                TestCluster.start(ClusterShape.THREE_REPLICATED.with(FLAGS).with(IN_CLUSTER))));
   }
 
   /** Two nodes with the Cassandra store. */
   static SuiteBroker on(SharedCassandra cassandra) {
     ClusterShape shape =
-        new ClusterShape(
-            "two nodes on Cassandra",
-            2,
-            true,
-            false,
-            true,
-            false,
-            false,
-            false,
-            // On a busy machine, heartbeats can wait for seconds behind the largest publishes.
-            List.of("--rebalance-interval=1h", "--cluster-failure-after=10s"));
-    return new SuiteBroker(() -> Nodes.of(TestCluster.start(shape.with(FLAGS), cassandra)));
+        new ClusterShape("two nodes on Cassandra", 2, true, false, true, false, false, false, FLAGS)
+            .with(IN_CLUSTER)
+            .with(List.of("--rebalance-interval=1h"));
+    return new SuiteBroker(() -> Nodes.of(TestCluster.start(shape, cassandra)));
   }
 
   /** Called for the suite, and then for each of its scenarios. */
@@ -197,6 +195,11 @@ final class SuiteBroker
   /** A topic name that no other test uses. */
   String topic() {
     return name("", 0);
+  }
+
+  /** An existing topic without messages, for tests that only subscribe. */
+  String idleTopic() {
+    return ownedTopic;
   }
 
   /** A unique name for an ephemeral topic. */
