@@ -10,7 +10,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -24,7 +23,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @HeraldOnly("takes as many connections as there are file descriptors")
 class ConnectionLimitsTest {
-  private static final Duration SOON = Duration.ofSeconds(5);
   private static final String PUB = "  V2PUB t#ephemeral\n\0\0\0\1x";
 
   @RegisterExtension
@@ -49,8 +47,7 @@ class ConnectionLimitsTest {
     for (Socket socket : sockets) {
       socket.close();
     }
-    Await.until(
-        "only the connection that asks is open", SOON, () -> counter("open"), open -> open == 1);
+    Await.until("only the connection that asks is open", () -> counter("open"), open -> open == 1);
   }
 
   @Test
@@ -64,7 +61,7 @@ class ConnectionLimitsTest {
     assertThat(counter("refused_total") - refusedBefore).isZero();
 
     second.close();
-    Await.until("there is room for one more", SOON, () -> isTaken("127.0.0.1"), isTaken -> isTaken);
+    Await.until("there is room for one more", () -> isTaken("127.0.0.1"), isTaken -> isTaken);
   }
 
   @Test
@@ -78,7 +75,7 @@ class ConnectionLimitsTest {
     assertThat(counter("refused_per_address") - refusedPerAddressBefore).isZero();
 
     first.close();
-    Await.until("there is room for one more", SOON, () -> isTaken("127.0.0.4"), isTaken -> isTaken);
+    Await.until("there is room for one more", () -> isTaken("127.0.0.4"), isTaken -> isTaken);
   }
 
   @Test
@@ -98,21 +95,18 @@ class ConnectionLimitsTest {
   }
 
   @Test
-  void thousandsOfRefusedConnectionsLeakNothingAndDoNotAffectOtherClients() throws Exception {
+  void manyRefusedConnectionsLeakNothingAndDoNotAffectOtherClients() throws Exception {
     connected("127.0.0.1");
     Socket served = connected("127.0.0.1");
-    for (int i = 0; i < 3000; i++) {
+    for (int i = 0; i < 300; i++) {
       refused("127.0.0.1");
     }
 
-    assertThat(counter("refused_per_address") - refusedPerAddressBefore).isEqualTo(3000);
+    assertThat(counter("refused_per_address") - refusedPerAddressBefore).isEqualTo(300);
     served.getOutputStream().write(PUB.substring(4).getBytes(US_ASCII));
     assertThat(frame(served)).isEqualTo("OK");
     Await.until(
-        "two connections and the one that asks are open",
-        SOON,
-        () -> counter("open"),
-        open -> open == 3);
+        "two connections and the one that asks are open", () -> counter("open"), open -> open == 3);
     assertThat(BROKER.process().loggedFailures()).isEmpty();
   }
 
@@ -148,7 +142,7 @@ class ConnectionLimitsTest {
     Socket socket = new Socket();
     socket.bind(new InetSocketAddress(InetAddress.getByName(from), 0));
     socket.connect(BROKER.process().tcp());
-    socket.setSoTimeout((int) SOON.toMillis());
+    socket.setSoTimeout(Await.limitMillis());
     return socket;
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
+import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.ArrayList;
@@ -69,7 +70,9 @@ class HttpApiTest {
     assertThat(info.get("max_output_buffer_size").asInt()).isEqualTo(65_536);
     assertThat(info.get("max_output_buffer_timeout").asLong()).isEqualTo(30_000_000_000L);
     assertThat(info.get("start_time").asLong())
-        .isBetween(System.currentTimeMillis() / 1000 - 3600, System.currentTimeMillis() / 1000);
+        .isBetween(
+            ManagementFactory.getRuntimeMXBean().getStartTime() / 1000,
+            System.currentTimeMillis() / 1000);
   }
 
   @ParameterizedTest

@@ -44,8 +44,9 @@ class HttpConfigTest {
     assertThat(http.get("/config/nsqlookupd_tcp_addresses").json().isArray()).isTrue();
   }
 
+  /** Not debug, because other classes check the log of the same node. */
   @ParameterizedTest
-  @CsvSource({"debug, 1", "info, 2", "warn, 3", "error, 4", "fatal, 5"})
+  @CsvSource({"info, 2", "warn, 3", "error, 4", "fatal, 5"})
   void theLogLevelChangesAtRunTime(String name, String number) throws Exception {
     HttpProbe.Response answer = BROKER.http().put("/config/log_level", name);
     assertThat(answer.status()).isEqualTo(200);

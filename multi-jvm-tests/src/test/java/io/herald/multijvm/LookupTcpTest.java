@@ -9,7 +9,6 @@ import io.herald.testkit.Await;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.SocketException;
-import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -118,7 +117,6 @@ class LookupTcpTest {
     }
     Await.until(
         "the topic has no producers",
-        Duration.ofSeconds(5),
         () -> BROKER.lookup().get("/lookup?topic=" + topic).json(),
         answer -> answer.get("producers").isEmpty());
     assertThat(BROKER.lookup().get("/topics").json().get("topics"))

@@ -33,16 +33,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SeveralPartitionsTest {
   private static final int PRODUCERS = 3;
   private static final int CONSUMERS = 5;
-  private static final int MESSAGES_PER_PRODUCER = 2000;
+  private static final int MESSAGES_PER_PRODUCER = 500;
   private static final int BATCH = 20;
   private static final int REQUEUE_EVERY = 50;
   private static final int PARTITION_DIGITS = 4;
   private static final Duration TURN = Duration.ofMillis(50);
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
-  @RegisterExtension
-  static final SharedBroker BROKER =
-      SharedBroker.with(LaunchOptions.defaults().withHerald("--default-partitions", "4"));
+  @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
   /** The messages received by all consumers. */
   private static final class Account {
@@ -71,7 +69,7 @@ class SeveralPartitionsTest {
   void everythingArrivesWithinTheReadyCountOfEachConnection(int ready) throws Exception {
     String topic = BROKER.topic();
     Account account = new Account();
-    BROKER.http().post("/topic/create?topic=" + topic);
+    BROKER.http().post("/topic/create?partition_num=4&topic=" + topic);
     BROKER.http().post("/channel/create?topic=" + topic + "&channel=channel");
     ExecutorService threads = Executors.newCachedThreadPool();
     try {

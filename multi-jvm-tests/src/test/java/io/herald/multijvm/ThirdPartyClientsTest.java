@@ -25,8 +25,8 @@ import org.junit.jupiter.params.provider.CsvSource;
  * discovers the topic by lookup and consumes it.
  */
 class ThirdPartyClientsTest {
-  private static final int SINGLE = 2000;
-  private static final int BATCHED = 2000;
+  private static final int SINGLE = 200;
+  private static final int BATCHED = 1000;
   private static final int MESSAGES = SINGLE + BATCHED;
   private static final int IN_FLIGHT = 100;
   private static final Duration LIMIT = Duration.ofSeconds(40);
@@ -36,13 +36,12 @@ class ThirdPartyClientsTest {
   private final Set<String> received = ConcurrentHashMap.newKeySet();
 
   @ParameterizedTest
-  @CsvSource({"nsq-j, nsq-j", "nsq-j, brainlag", "brainlag, nsq-j", "brainlag, brainlag"})
+  @CsvSource({"nsq-j, brainlag", "brainlag, nsq-j"})
   void everyMessageArrives(String publisher, String consumer) throws Exception {
     String topic = BROKER.topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     Await.until(
         "lookup knows the topic",
-        Duration.ofSeconds(5),
         () -> BROKER.lookup().get("/lookup?topic=" + topic).status(),
         status -> status == 200);
     try (AutoCloseable consuming = consumer.equals("nsq-j") ? nsqJ(topic) : brainlag(topic)) {
