@@ -6,7 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -65,6 +69,17 @@ class HeraldCommandTest {
     assertThat(run(command)).isEqualTo(2);
     assertThat(err.toString(UTF_8).lines()).containsExactly("herald: " + problem);
     assertThat(out.size()).isZero();
+  }
+
+  @Test
+  void cassandraReportsAPortInUseInOneLine(@TempDir Path directory) throws Exception {
+    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      int port = taken.getLocalPort();
+      assertThat(run("cassandra --data-path=" + directory + " --port=" + port)).isOne();
+      assertThat(err.toString(UTF_8).lines())
+          .containsExactly(
+              "herald: cannot start Cassandra: 127.0.0.1:" + port + ": Address already in use");
+    }
   }
 
   private String output(String command) {

@@ -9,8 +9,6 @@ import io.herald.client.Producer;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.JavaCommand;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,6 +16,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,7 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** The {@code ./herald} script with the jars of this build. */
 class LauncherIT {
-  private static final Path LAUNCHER =
+  private static final Path CHECKOUT =
       Path.of(System.getProperty("herald.launcher", "../herald")).toAbsolutePath().normalize();
 
   private static final Path JAVAS = Path.of("/usr/lib/jvm");
@@ -34,14 +33,32 @@ class LauncherIT {
   /** Java then exits without loading Herald. */
   private static final String PRINT_FLAGS = "-XX:+PrintCommandLineFlags -version";
 
+  private static Path packaged;
+
   @TempDir private Path directory;
+
+  /**
+   * Uses the layout of {@code ./herald release}, and first runs it on a JVM that cannot create a
+   * class archive. The script then does without one, which saves most of a minute of CPU time.
+   */
+  @BeforeAll
+  static void layOut(@TempDir Path home) throws IOException {
+    packaged = Files.copy(CHECKOUT, home.resolve("herald"), COPY_ATTRIBUTES);
+    Files.createSymbolicLink(
+        home.resolve("lib"), CHECKOUT.resolveSibling("apps/target/herald/lib"));
+    Files.createSymbolicLink(home.resolve("jvm"), CHECKOUT.resolveSibling("apps/src/package/jvm"));
+    Map<String, String> noArchives = Map.of("JAVA_TOOL_OPTIONS", "-Xshare:off");
+    try (Fork first = Fork.start(home, noArchives, List.of(packaged.toString(), "version"))) {
+      assertThat(first.exitCode()).isZero();
+    }
+  }
 
   @Test
   void configShowNamesTheSourceOfEachValue() throws Exception {
     Files.writeString(directory.resolve("h.conf"), "herald.loops = 3\n");
     try (Fork herald =
         launch(
-            LAUNCHER,
+            packaged,
             Map.of("HERALD_NODE_ID", "7"),
             List.of("config", "show", "--tcp-address=:0", "--config", "h.conf"))) {
       assertThat(herald.exitCode()).isZero();
@@ -64,21 +81,8 @@ class LauncherIT {
   }
 
   @Test
-  void cassandraReportsAPortInUseInOneLine() throws Exception {
-    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-        Fork herald = herald("cassandra", "--data-path=c", "--port=" + taken.getLocalPort())) {
-      assertThat(herald.exitCode()).isEqualTo(1);
-      assertThat(herald.errors())
-          .containsExactly(
-              "herald: cannot start Cassandra: 127.0.0.1:"
-                  + taken.getLocalPort()
-                  + ": Address already in use");
-    }
-  }
-
-  @Test
   void itRunsFromAnyDirectoryAndThroughALink() throws Exception {
-    Path link = Files.createSymbolicLink(directory.resolve("herald-link"), LAUNCHER);
+    Path link = Files.createSymbolicLink(directory.resolve("herald-link"), packaged);
     try (Fork herald = launch(link, Map.of(), List.of("version"))) {
       assertThat(herald.exitCode()).isZero();
       assertThat(herald.lines()).singleElement().asString().startsWith("herald v");
@@ -87,33 +91,22 @@ class LauncherIT {
 
   @Test
   void aLinkWithTheNameOfAToolIsThatTool() throws Exception {
-    Path link = Files.createSymbolicLink(directory.resolve("nsq_tail"), LAUNCHER);
+    Path link = Files.createSymbolicLink(directory.resolve("nsq_tail"), packaged);
     try (Fork tail = launch(link, Map.of(), List.of("-version"))) {
       assertThat(tail.exitCode()).isZero();
       assertThat(tail.lines()).containsExactly("nsq_tail v1.3.0");
     }
   }
 
-  /**
-   * Uses the layout of {@code ./herald release}, for machines that have only Java, possibly a JVM
-   * that cannot create class archives.
-   */
   @Test
-  void aPackageIsTheScriptAndItsJars() throws Exception {
-    Path herald = Files.copy(LAUNCHER, directory.resolve("herald"), COPY_ATTRIBUTES);
-    Path nsqd = Files.createSymbolicLink(directory.resolve("nsqd"), herald.getFileName());
-    Files.createSymbolicLink(
-        directory.resolve("lib"), LAUNCHER.resolveSibling("apps/target/herald/lib"));
-    Files.createSymbolicLink(
-        directory.resolve("jvm"), LAUNCHER.resolveSibling("apps/src/package/jvm"));
+  void aPackageStartsANodeButCannotBuild() throws Exception {
+    Path nsqd = Files.createSymbolicLink(directory.resolve("nsqd"), packaged);
     List<String> ports = new ArrayList<>();
     for (String server : List.of("tcp", "http", "lookup-tcp", "lookup-http", "console")) {
       ports.add("--" + server + "-address=127.0.0.1:0");
     }
-    try (Fork node =
-            launch(
-                nsqd, Map.of("JAVA_TOOL_OPTIONS", "-Xshare:off -XX:TieredStopAtLevel=1"), ports);
-        Fork build = launch(herald, Map.of(), List.of("build"))) {
+    try (Fork node = launch(nsqd, Map.of("HERALD_JAVA_OPTS", "-XX:TieredStopAtLevel=1"), ports);
+        Fork build = herald("build")) {
       node.awaitLine("READY");
       assertThat(build.exitCode()).isEqualTo(1);
       assertThat(build.errors()).last().asString().contains("needs a checkout of Herald's sources");
@@ -139,7 +132,7 @@ class LauncherIT {
     Map<String, String> environment = new HashMap<>(Map.of(variable, options));
     environment.merge("HERALD_JAVA_OPTS", PRINT_FLAGS, (own, print) -> own + " " + print);
     environment.put("HERALD_HEAP", heraldHeap == null ? "" : heraldHeap);
-    try (Fork java = launch(LAUNCHER, environment, List.of("version"))) {
+    try (Fork java = launch(packaged, environment, List.of("version"))) {
       expectHeap(java, heapMebibytes);
       assertThat(java.lines()).anyMatch(line -> line.contains("+Use" + collector + "GC"));
     }
@@ -163,7 +156,7 @@ class LauncherIT {
     String script =
         "unshare -rm sh -c 'mount --bind tree /sys/fs/cgroup && mount --bind membership"
             + " /proc/$$/cgroup && echo mounted && exec \"$0\" version' \"$0\"";
-    List<String> command = List.of("sh", "-c", script, LAUNCHER.toString());
+    List<String> command = List.of("sh", "-c", script, packaged.toString());
     try (Fork java = Fork.start(directory, Map.of("HERALD_JAVA_OPTS", PRINT_FLAGS), command)) {
       java.exitCode();
       assumeThat(java.lines()).as("a mount namespace").contains("mounted");
@@ -186,7 +179,7 @@ class LauncherIT {
     assertThat(java.toFile().setExecutable(true)).isTrue();
     try (Fork herald =
         launch(
-            LAUNCHER,
+            packaged,
             Map.of("JAVA_HOME", bin.getParent().toString(), "PATH", bin + ":" + linkTools()),
             List.of("version"))) {
       assertThat(herald.exitCode()).isEqualTo(1);
@@ -214,10 +207,10 @@ class LauncherIT {
       for (String server : List.of("http", "lookup-tcp", "lookup-http")) {
         start.add("--" + server + "-address=127.0.0.1:0");
       }
-      try (Fork node = launch(LAUNCHER, java, start).awaitLine("READY");
+      try (Fork node = launch(CHECKOUT, java, start).awaitLine("READY");
           Fork tail =
               launch(
-                  LAUNCHER,
+                  CHECKOUT,
                   java,
                   List.of("nsq_tail", "--topic=news", "-n", "1", "--nsqd-tcp-address=" + tcp));
           Producer producer = Producer.to(tcp)) {
@@ -260,7 +253,7 @@ class LauncherIT {
   }
 
   private Fork herald(String... arguments) throws IOException {
-    return launch(LAUNCHER, Map.of(), List.of(arguments));
+    return launch(packaged, Map.of(), List.of(arguments));
   }
 
   private Fork launch(Path script, Map<String, String> environment, List<String> arguments)

@@ -7,6 +7,7 @@ import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -52,14 +53,17 @@ class LedgerMemoryTest extends LedgerFixture {
   private MessageBatch log;
   private long now = NOW;
 
+  /** Exceeded memory causes many scans, so a build tries it with only two patterns. */
   static Stream<Arguments> cases() {
-    return Stream.of(Delays.values())
-        .flatMap(
-            delays ->
-                Stream.of(
-                    Arguments.of(delays, 1, MemoryPressure.NONE),
-                    Arguments.of(delays, COUNT, MemoryPressure.MODERATE),
-                    Arguments.of(delays, 1000, MemoryPressure.EXCEEDED)));
+    List<Arguments> cases = new ArrayList<>();
+    for (Delays delays : Delays.values()) {
+      cases.add(Arguments.of(delays, 1, MemoryPressure.NONE));
+      cases.add(Arguments.of(delays, COUNT, MemoryPressure.MODERATE));
+      if (Volume.isLong() || delays == Delays.RANDOM || delays == Delays.BETWEEN_OTHERS) {
+        cases.add(Arguments.of(delays, 1000, MemoryPressure.EXCEEDED));
+      }
+    }
+    return cases.stream();
   }
 
   @ParameterizedTest

@@ -32,10 +32,10 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Tag("fast")
 class NsqdComparisonTest {
-  private static final int WORKLOADS = Volume.of(800, 10_000);
+  private static final int WORKLOADS = Volume.of(200, 10_000);
 
   /** In one workload, chance decides who gets a long job. This much of it remains in the mean. */
-  private static final double NOISE = 1.03;
+  private static final double NOISE = Volume.isLong() ? 1.03 : 1.08;
 
   /** Two round trips to each of nine partitions, and the FIN before them. */
   private static final int MOVE_MILLIS_MAX = 40;
