@@ -1,9 +1,14 @@
 package io.herald.multijvm.model;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.multijvm.model.Call.Outcome;
-import io.herald.multijvm.model.Finding.Rule;
-import io.herald.multijvm.model.ModelChannel.Delivery;
+import io.herald.multijvm.faults.history.Call;
+import io.herald.multijvm.faults.history.Call.Outcome;
+import io.herald.multijvm.faults.history.ChannelHistory;
+import io.herald.multijvm.faults.history.ConsumerSession;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.faults.history.Message;
+import io.herald.multijvm.faults.history.Receipt;
 import io.herald.multijvm.model.Run.Reply;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
@@ -14,15 +19,18 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.HexFormat;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
- * A TCP consumer on a separate thread, which shows every delivery to the model. The options of its
- * step are {@code rdy}, {@code timeout} in milliseconds, a header {@code filter}, and its answers
- * to {@code poison} messages and to the {@code others}:
+ * A TCP consumer on a separate thread, which records every delivery. The options of its step are
+ * {@code rdy}, {@code timeout} in milliseconds, a header {@code filter}, and its answers to {@code
+ * poison} messages and to the {@code others}:
  *
  * <pre>
  * FIN     the default          hold    no answer
@@ -33,6 +41,9 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class Consumer {
   private static final int TIMEOUT_MILLIS = 20_000;
+  private static final int READY = 50;
+  private static final Pattern REFUSAL = Pattern.compile("E_\\w+_FAILED \\w+ (\\p{XDigit}{16}) ");
+  private static final Duration HTTP_TIMEOUT = Duration.ofSeconds(2);
 
   /** Without a limit on attempts, a poison message would otherwise use a whole core. */
   private static final int IMMEDIATE_RETRIES_MAX = 5;
@@ -42,40 +53,51 @@ final class Consumer {
   private static final Duration FIRST_DELIVERY_MAX = Duration.ofMillis(400);
   private static final Duration BUSY_MAX = Duration.ofSeconds(2);
 
-  final ModelChannel channel;
+  final ChannelHistory channel;
   private final Run run;
   private final Step step;
   private final NsqConnection connection;
   private final Call subscription;
+  private final ConsumerSession session;
   private final Thread reader = new Thread(this::read, "model-consumer");
-  private final Map<Long, Delivery> received = new ConcurrentHashMap<>();
+  private final Map<Long, Receipt> received = new ConcurrentHashMap<>();
   private final Set<Long> finished = new HashSet<>();
   private volatile long lastNews;
   private boolean isClosing;
+  private volatile boolean isBroken;
 
-  private Consumer(Run run, Step step, NsqConnection connection, Call subscription) {
+  private Consumer(
+      Run run, Step step, NsqConnection connection, Call subscription, ConsumerSession session) {
     this.run = run;
     this.step = step;
     this.channel = run.channel(step);
     this.connection = connection;
     this.subscription = subscription;
+    this.session = session;
     this.lastNews = run.history.now();
   }
 
   /** Subscribes, which creates the channel if necessary; empty if that fails. */
   static Optional<Consumer> open(Run run, Step step) throws IOException {
-    ModelChannel channel = run.channel(step);
+    ChannelHistory channel = run.channel(step);
     Call subscription = run.history.begin();
     Call creation = run.history.begin();
     channel.create(creation);
+    ConsumerSession session =
+        run.history.opened(
+            channel,
+            Duration.ofMillis(step.number("timeout", TIMEOUT_MILLIS)),
+            step.number("rdy", READY));
     NsqConnection connection = null;
     try {
       connection = NsqConnection.open(run.node(step).addresses.tcp());
       connection.readTimeout(Run.STALL_LIMIT).identify(identity(step));
       connection.sub(channel.topic.name, channel.name);
       run.end(creation, Outcome.OK);
+      run.tally.count("SUB", true);
     } catch (IOException failure) {
-      run.note("SUB " + channel + " -> " + failure);
+      run.history.closed(session, failure.toString());
+      run.tally.count("SUB", false);
       run.end(creation, connection == null ? Outcome.REJECTED : Outcome.UNKNOWN);
       if (connection != null) {
         connection.close();
@@ -83,10 +105,12 @@ final class Consumer {
       return Optional.empty();
     }
     if (step.options().containsKey("timeout")) { // even a prompt answer may come too late
-      channel.interrupt(subscription);
       channel.depart(subscription);
     }
-    Consumer consumer = new Consumer(run, step, connection, subscription);
+    if (!step.text("filter").isEmpty()) {
+      channel.hideConsumer(subscription);
+    }
+    Consumer consumer = new Consumer(run, step, connection, subscription, session);
     run.consumers.add(consumer);
     consumer.reader.start();
     return Optional.of(consumer);
@@ -116,17 +140,17 @@ final class Consumer {
 
   /** How often it has received a message with its original ID. */
   int countOf(Message message) {
-    Delivery last = received.get(message.id);
-    return last == null ? 0 : last.count();
+    Receipt last = received.get(message.id);
+    return last == null ? 0 : last.count;
   }
 
   private void read() {
     try {
-      connection.rdy(step.number("rdy", 50));
+      connection.rdy(step.number("rdy", READY));
       while (true) {
         Frame frame = connection.poll(Duration.ofDays(1)).orElseThrow();
         synchronized (this) {
-          if (!isClosing) {
+          if (!isClosing || frame.type() == Frame.ERROR) {
             handle(frame);
           }
         }
@@ -134,8 +158,8 @@ final class Consumer {
     } catch (IOException closed) {
       synchronized (this) {
         if (!isClosing) { // its last answers may be lost
-          run.note("the consumer of " + channel + " is disconnected: " + closed);
-          channel.interrupt(run.history.begin().end(Outcome.OK));
+          isBroken = true;
+          run.history.closed(session, closed.toString());
           channel.depart(run.history.begin().end(Outcome.UNKNOWN));
         }
       }
@@ -147,62 +171,70 @@ final class Consumer {
   private void handle(Frame frame) throws IOException, InterruptedException {
     if (frame.isHeartbeat()) {
       connection.nop();
-    } else if (frame.type() != Frame.MESSAGE) {
-      run.note("the consumer of " + channel + " got " + frame.text());
+    } else if (frame.type() == Frame.MESSAGE) {
+      handle(frame.delivery());
     } else {
-      ReceivedMessage wire = frame.delivery();
-      Message message = run.messageOf(wire.text());
-      long id = HexFormat.fromHexDigitsToLong(wire.id());
-      long notBefore = Math.max(subscription.begin, message.publish.begin);
-      Delivery delivery = new Delivery(message, id, notBefore, run.history.now(), received.get(id));
-      received.put(id, delivery);
-      // An earlier FIN may apply to this delivery, if it crossed a seek.
-      String answer =
-          finished.contains(id) ? "" : step.text(message.isPoison ? "poison" : "others");
-      if (delivery.previous() == null) {
-        lastNews = delivery.at();
+      Matcher refusal = REFUSAL.matcher(frame.text());
+      Receipt receipt =
+          refusal.lookingAt()
+              ? received.get(HexFormat.fromHexDigitsToLong(refusal.group(1)))
+              : null;
+      if (receipt == null) {
+        run.note(session + " got " + frame.text());
+      } else {
+        run.history.refused(receipt, frame.text());
       }
-      run.note(
-          "%s: %s as %s #%d %s".formatted(channel, message, wire.id(), wire.attempt(), answer));
-      if (!step.text("filter").isEmpty() && !step.text("filter").equals(message.key)) {
-        throw new Finding(Rule.UNEXPECTED, channel + " ignored the filter for " + message);
-      }
-      channel.delivered(delivery);
-      answer(answer, delivery, wire.id());
     }
   }
 
-  private void answer(String answer, Delivery delivery, String id)
-      throws IOException, InterruptedException {
+  private void handle(ReceivedMessage wire) throws IOException, InterruptedException {
+    Message message = run.messageOf(channel.topic, wire.text());
+    Receipt receipt = run.history.received(session, wire.id(), wire.attempt(), message);
+    received.put(receipt.id, receipt);
+    if (receipt.count == 1) {
+      lastNews = run.history.now();
+    }
+    run.tally.count(receipt.count == 1 ? "delivery" : "redelivery", true);
+    if (!step.text("filter").isEmpty() && !step.text("filter").equals(message.publish.key)) {
+      throw new Finding(Invariant.I2_EXPECTED, channel + " ignored the filter for " + message);
+    }
+    // An earlier FIN may apply to this delivery, if it crossed a seek.
+    answer(
+        finished.contains(receipt.id) ? "" : step.text(run.isPoison(message) ? "poison" : "others"),
+        receipt);
+  }
+
+  private void answer(String answer, Receipt receipt) throws IOException, InterruptedException {
+    String id = receipt.messageId();
     int delay =
         Math.max(
             step.number("delay", 0),
-            delivery.count() > IMMEDIATE_RETRIES_MAX ? RETRY_DELAY_MILLIS : 0);
+            receipt.count > IMMEDIATE_RETRIES_MAX ? RETRY_DELAY_MILLIS : 0);
     switch (answer) {
       case "", "FIN" -> {
-        finished.add(delivery.id());
-        channel.finished(delivery);
+        finished.add(receipt.id);
+        run.history.finished(receipt);
         connection.fin(id);
       }
       case "REQ" -> {
-        channel.requeued(delivery, delay);
+        run.history.requeued(receipt, delay);
         connection.req(id, Duration.ofMillis(delay));
       }
       case "dead", "reason" -> {
-        channel.failed(delivery, true);
+        run.history.reportedDead(receipt);
         connection.send("REQ %s %d %s=poison\n".formatted(id, delay, answer));
       }
       case "report" -> {
-        channel.failed(delivery, true);
+        run.history.reportedDead(receipt);
         run.post(
             run.node(step), "/channel/requeue" + Run.query(channel) + "&dead=poison&id=" + id, "");
         connection.req(id, Duration.ofMillis(delay));
       }
       case "TOUCH" -> {
-        channel.failed(delivery, false);
+        run.history.touched(receipt);
         connection.touch(id);
       }
-      case "hold" -> channel.failed(delivery, false);
+      case "hold" -> {}
       default -> throw new IllegalArgumentException(answer);
     }
   }
@@ -217,6 +249,7 @@ final class Consumer {
       isClosing = true;
     }
     run.consumers.remove(this);
+    run.history.closed(session, "CLS");
     Call departure = run.history.begin();
     if (!isDrained) {
       channel.depart(departure);
@@ -225,6 +258,10 @@ final class Consumer {
       connection.send(CommandBytes.cls());
       connection.shutdownOutput();
       reader.join(Await.limitMillis());
+      // The refusal of a FIN that came after its timeout may not have arrived.
+      if (!isBroken && !step.options().containsKey("timeout")) {
+        session.wasHeard();
+      }
     } catch (IOException alreadyClosed) {
       run.note("the consumer of " + channel + " was already disconnected");
     }
@@ -238,38 +275,53 @@ final class Consumer {
    * sends the receipts of poison messages to the path in {@code poison}.
    */
   static void receive(Run run, Step step) throws InterruptedException {
-    ModelChannel channel = run.channel(step);
+    ChannelHistory channel = run.channel(step);
     String query = Run.query(channel);
     Call creation = run.history.begin();
     Call held = run.history.begin();
     channel.create(creation);
     channel.depart(held);
-    Reply reply =
-        run.post(
-            run.node(step),
-            step.verb() + query + "&wait=1s&timeout=2s&max=" + step.number("max", 10),
-            "");
+    int max = step.number("max", 10);
+    ConsumerSession session = run.history.opened(channel, HTTP_TIMEOUT, max);
+    String options = "&wait=1s&timeout=%ds&max=%d".formatted(HTTP_TIMEOUT.toSeconds(), max);
+    Reply reply = run.post(run.node(step), step.verb() + query + options, "");
     run.end(creation, reply.isOk() ? Outcome.OK : Outcome.UNKNOWN);
+    run.tally.count(step.verb(), reply.isOk());
     channel.interrupt(held);
-    boolean isSettled = reply.isOk();
+    Map<Receipt, String> receipts = new LinkedHashMap<>();
     for (JsonNode each : reply.json().path("messages")) {
-      Message message = run.messageOf(each.path("body").asText());
-      long id = HexFormat.fromHexDigitsToLong(each.path("id").asText());
-      long notBefore = Math.max(held.begin, message.publish.begin);
-      Delivery delivery = new Delivery(message, id, notBefore, run.history.now(), null);
-      channel.delivered(delivery);
-      String path = message.isPoison ? step.text("poison") : "";
-      if (path.isEmpty() || path.equals("/channel/finish")) {
-        path = "/channel/finish";
-        channel.finished(delivery);
-      } else {
-        channel.failed(delivery, step.is("dead"));
-      }
+      Message message = run.messageOf(channel.topic, each.path("body").asText());
+      receipts.put(
+          run.history.received(
+              session, each.path("id").asText(), each.path("attempts").asInt(), message),
+          each.path("receipt").asText());
+    }
+    boolean isSettled = reply.isOk();
+    for (Map.Entry<Receipt, String> each : receipts.entrySet()) {
+      String path = recordReply(run, step, each.getKey());
       String dead = path.endsWith("requeue") && step.is("dead") ? "&dead=poison" : "";
-      isSettled &=
-          run.post(run.node(step), path + query + dead, each.path("receipt").asText()).isOk();
+      isSettled &= run.post(run.node(step), path + query + dead, each.getValue()).isOk();
       isSettled &= !path.endsWith("touch");
     }
+    isSettled &= run.history.now() - held.begin < HTTP_TIMEOUT.toMillis();
+    run.history.closed(session, "done");
+    session.wasHeard();
     run.end(held, isSettled ? Outcome.REJECTED : Outcome.UNKNOWN);
+  }
+
+  /** Records the reply to a delivery over HTTP, and returns its path. */
+  private static String recordReply(Run run, Step step, Receipt receipt) {
+    String path = run.isPoison(receipt.message) ? step.text("poison") : "";
+    if (path.isEmpty() || path.equals("/channel/finish")) {
+      run.history.finished(receipt);
+      return "/channel/finish";
+    } else if (path.endsWith("touch")) {
+      run.history.touched(receipt);
+    } else if (step.is("dead")) {
+      run.history.reportedDead(receipt);
+    } else {
+      run.history.requeued(receipt, 0);
+    }
+    return path;
   }
 }

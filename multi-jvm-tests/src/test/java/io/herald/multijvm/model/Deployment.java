@@ -9,7 +9,8 @@ import io.herald.multijvm.SmallDisk;
 import io.herald.multijvm.WorkDirectory;
 import io.herald.multijvm.faults.harness.ClusterProbe;
 import io.herald.multijvm.faults.harness.NodeAddresses;
-import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.Invariant;
 import io.herald.testkit.Await;
 import java.io.File;
 import java.io.IOException;
@@ -20,7 +21,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,13 +35,6 @@ final class Deployment implements AutoCloseable {
 
   /** The commit log or the Raft logs grow to this size on such a disk, and then keep it. */
   private static final long WRITE_AHEAD_BYTES_MAX = 26 << 20;
-
-  /** How long after a node's start leaders may still move to it. */
-  private static final long REBALANCING_NANOS = Duration.ofSeconds(45).toNanos();
-
-  private static final Pattern FAILOVER =
-      Pattern.compile(
-          "is the leader in term|leadership of|WARN: (Sessions|Lease|ShardHost|Peers|StoreError)");
 
   /** One node, which keeps its addresses across restarts. */
   final class Node {
@@ -90,8 +83,7 @@ final class Deployment implements AutoCloseable {
         options = options.withHerald("--cluster-seed", seed.clusterAddress());
       }
       process = BrokerProcess.spawn(options);
-      lives.put(process, 0);
-      startedNanos = System.nanoTime();
+      lives.add(process);
     }
 
     /**
@@ -110,7 +102,7 @@ final class Deployment implements AutoCloseable {
     private void checkAlive() {
       ChildProcess running = process;
       if (running != null && !running.isAlive() && running == process) {
-        throw new Finding(Rule.NODE, "a node exited by itself: " + running.logTail());
+        throw new Finding(Invariant.I10_ORDERLY, "a node exited by itself: " + running.logTail());
       }
     }
 
@@ -139,10 +131,9 @@ final class Deployment implements AutoCloseable {
   final List<Node> nodes = new CopyOnWriteArrayList<>();
   private final LaunchOptions common;
 
-  /** All processes so far, with the length of the output that earlier scripts have caused. */
-  private final Map<ChildProcess, Integer> lives = new ConcurrentHashMap<>();
+  /** All processes that have run during the current script. */
+  private final List<ChildProcess> lives = new CopyOnWriteArrayList<>();
 
-  private volatile long startedNanos;
   private volatile boolean isSmall;
   private volatile boolean hasGrown;
 
@@ -252,7 +243,8 @@ final class Deployment implements AutoCloseable {
     }
     for (Node node : nodes) {
       if (!Await.isMetWithin(START_LIMIT, node::isServing)) {
-        throw new Finding(Rule.STUCK, "a node does not become ready: " + node.process.logTail());
+        throw new Finding(
+            Invariant.I9_RECOVERED, "a node does not become ready: " + node.process.logTail());
       }
     }
   }
@@ -317,17 +309,14 @@ final class Deployment implements AutoCloseable {
             "--data-path=" + first.mount.resolve("data"));
     Files.delete(file);
     if (result.exitCode() != 0) {
-      throw new Finding(Rule.NODE, "the restore failed: " + result.output());
+      throw new Finding(Invariant.I10_ORDERLY, "the restore failed: " + result.output());
     }
     startAll();
   }
 
-  /** Whether a leader may have changed during the current script. */
-  boolean mayHaveFailedOver(long sinceNanos) {
-    return store != Store.EMBEDDED
-        && (startedNanos + REBALANCING_NANOS - sinceNanos > 0
-            || lives.entrySet().stream()
-                .anyMatch(life -> FAILOVER.matcher(life.getKey().output()).find(life.getValue())));
+  /** The output of all processes that concern the current script. */
+  List<String> outputs() {
+    return lives.stream().map(ChildProcess::output).toList();
   }
 
   /** Checks that no node has exited. */
@@ -337,17 +326,18 @@ final class Deployment implements AutoCloseable {
 
   /** Checks the logs of a script that has ended, and forgets them. */
   void checkLogs() {
-    for (ChildProcess life : List.copyOf(lives.keySet())) {
+    for (ChildProcess life : lives) {
       if (!life.traced().isEmpty()) {
-        throw new Finding(Rule.NODE, life.log() + " has stack traces: " + life.traced());
+        throw new Finding(
+            Invariant.I10_ORDERLY, life.log() + " has stack traces: " + life.traced());
       }
-      lives.compute(life, (any, read) -> life.isAlive() ? life.output().length() : null);
     }
+    lives.removeIf(life -> !life.isAlive());
   }
 
   /** The log files that concern the current script. */
   List<Path> logs() {
-    return lives.keySet().stream().map(ChildProcess::log).toList();
+    return lives.stream().map(ChildProcess::log).toList();
   }
 
   @Override

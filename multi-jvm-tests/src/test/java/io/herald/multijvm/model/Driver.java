@@ -1,6 +1,8 @@
 package io.herald.multijvm.model;
 
 import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -34,6 +36,7 @@ final class Driver implements AutoCloseable {
   private final Store store;
   private final Callable<LaunchOptions> options;
   private final ExecutorService threads = Executors.newCachedThreadPool();
+  final Tally tally = new Tally();
   private Deployment deployment;
 
   /** Creates a driver; {@code options} supplies the base options of each new deployment. */
@@ -46,25 +49,28 @@ final class Driver implements AutoCloseable {
     if (deployment == null) {
       deployment = new Deployment(store, options.call());
     }
-    Execution execution = new Execution(new Run(deployment));
+    Execution execution = new Execution(new Run(deployment, tally));
     try {
       execution.begin();
       for (String line : script.lines()) {
         execution.execute(line);
       }
       execution.finish();
+      execution.run.history.delete();
       if (deployment.hasGrown()) {
         deployment.close();
         deployment = null;
       }
       return Optional.empty();
     } catch (Finding finding) {
-      Path trace = execution.run.saveTrace();
+      Path trace = execution.run.history.path();
       Failure failure = new Failure(finding, execution.steps, trace, deployment.logs());
       deployment.close();
       deployment = null;
       execution.run.closeConsumers(null);
       return Optional.of(failure);
+    } finally {
+      execution.run.history.close();
     }
   }
 
@@ -107,7 +113,9 @@ final class Driver implements AutoCloseable {
         tasks.add(Executors.callable(() -> attempt(step)));
       }
       steps += tasks.size();
+      run.isStepAlone = tasks.size() == 1;
       threads.invokeAll(tasks);
+      run.isStepAlone = true;
       run.check();
     }
 
@@ -164,8 +172,9 @@ final class Driver implements AutoCloseable {
     void finish() throws Exception {
       run.note("== settle");
       liveness.settle();
+      run.checkHistory();
       deployment.growDisks();
-      for (ModelTopic topic : run.topics) {
+      for (TopicHistory topic : run.topics) {
         for (String suffix : List.of("", ".c.dead", ".d.dead", ".dead")) {
           String path = "/topic/delete" + Run.query(topic) + suffix;
           run.await(

@@ -1,9 +1,13 @@
 package io.herald.multijvm.model;
 
 import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.model.Call.Outcome;
+import io.herald.multijvm.faults.history.Call;
+import io.herald.multijvm.faults.history.Call.Outcome;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.faults.history.Message;
+import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.FaultyBucket.SegmentObject;
-import io.herald.multijvm.model.Finding.Rule;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
@@ -72,8 +76,7 @@ final class Faults {
         }
       }
       case "freeze" -> {
-        Call call = run.history.begin();
-        run.history.crashes.add(call);
+        Call call = run.history.trouble("freeze");
         run.node(step).freeze(Duration.ofMillis(step.number("millis", 1000)));
         run.end(call, Outcome.OK);
       }
@@ -98,9 +101,7 @@ final class Faults {
   }
 
   private void stop(List<Deployment.Node> nodes, boolean isKill) {
-    Call call = run.history.begin();
-    run.history.crashes.add(call);
-    outages.add(call);
+    outages.add(run.history.trouble(isKill ? "kill" : "stop"));
     nodes.forEach(each -> each.stop(isKill));
   }
 
@@ -177,7 +178,7 @@ final class Faults {
       run.closeConsumers(null);
       failArchive("");
       Call call = run.history.begin();
-      run.history.restores.add(new History.Restore(backup.call(), call));
+      run.history.restore(backup.call(), call);
       stop(deployment.nodes, true);
       deployment.restore(backup.file(), backup.objects());
       run.end(call, Outcome.OK);
@@ -189,7 +190,7 @@ final class Faults {
   private void failArchive(String names) throws Exception {
     if (bucket.unreadUploadsMax() > UNREAD_UPLOADS_MAX) {
       throw new Finding(
-          Rule.NODE, "a segment was uploaded " + bucket.unreadUploadsMax() + " times");
+          Invariant.I10_ORDERLY, "a segment was uploaded " + bucket.unreadUploadsMax() + " times");
     }
     Set<String> faults = names.isEmpty() ? Set.of() : Set.of(names.split(",", -1));
     boolean isReconfigured = faults.contains("private") || bucket.faults().contains("private");
@@ -208,7 +209,7 @@ final class Faults {
    * Whether a message may be only in an archive that cannot be read. No segment may be evicted
    * while the archive cannot be read.
    */
-  boolean mayBeUnreadable(ModelTopic topic, Message message) {
+  boolean mayBeUnreadable(TopicHistory topic, Message message) {
     return topic.mayHaveLostSegments
         || (unreadableSince < Long.MAX_VALUE
             && message.publish.begin <= unreadableSince
@@ -217,16 +218,18 @@ final class Faults {
 
   /** Deletes, corrupts or truncates an object. That loses nothing while the segment is local. */
   private void damage(Step step) {
-    ModelTopic topic = run.topic(step);
+    TopicHistory topic = run.topic(step);
     List<SegmentObject> objects = bucket.segmentsOf(topic.name);
     if (objects.isEmpty()) {
       return;
     }
     SegmentObject victim = objects.get(step.number("object", 0) % objects.size());
+    run.readLogs();
     for (Message message : topic.messages) {
       boolean mayBeInside =
           mayContain(victim, objects, topic, message)
-              || topic.channels.stream().anyMatch(each -> each.mayBeDeadLetter(message));
+              || topic.channels.stream()
+                  .anyMatch(each -> each.mayBeDeadLetter(message, run.history.now()));
       if (mayBeInside && topic.mayBeEvicted(message)) {
         message.mayBeDestroyed = true;
         topic.mayHaveLostSegments = true;
@@ -238,13 +241,13 @@ final class Faults {
         .computeIfPresent(victim.key(), (any, bytes) -> damaged(bytes, step.text("how")));
   }
 
-  private static boolean mayContain(
-      SegmentObject object, List<SegmentObject> all, ModelTopic topic, Message message) {
+  private boolean mayContain(
+      SegmentObject object, List<SegmentObject> all, TopicHistory topic, Message message) {
     if (message.partition() != object.partition()) {
       return message.partition() < 0;
     }
     // After a compaction, the next object may be an obsolete one inside this one's range.
-    boolean mayBeCompacted = !topic.retains(message, topic.history.begin());
+    boolean mayBeCompacted = !topic.retains(message, run.history.begin());
     Predicate<SegmentObject> isBetween =
         each ->
             each.partition() == object.partition()

@@ -3,6 +3,7 @@ package io.herald.multijvm.model;
 import static java.util.stream.Collectors.joining;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -66,9 +67,10 @@ final class Generator {
                   + " "
                   + POISON,
               FLOOD,
+              "{PUB|MPUB|PUB_EXT} T batches={4|20} count=2 pipelined=true " + KEY + " " + POISON,
               SUB + " poison={FIN|hold|TOUCH|REQ|REQ delay={200|2500}}",
               SUB + " poison={hold|REQ}",
-              "{CLS T/C|inspect T/C|probe T/C|wait millis={300|1200}|{settle|wait millis=100}}"),
+              "{CLS T/C|inspect T/C|probe T/C {timeout=true|}|wait millis={300|1200}|{settle|wait millis=100}}"),
           feature("otlp", 20, "", "/v1/logs T count={1|5|40} " + POISON),
           feature(
               "events",
@@ -118,7 +120,7 @@ final class Generator {
           feature(
               "ttl",
               20,
-              "/topic/config a ttl={1s|2s}",
+              "/topic/config a ttl={1s|2s|600s}",
               "{/topic/config T ttl={1s|3s|}|wait millis=1500}"),
           feature(
               "pause",
@@ -212,6 +214,7 @@ final class Generator {
   private final Random random;
   private final Store store;
   private final List<String> templates = new ArrayList<>();
+  private final Set<String> chosen = new HashSet<>();
 
   private Generator(long seed, Store store) {
     this.random = new Random(new SplittableRandom(seed).nextLong());
@@ -227,6 +230,13 @@ final class Generator {
     return new Generator(seed, store).generate(only);
   }
 
+  /** The names of the features in a seed's script. */
+  static Set<String> features(long seed, Store store) {
+    Generator generator = new Generator(seed, store);
+    generator.generate(Set.of());
+    return generator.chosen;
+  }
+
   private Script generate(Set<String> only) {
     List<String> lines = new ArrayList<>(expand("{/channel/create a/c|/channel/create a/c|}"));
     for (Feature feature : FEATURES) {
@@ -237,6 +247,7 @@ final class Generator {
       if (isChosen && feature.stores().test(store)) {
         lines.addAll(expand(feature.setup()));
         templates.addAll(feature.steps());
+        chosen.add(feature.name());
       }
     }
     for (int end = lines.size() + LINES; lines.size() < end; ) {

@@ -1,6 +1,7 @@
 package io.herald.multijvm.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.config.RuntimeSettings;
@@ -73,6 +74,37 @@ class GeneratorTest {
       }
     }
     return words;
+  }
+
+  /** A change of the generator changes the scripts; choose new seeds that restart no node. */
+  @Test
+  void theFixedSeedsCoverAllFeaturesButTheSlowOnes() {
+    Set<String> missing =
+        new TreeSet<>(Generator.FEATURES.stream().map(Generator.Feature::name).toList());
+    Map.of(
+            Store.EMBEDDED,
+            ModelOnEmbeddedTest.SEEDS,
+            Store.REPLICATED,
+            ModelOnReplicatedTest.SEEDS,
+            Store.CASSANDRA,
+            ModelOnCassandraTest.SEEDS)
+        .forEach(
+            (store, seeds) ->
+                seeds.forEach(seed -> missing.removeAll(Generator.features(seed, store))));
+
+    assertThat(missing).isSubsetOf("crashes", "membership", "private-archives", "small-disk");
+  }
+
+  @Test
+  void aNodeThatRejectsEverySeekHasNotBeenExercised() {
+    Tally tally = new Tally();
+    tally.count("/channel/seek", false);
+    tally.assertExercised(Set.of());
+    assertThatThrownBy(() -> tally.assertExercised(Set.of("/channel/seek")))
+        .hasMessageContaining("/channel/seek 0/1");
+
+    tally.count("/channel/seek", true);
+    tally.assertExercised(Set.of("/channel/seek"));
   }
 
   @Test

@@ -1,9 +1,16 @@
 package io.herald.multijvm.model;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.multijvm.model.Call.Outcome;
-import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.faults.history.Call;
+import io.herald.multijvm.faults.history.Call.Outcome;
+import io.herald.multijvm.faults.history.ChannelHistory;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.faults.history.Message;
+import io.herald.multijvm.faults.history.Settings;
+import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.Run.Reply;
+import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -19,7 +26,7 @@ final class Liveness {
   private final Operator operator;
   private final Publisher publisher;
   private final Faults faults;
-  private final Map<ModelChannel, Consumer> consumers = new HashMap<>();
+  private final Map<ChannelHistory, Consumer> consumers = new HashMap<>();
 
   /** The requests that have succeeded during the current {@link #settle}. */
   private final Set<String> done = new HashSet<>();
@@ -48,7 +55,7 @@ final class Liveness {
       finishEverything();
     }
     run.await(() -> "a channel does not drain: " + state, () -> isDrained(true));
-    for (ModelTopic topic : run.topics) {
+    for (TopicHistory topic : run.topics) {
       if (!topic.messages.isEmpty()) {
         Step step = Step.parse("/pub " + name(topic));
         run.await(
@@ -65,7 +72,7 @@ final class Liveness {
     return run.history.wasDiskSmall
         && run.topics.stream()
                 .flatMap(topic -> topic.channels.stream())
-                .mapToLong(ModelChannel::failedBytes)
+                .mapToLong(ChannelHistory::failedBytes)
                 .sum()
             > 1 << 20;
   }
@@ -83,6 +90,7 @@ final class Liveness {
     run.check();
     run.end(call[0], Outcome.OK);
     run.topics.forEach(topic -> topic.channels.forEach(each -> each.drained(call[0])));
+    Await.pass(Duration.ofMillis(2)); // so that the next step begins after the drain
   }
 
   private void closeConsumers() throws InterruptedException {
@@ -94,7 +102,7 @@ final class Liveness {
 
   private boolean isDrained(boolean isPoisonFailing) throws Exception {
     boolean isDrained = true;
-    for (ModelTopic topic : run.topics) {
+    for (TopicHistory topic : run.topics) {
       Reply reply = operator.describe(topic, 0);
       if (reply.status() != 404
           && !(reply.isOk() && isDrained(topic, reply.json(), isPoisonFailing))) {
@@ -105,7 +113,7 @@ final class Liveness {
     return isDrained;
   }
 
-  private boolean isDrained(ModelTopic topic, JsonNode description, boolean isPoisonFailing)
+  private boolean isDrained(TopicHistory topic, JsonNode description, boolean isPoisonFailing)
       throws Exception {
     long now = run.history.now();
     boolean isDrained =
@@ -118,7 +126,7 @@ final class Liveness {
       operator.request(Step.parse("/channel/create " + name(topic.channels.get(0))));
       return false;
     }
-    for (ModelChannel channel : topic.channels) {
+    for (ChannelHistory channel : topic.channels) {
       JsonNode shown = Operator.find(description, channel);
       if (!shown.isMissingNode()) {
         isDrained &=
@@ -141,7 +149,7 @@ final class Liveness {
     return false;
   }
 
-  private void consume(ModelChannel channel, boolean isPoisonFailing) throws Exception {
+  private void consume(ChannelHistory channel, boolean isPoisonFailing) throws Exception {
     long now = run.history.now();
     boolean mayBlock = channel.settings.since("order-on-failure", now).contains("block");
     if (mayBlock) {
@@ -150,7 +158,8 @@ final class Liveness {
     Consumer consumer = consumers.get(channel);
     if (consumer == null || !consumer.isOpen()) {
       boolean isLimited = !channel.settings.constantSince("max-attempts", now).isEmpty();
-      boolean expires = !channel.topic.settings.constantSince("ttl", now).isEmpty();
+      String ttl = channel.topic.settings.constantSince("ttl", now);
+      boolean expires = !ttl.isEmpty() && Settings.millis(ttl) < Run.STALL_LIMIT.toMillis();
       String answer =
           !isPoisonFailing || mayBlock
               ? "FIN"
@@ -163,7 +172,7 @@ final class Liveness {
   /** Redrives from each topic that has been a channel's dead-letter topic. */
   private boolean areDeadLettersGone() throws Exception {
     boolean areGone = true;
-    for (ModelChannel channel : consumers.keySet()) {
+    for (ChannelHistory channel : consumers.keySet()) {
       Set<String> topics = channel.settings.since("dead-letter-topic", 0);
       for (String topic : topics) {
         String setting = "/channel/config %s dead-letter-topic=%s".formatted(name(channel), topic);
@@ -175,12 +184,13 @@ final class Liveness {
     return areGone;
   }
 
-  private boolean redrivesNothing(ModelChannel channel) throws Exception {
+  private boolean redrivesNothing(ChannelHistory channel) throws Exception {
     String peek = "/channel/peek" + Run.query(channel) + "&state=dead&body=none";
     JsonNode missing = run.get(run.deployment.node(0), peek).json().path("lost");
     if (!missing.isEmpty()) {
       throw new Finding(
-          Rule.RESPONSE, "%s lists %d dead letters as lost".formatted(channel, missing.size()));
+          Invariant.I11_REMEMBERED,
+          "%s lists %d dead letters as lost".formatted(channel, missing.size()));
     }
     Reply reply = operator.request(Step.parse("/channel/redrive " + name(channel)));
     boolean isEmpty = reply.isOk() && reply.json().path("redriven").asLong() == 0;
@@ -190,7 +200,7 @@ final class Liveness {
 
   /** Whether all cursors are stored, and {@code herald verify} finds no differences. */
   private boolean isVerified() throws InterruptedException {
-    for (ModelTopic topic : run.topics) {
+    for (TopicHistory topic : run.topics) {
       Reply reply = run.get(run.deployment.node(0), "/verify" + Run.query(topic));
       state = reply.json().toString();
       boolean isCurrent = !reply.json().findValuesAsText("cursor").contains("behind");
@@ -203,10 +213,11 @@ final class Liveness {
 
   /**
    * Checks, without ending any fault, that a new message is accepted, delivered and retried. It may
-   * wait behind a message that is only in an archive that cannot be read; its retry may not.
+   * wait behind a message that is only in an archive that cannot be read; its retry may not. With
+   * {@code timeout=true}, the consumer lets it time out instead of requeuing it.
    */
   void probe(Step step) throws Exception {
-    ModelChannel channel = run.channel(step);
+    ChannelHistory channel = run.channel(step);
     if (!isUnobstructed(channel)) {
       return;
     }
@@ -223,7 +234,8 @@ final class Liveness {
           probe[0] = publisher.publish(publish);
           return probe[0].publish.isOk();
         });
-    Step subscribe = Step.parse("SUB %s poison=REQ".formatted(name(channel)));
+    String failure = step.is("timeout") ? "hold timeout=1000" : "REQ";
+    Step subscribe = Step.parse("SUB %s poison=%s".formatted(name(channel), failure));
     Consumer[] consumer = new Consumer[1];
     long begin = run.history.now();
     run.await(
@@ -240,9 +252,9 @@ final class Liveness {
   }
 
   /** Whether no setting can reject, remove or hold up a message with a new key. */
-  private boolean isUnobstructed(ModelChannel channel) {
+  private boolean isUnobstructed(ChannelHistory channel) {
     long now = run.history.now();
-    ModelTopic topic = channel.topic;
+    TopicHistory topic = channel.topic;
     return !run.history.wasDiskSmall
         && channel.exists.is(true, now, now)
         && Stream.of(channel.isPaused, topic.isPaused, topic.isOrdered)
@@ -254,11 +266,11 @@ final class Liveness {
         && !channel.settings.since("order-by", now).contains("partition");
   }
 
-  private String name(ModelTopic topic) {
+  private String name(TopicHistory topic) {
     return Run.TOPICS.get(run.topics.indexOf(topic));
   }
 
-  private String name(ModelChannel channel) {
+  private String name(ChannelHistory channel) {
     return name(channel.topic) + "/" + channel.name;
   }
 }

@@ -3,6 +3,7 @@ package io.herald.multijvm.model;
 import io.herald.multijvm.SharedCassandra;
 import io.herald.multijvm.StartsCluster;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -12,7 +13,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class ModelOnCassandraTest extends ModelSuite {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
+  static final List<Long> SEEDS = List.of(624L, 597L);
+
   ModelOnCassandraTest() {
-    super(Store.CASSANDRA, CASSANDRA::node, Duration.ofMinutes(1), Duration.ofMinutes(20));
+    super(Store.CASSANDRA, CASSANDRA::node, Duration.ofMinutes(20), SEEDS);
   }
 }

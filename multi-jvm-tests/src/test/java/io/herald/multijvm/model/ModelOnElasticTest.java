@@ -3,16 +3,17 @@ package io.herald.multijvm.model;
 import io.herald.multijvm.LaunchOptions;
 import io.herald.multijvm.StartsCluster;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /** The reference model against a replicated cluster that adds, loses and removes nodes. */
 @Tag("long")
+@Tag("campaign")
 @StartsCluster
 class ModelOnElasticTest extends ModelSuite {
   ModelOnElasticTest() {
-    super(Store.ELASTIC, LaunchOptions::defaults, Duration.ZERO, Duration.ofMinutes(20));
+    super(Store.ELASTIC, LaunchOptions::defaults, Duration.ofMinutes(20), List.of());
   }
 
   @Test
@@ -44,13 +45,5 @@ class ModelOnElasticTest extends ModelSuite {
         /channel/seek a/c to=id message=10
         inspect b/c
         """);
-  }
-
-  /** One script can take minutes. */
-  @Override
-  @Test
-  @EnabledIfSystemProperty(named = "model.profile", matches = "long")
-  void randomScriptsMatchTheModel() throws Exception {
-    super.randomScriptsMatchTheModel();
   }
 }

@@ -3,13 +3,16 @@ package io.herald.multijvm.model;
 import io.herald.multijvm.LaunchOptions;
 import io.herald.multijvm.StartsCluster;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 
 /** The reference model against three nodes with the replicated store. */
 @Tag("long")
 @StartsCluster
 class ModelOnReplicatedTest extends ModelSuite {
+  static final List<Long> SEEDS = List.of(524L, 993L);
+
   ModelOnReplicatedTest() {
-    super(Store.REPLICATED, LaunchOptions::defaults, Duration.ofMinutes(1), Duration.ofMinutes(20));
+    super(Store.REPLICATED, LaunchOptions::defaults, Duration.ofMinutes(20), SEEDS);
   }
 }

@@ -4,39 +4,98 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.multijvm.HeraldOnly;
 import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.model.Driver.Failure;
+import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /**
- * Compares one store with the model, mostly on random scripts. The properties {@code model.*} are
- * described in CONTRIBUTING.md.
+ * Compares one store with the model. The properties {@code model.*} are described in
+ * CONTRIBUTING.md.
  */
 @HeraldOnly("loses messages in a crash")
 @TestInstance(Lifecycle.PER_CLASS)
 abstract class ModelSuite {
+  /** The steps that {@link #TOUR} must get done. */
+  private static final Set<String> EXERCISED =
+      Set.of(
+          "MPUB",
+          "DPUB",
+          "SUB",
+          "delivery",
+          "redelivery",
+          "/channel/create",
+          "/channel/config",
+          "/channel/pause",
+          "/channel/empty",
+          "/channel/seek",
+          "/channel/redrive",
+          "/topic/config");
+
+  /** Reaches every rule of the checker with a single crash, because a start is expensive. */
+  private static final String TOUR =
+      """
+      /channel/create a/c
+      /channel/config a/c max-attempts=2
+      /channel/create b/c
+      /channel/config b/c order-by=key
+      MPUB a batches=10 count=2 pipelined=true
+      SUB a/c rdy=4 others=hold
+      SUB a/c
+      MPUB b batches=5 count=2 pipelined=true key=k1 poison=true
+      SUB b/c poison=hold
+      probe b/c timeout=true
+      MPUB b count=3 once=true key=k2
+      DPUB a defer=5000
+      DPUB a defer=5000
+      /channel/cancel a/c message=1
+      /channel/pause a/c
+      MPUB a count=50 poison=true
+      SUB a/c
+      /channel/unpause a/c
+      SUB a/c poison=REQ delay=200
+      SUB a/c poison=REQ
+      wait millis=1500
+      /channel/redrive a/c & crash after=5
+      republish b
+      settle
+      /channel/create a/d from=beginning
+      /channel/seek a/c to=id message=10
+      /channel/pause b/c
+      /topic/config b ttl=1s
+      MPUB b count=5
+      /channel/empty a/d
+      /channel/seek a/d to=beginning confirm=true
+      /channel/empty b/c
+      """;
+
   private final Store store;
-  private final Duration time;
+  private final List<Long> seeds;
+  private final Duration campaign;
   private final Driver driver;
 
   /**
    * Creates the tests.
    *
-   * @param brief the time for random scripts in an ordinary build
-   * @param thorough their time with {@code -Dmodel.profile=long}
+   * @param campaign the time for new seeds with {@code -Dfaults.profile=long}
+   * @param seeds the scripts of every build; GeneratorTest checks that they cover all features
    */
-  ModelSuite(Store store, Callable<LaunchOptions> options, Duration brief, Duration thorough) {
-    Duration usual = "long".equals(System.getProperty("model.profile")) ? thorough : brief;
+  ModelSuite(Store store, Callable<LaunchOptions> options, Duration campaign, List<Long> seeds) {
+    Duration usual = Volume.isLong() ? campaign : Duration.ZERO;
     this.store = store;
-    this.time = Duration.ofSeconds(Long.getLong("model.seconds", usual.toSeconds()));
+    this.seeds = seeds;
+    this.campaign = Duration.ofSeconds(Long.getLong("model.seconds", usual.toSeconds()));
     this.driver = new Driver(store, options);
   }
 
@@ -51,26 +110,15 @@ abstract class ModelSuite {
   }
 
   @Test
-  void replayDelaysDeadLettersAndExpirySurviveACrash() throws Exception {
-    assertPasses(
-        """
-        /channel/create a/c
-        /channel/config a/c max-attempts=2
-        MPUB a count=50 poison=true
-        DPUB a defer=5000
-        DPUB a defer=5000
-        /channel/cancel a/c message=1
-        /channel/create b/c
-        /topic/config b ttl=1s
-        MPUB b count=5
-        SUB a/c poison=REQ & crash after=20
-        SUB a/c poison=REQ
-        /channel/redrive a/c & crash after=5
-        settle
-        /channel/create a/d from=beginning
-        /channel/seek a/c to=id message=10
-        crash
-        """);
+  void fixedScriptsMatchTheModel() throws Exception {
+    assertPasses(TOUR);
+    for (long seed : seeds) {
+      assertThat(driver.run(Generator.script(seed, store, Set.of())))
+          .as("-Dmodel.seed=%d", seed)
+          .isEmpty();
+    }
+    System.out.println(store + ": " + driver.tally);
+    driver.tally.assertExercised(EXERCISED);
   }
 
   @Test
@@ -90,11 +138,13 @@ abstract class ModelSuite {
   }
 
   @Test
-  void randomScriptsMatchTheModel() throws Exception {
+  @Tag("long")
+  @Tag("campaign")
+  void newScriptsMatchTheModel() throws Exception {
     long first = Long.getLong("model.seed", new Random().nextInt(1_000_000) * 1000L);
     String only = System.getProperty("model.features");
     Set<String> features = only == null ? Set.of() : Set.of(only.split(",", -1));
-    long end = System.nanoTime() + time.toNanos();
+    long end = System.nanoTime() + campaign.toNanos();
     long seed = first;
     int steps = 0;
     do {
@@ -108,6 +158,7 @@ abstract class ModelSuite {
       seed++;
     } while (System.nanoTime() < end);
     System.out.printf("%s: %d scripts with %d steps match the model%n", store, seed - first, steps);
+    driver.tally.assertExercised(Set.of("delivery"));
   }
 
   private void report(long seed, int steps, Script script, Failure failure) {
@@ -117,13 +168,16 @@ abstract class ModelSuite {
         System.nanoTime() + Duration.ofSeconds(Long.getLong("model.shrink-seconds", 300)).toNanos();
     Script shrunk =
         script.shrink(
-            shorter -> System.nanoTime() < end && breaks(shorter, failure.finding().rule));
+            shorter -> System.nanoTime() < end && breaks(shorter, failure.finding().invariant));
     throw new AssertionError("%s%n%nassertPasses(\"\"\"%n%s%n\"\"\");".formatted(found, shrunk));
   }
 
-  private boolean breaks(Script script, Finding.Rule rule) {
+  private boolean breaks(Script script, Invariant invariant) {
     try {
-      return driver.run(script).filter(failure -> failure.finding().rule == rule).isPresent();
+      return driver
+          .run(script)
+          .filter(failure -> failure.finding().invariant == invariant)
+          .isPresent();
     } catch (Exception e) {
       throw new IllegalStateException(e);
     }

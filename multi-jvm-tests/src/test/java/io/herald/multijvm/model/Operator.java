@@ -4,8 +4,16 @@ import static java.util.stream.Collectors.joining;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import io.herald.multijvm.model.Call.Outcome;
-import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.faults.history.Call;
+import io.herald.multijvm.faults.history.Call.Outcome;
+import io.herald.multijvm.faults.history.ChannelHistory;
+import io.herald.multijvm.faults.history.Effect;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.faults.history.Message;
+import io.herald.multijvm.faults.history.Register;
+import io.herald.multijvm.faults.history.Settings;
+import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.Run.Reply;
 import io.herald.protocol.message.MessageId;
 import io.herald.testkit.Frame;
@@ -32,6 +40,7 @@ final class Operator {
   Reply request(Step step) throws Exception {
     Map<String, String> parameters = new LinkedHashMap<>(step.options());
     parameters.keySet().removeAll(Set.of("node", "after", "message"));
+    boolean isValid = isCertainlyValid(step);
     Call call = run.history.begin();
     String body =
         step.channel().isEmpty() || step.verb().equals("/topic/apply")
@@ -50,12 +59,36 @@ final class Operator {
     if (step.verb().equals("/channel/redrive") && !call.isOk()) {
       run.channel(step).interrupt(call); // a later redrive may repeat some messages
     }
+    if (step.verb().equals("/channel/redrive") && reply.json().path("redriven").asLong(1) > 0) {
+      run.topic(step).mayHaveCopies = true;
+    }
+    run.tally.count(step.verb(), reply.isOk());
+    if (isValid && reply.status() / 100 == 4) {
+      throw new Finding(
+          Invariant.I11_REMEMBERED, step.verb() + query + " is valid, but got " + reply.json());
+    }
     return reply;
+  }
+
+  /** Whether a node has no reason for a 4xx response. A busy or failing one may return 503. */
+  private boolean isCertainlyValid(Step step) {
+    boolean isUnconditional =
+        step.verb().matches("/(topic|channel)/(pause|unpause|empty|delete)")
+            || (step.verb().equals("/channel/seek")
+                && step.is("confirm")
+                && step.text("to").matches("beginning|end"));
+    if (!isUnconditional || !run.isStepAlone || !run.deployment.isComplete()) {
+      return false;
+    }
+    long now = run.history.now();
+    List<ChannelHistory> proofs =
+        step.channel().isEmpty() ? run.topic(step).channels : List.of(run.channel(step));
+    return proofs.stream().anyMatch(each -> each.exists.is(true, now, now));
   }
 
   /** Returns the request's body. */
   private String changeTopic(Step step, Call call, Map<String, String> parameters) {
-    ModelTopic topic = run.topic(step);
+    TopicHistory topic = run.topic(step);
     switch (step.verb()) {
       case "/topic/create" -> {
         if (step.is("ordered")) {
@@ -83,7 +116,7 @@ final class Operator {
 
   /** Declares {@code partitions}, and a channel that has the other options as its settings. */
   private String apply(Step step, Call call, Map<String, String> parameters) {
-    ModelChannel channel = run.channel(step);
+    ChannelHistory channel = run.channel(step);
     channel.create(call);
     if (parameters.remove("partitions") != null) {
       channel.topic.reshapes.add(call);
@@ -99,7 +132,7 @@ final class Operator {
   }
 
   private String changeChannel(Step step, Call call, Map<String, String> parameters) {
-    ModelChannel channel = run.channel(step);
+    ChannelHistory channel = run.channel(step);
     switch (step.verb()) {
       case "/channel/create" -> {
         channel.create(call);
@@ -117,7 +150,8 @@ final class Operator {
         return "special:-1";
       }
       case "/channel/cancel" -> {
-        Message message = chosen(step, each -> each.delayMillis > 0 || each.isPoison);
+        Message message =
+            chosen(step, each -> each.publish.delayMillis() > 0 || run.isPoison(each));
         channel.discard(call, each -> each == message ? Effect.CERTAIN : Effect.NONE);
         parameters.put("id", "%016x".formatted(message == null ? 0 : message.id));
       }
@@ -128,7 +162,7 @@ final class Operator {
     return "";
   }
 
-  private void configure(ModelChannel channel, Call call, Map<String, String> parameters) {
+  private void configure(ChannelHistory channel, Call call, Map<String, String> parameters) {
     parameters.computeIfPresent(
         "dead-letter-topic", (any, name) -> name.isEmpty() ? "" : channel.topic.name + ".dead");
     parameters.forEach((name, value) -> channel.settings.get(name).write(call, value));
@@ -158,7 +192,7 @@ final class Operator {
     Message target = chosen(step, any -> true);
     String actual = target == null && !kind.equals("end") ? "beginning" : kind;
     if (!step.is("dry_run")) {
-      ModelChannel channel = run.channel(step);
+      ChannelHistory channel = run.channel(step);
       Function<Message, Effect> isAhead = each -> isAhead(each, actual, target);
       channel.rewind(call, each -> inPartition(step, each, isAhead.apply(each)));
       if (mayDiscard) {
@@ -172,7 +206,7 @@ final class Operator {
     return switch (actual) {
       case "id" -> "id:%016x".formatted(target.id);
       case "offset" -> "offset:" + target.offset();
-      case "time" -> "timestamp:" + run.epochMillis(target.publish.begin);
+      case "time" -> "timestamp:" + target.publish.begin;
       default -> actual;
     };
   }
@@ -186,11 +220,11 @@ final class Operator {
     } else if (kind.equals("offset")
         || (kind.equals("id") && message.partition() == target.partition())) {
       return message.offset() >= target.offset() ? Effect.CERTAIN : Effect.NONE;
-    } else if (message.publish.end() < target.publish.begin - ModelChannel.CLOCK_ERROR_MILLIS) {
+    } else if (message.publish.end() < target.publish.begin - TopicHistory.CLOCK_ERROR_MILLIS) {
       return Effect.NONE;
     }
     return Effect.CERTAIN.certainIf(
-        message.publish.begin > target.publish.end() + ModelChannel.CLOCK_ERROR_MILLIS);
+        message.publish.begin > target.publish.end() + TopicHistory.CLOCK_ERROR_MILLIS);
   }
 
   private static Effect inPartition(Step step, Message message, Effect effect) {
@@ -204,7 +238,7 @@ final class Operator {
 
   /** Sends one of Youzan's TCP commands that change a topic or channel, and disconnects. */
   void command(Step step) {
-    ModelTopic topic = run.topic(step);
+    TopicHistory topic = run.topic(step);
     Call call = run.history.begin();
     String line = step.verb() + " " + topic.name + " ";
     if (step.verb().equals("INTERNAL_CREATE_TOPIC")) {
@@ -214,7 +248,7 @@ final class Operator {
       topic.hadEphemeralChannel = true;
       line += "tail#ephemeral";
     } else {
-      ModelChannel channel = run.channel(step);
+      ChannelHistory channel = run.channel(step);
       channel.create(call);
       line += channel.name + " 0";
       if (step.verb().equals("SUB_ORDERED")) {
@@ -239,15 +273,16 @@ final class Operator {
       run.note(line + " -> " + broken);
     }
     run.end(call, outcome);
+    run.tally.count(step.verb(), outcome == Outcome.OK);
   }
 
   /** Describes a topic, and compares its channels and pauses with the model. */
-  Reply describe(ModelTopic topic, int node) throws InterruptedException {
+  Reply describe(TopicHistory topic, int node) throws InterruptedException {
     long from = run.history.now();
     Reply reply = run.get(run.deployment.node(node), "/topic/describe" + Run.query(topic));
     if (reply.isOk() || reply.status() == 404) {
       expect(topic.isPaused, reply.json().path("paused").asBoolean(), from, topic + " is paused");
-      for (ModelChannel channel : topic.channels) {
+      for (ChannelHistory channel : topic.channels) {
         JsonNode shown = find(reply.json(), channel);
         expect(channel.exists, !shown.isMissingNode(), from, channel + " exists");
         expect(channel.isPaused, shown.path("paused").asBoolean(), from, channel + " is paused");
@@ -257,7 +292,7 @@ final class Operator {
   }
 
   /** A channel's part of a topic's description, or a missing node. */
-  static JsonNode find(JsonNode description, ModelChannel channel) {
+  static JsonNode find(JsonNode description, ChannelHistory channel) {
     for (JsonNode each : description.path("channels")) {
       if (each.path("channel").asText().equals(channel.name)) {
         return each;
@@ -268,7 +303,7 @@ final class Operator {
 
   /** Runs the queries about a channel, whose answers must be possible in the model. */
   void inspect(Step step) throws InterruptedException {
-    ModelChannel channel = run.channel(step);
+    ChannelHistory channel = run.channel(step);
     describe(channel.topic, step.number("node", 0));
     compareSettings(step, "/topic/config" + Run.query(channel.topic), channel.topic.settings);
     compareSettings(step, "/channel/config" + Run.query(channel), channel.settings);
@@ -289,7 +324,7 @@ final class Operator {
       boolean isSet = setting.path("value").isTextual();
       if (settings.since(name, from).stream().noneMatch(value -> value.isEmpty() != isSet)) {
         throw new Finding(
-            Rule.RESPONSE,
+            Invariant.I11_REMEMBERED,
             "%s shows %s instead of %s".formatted(path, setting, settings.since(name, from)));
       }
     }
@@ -298,7 +333,7 @@ final class Operator {
   private void expect(Register<Boolean> model, boolean shown, long from, String claim) {
     if (!model.mayBe(shown, from, run.history.now())) {
       throw new Finding(
-          Rule.RESPONSE,
+          Invariant.I11_REMEMBERED,
           "/topic/describe wrongly %s that %s".formatted(shown ? "says" : "denies", claim));
     }
   }

@@ -4,9 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
 import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.model.Call.Outcome;
-import io.herald.multijvm.model.Finding.Rule;
-import io.herald.multijvm.model.History.Restore;
+import io.herald.multijvm.faults.history.Call.Outcome;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.History;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.faults.history.Message;
+import io.herald.multijvm.faults.history.Send;
+import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.protocol.message.MessageId;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
@@ -16,6 +20,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -30,8 +35,9 @@ import java.util.zip.GZIPOutputStream;
  * Runs the steps that publish. The verb is a TCP command or an HTTP path, and the options are
  * {@code batches}, {@code count} per batch, {@code size} in bytes, {@code key}, {@code defer} in
  * milliseconds, {@code partition}, and the flags {@code poison} (the first message), {@code once},
- * {@code low} priority, {@code gzip} and {@code compressible}. {@code event} is the mode of a
- * CloudEvent, and {@code oversized} adds a line that the node must skip.
+ * {@code pipelined} (all batches on one TCP connection), {@code low} priority, {@code gzip} and
+ * {@code compressible}. {@code event} is the mode of a CloudEvent, and {@code oversized} adds a
+ * line that the node must skip.
  */
 final class Publisher {
   static final List<String> VERBS =
@@ -57,9 +63,15 @@ final class Publisher {
           "ce-source", "/m",
           "ce-type", "t");
 
+  /** Every spelling of the JSON path {@code x.y.k}. */
+  private static final List<String> KEY_FIELDS =
+      List.of(
+          "\"x.y.k\":\"%s\"",
+          "\"x.y\":{\"k\":\"%s\"}", "\"x\":{\"y.k\":\"%s\"}", "\"x\":{\"y\":{\"k\":\"%s\"}}");
+
   private static final Duration RETRY_LIMIT = Duration.ofSeconds(10);
 
-  private record Batch(Step step, ModelTopic topic, List<Message> messages) {
+  private record Batch(Step step, TopicHistory topic, List<Message> messages) {
     Message first() {
       return messages.get(0);
     }
@@ -68,8 +80,8 @@ final class Publisher {
   private record Result(Outcome outcome, String id) {}
 
   private final Run run;
-  private final AtomicInteger numbers = new AtomicInteger();
-  private final Map<ModelTopic, Batch> lastIdempotent = new ConcurrentHashMap<>();
+  private final AtomicInteger numbers = new AtomicInteger(1);
+  private final Map<TopicHistory, Batch> lastIdempotent = new ConcurrentHashMap<>();
 
   Publisher(Run run) {
     this.run = run;
@@ -77,19 +89,40 @@ final class Publisher {
 
   /** Publishes batches until one fails, and returns the first message of the last one. */
   Message publish(Step step) throws Exception {
+    if (step.is("pipelined")) {
+      return pipeline(step);
+    }
     Batch batch = null;
     for (int i = 0; i < step.number("batches", 1); i++) {
       batch = compose(step, i == 0 && step.is("poison"));
-      Result result = step.is("once") ? sendUntilKnown(batch) : send(batch);
-      if (result.outcome() == Outcome.OK) {
-        acknowledged(batch, HexFormat.fromHexDigitsToLong(result.id()));
-      }
-      run.end(batch.first().publish, result.outcome());
-      if (result.outcome() != Outcome.OK) {
+      end(batch, step.is("once") ? sendUntilKnown(batch) : send(batch));
+      if (!batch.first().publish.isOk()) {
         break;
       }
     }
     return batch.first();
+  }
+
+  private Message pipeline(Step step) {
+    long sequence = run.history.newSequence();
+    List<Batch> batches = new ArrayList<>();
+    for (int i = 0; i < step.number("batches", 1); i++) {
+      batches.add(compose(step, i == 0 && step.is("poison")));
+      batches.get(i).first().publish.follow(sequence);
+    }
+    List<Result> results = overTcp(batches);
+    for (int i = 0; i < batches.size(); i++) {
+      end(batches.get(i), results.get(i));
+    }
+    return batches.get(batches.size() - 1).first();
+  }
+
+  private void end(Batch batch, Result result) {
+    if (result.outcome() == Outcome.OK) {
+      acknowledged(batch, HexFormat.fromHexDigitsToLong(result.id()));
+    }
+    run.end(batch.first().publish, result.outcome());
+    run.tally.count(batch.step().verb(), result.outcome() == Outcome.OK);
   }
 
   /** Sends a topic's last idempotent publish again, which must not be stored twice. */
@@ -107,7 +140,8 @@ final class Publisher {
     long id = firstId;
     for (Message message : batch.messages()) {
       if (message.id != MessageId.NONE && message.id != id) {
-        throw new Finding(Rule.DUPLICATE, "%s is also stored as %016x".formatted(message, id));
+        throw new Finding(
+            Invariant.I12_ATOMIC, "%s is also stored as %016x".formatted(message, id));
       }
       message.id = id++;
     }
@@ -118,26 +152,39 @@ final class Publisher {
 
   private boolean isKeyKnown(Batch batch) {
     return Stream.concat(
-            batch.topic().reshapes.stream(), run.history.restores.stream().map(Restore::call))
+            batch.topic().reshapes.stream(),
+            run.history.restores.stream().map(History.Restore::call))
         .noneMatch(each -> each.overlaps(batch.first().publish.begin, Long.MAX_VALUE));
   }
 
   private Batch compose(Step step, boolean isPoisoned) {
-    Call call = run.history.begin();
-    List<Message> messages = new ArrayList<>();
-    for (int i = 0; i < (isBatch(step) ? step.number("count", 1) : 1); i++) {
-      int number = numbers.incrementAndGet();
+    int count = isBatch(step) ? step.number("count", 1) : 1;
+    long dueAt = delay(step) == 0 ? 0 : run.history.now() + delay(step);
+    TopicHistory topic = run.topic(step);
+    Send send =
+        run.history.invoke(numbers.getAndAdd(count), count, topic.name, dueAt, step.text("key"));
+    for (Message message : send.messages) {
       byte[] noise = new byte[step.number("size", 20) * 3 / 4];
       if (!step.is("compressible")) {
-        new Random(number).nextBytes(noise);
+        new Random(message.number).nextBytes(noise);
       }
-      String payload = "<m%d>%s".formatted(number, Base64.getUrlEncoder().encodeToString(noise));
-      messages.add(
-          new Message(number, call, step.text("key"), delay(step), isPoisoned && i == 0, payload));
-      run.messages.put(number, messages.get(i));
+      String payload =
+          "<m%d>%s".formatted(message.number, Base64.getUrlEncoder().encodeToString(noise));
+      message.bytes = payload.length();
+      boolean isPoison = isPoisoned && message.number == send.firstId();
+      run.contents.put(message.number, new Run.Content(message, payload, isPoison));
     }
-    run.topic(step).messages.addAll(messages);
-    return new Batch(step, run.topic(step), messages);
+    return new Batch(step, topic, send.messages);
+  }
+
+  private String payload(Message message) {
+    return run.contents.get(message.number).payload();
+  }
+
+  private String body(Message message) {
+    String field = KEY_FIELDS.get((int) (message.number % KEY_FIELDS.size()));
+    return "{%s,\"payload\":\"%s\"}"
+        .formatted(field.formatted(message.publish.key), payload(message));
   }
 
   private static boolean isBatch(Step step) {
@@ -170,6 +217,11 @@ final class Publisher {
     if (step.verb().equals("/v1/logs")) {
       return overOtlp(batch);
     }
+    return step.verb().startsWith("/") ? overHttp(batch) : overTcp(List.of(batch)).get(0);
+  }
+
+  private static List<String> options(Batch batch) {
+    Step step = batch.step();
     List<String> options = new ArrayList<>();
     if (!step.text("key").isEmpty()) { // the same key for every value of order-by
       Stream.of("key=", "header.k=", "header.herald-publisher=")
@@ -181,15 +233,16 @@ final class Publisher {
     if (step.is("low")) {
       options.add("header.priority=low");
     }
-    return step.verb().startsWith("/") ? overHttp(batch, options) : overTcp(batch, options);
+    return options;
   }
 
-  private Result overHttp(Batch batch, List<String> options) throws Exception {
+  private Result overHttp(Batch batch) throws Exception {
+    List<String> options = options(batch);
     Step step = batch.step();
     Stream.of("defer", "partition")
         .filter(step.options()::containsKey)
         .forEach(each -> options.add(each + "=" + step.text(each)));
-    List<String> lines = new ArrayList<>(batch.messages().stream().map(Message::body).toList());
+    List<String> lines = new ArrayList<>(batch.messages().stream().map(this::body).toList());
     if (step.is("oversized")) {
       options.add("skip_oversized=true");
       lines.add(lines.size() / 2, "x".repeat((1 << 20) + 1));
@@ -225,7 +278,7 @@ final class Publisher {
     String path = batch.step().verb() + Run.query(batch.topic());
     String request =
         batch.messages().stream()
-            .map(each -> "{\"body\":{\"stringValue\":\"" + each.payload() + "\"}}")
+            .map(each -> "{\"body\":{\"stringValue\":\"" + payload(each) + "\"}}")
             .collect(
                 joining(",", "{\"resourceLogs\":[{\"scopeLogs\":[{\"logRecords\":[", "]}]}]}"));
     HttpProbe http = run.node(batch.step()).http();
@@ -242,33 +295,46 @@ final class Publisher {
     return bytes.toByteArray();
   }
 
-  private Result overTcp(Batch batch, List<String> options) {
-    Step step = batch.step();
-    String verb = step.verb();
-    options.add(
-        0, verb + " " + batch.topic().name + (verb.startsWith("D") ? " " + delay(step) : ""));
-    String line = String.join(" ", options);
-    String prefix =
-        verb.endsWith("_EXT") ? "\0\2{}" : verb.endsWith("_TRACE") ? "\0".repeat(7) + "\1" : "";
-    List<byte[]> bodies =
-        batch.messages().stream().map(each -> (prefix + each.body()).getBytes(UTF_8)).toList();
+  /** Sends all batches before it reads a response. A node closes the connection after an error. */
+  private List<Result> overTcp(List<Batch> batches) {
+    List<Result> results = new ArrayList<>();
     Outcome ifBroken = Outcome.REJECTED;
-    try (NsqConnection connection = NsqConnection.open(run.node(step).addresses.tcp())) {
+    try (NsqConnection connection =
+        NsqConnection.open(run.node(batches.get(0).step()).addresses.tcp())) {
       connection
           .readTimeout(Run.STALL_LIMIT)
           .identify("{\"client_id\":\"model\",\"message_ids\":true}");
       ifBroken = Outcome.UNKNOWN;
-      connection.send(
-          CommandBytes.withBody(line, isBatch(step) ? CommandBytes.batch(bodies) : bodies.get(0)));
-      String reply = connection.reply().text();
-      run.note("%s from m%d -> %s".formatted(line, batch.first().number, reply));
-      return reply.startsWith("OK ")
-          ? new Result(Outcome.OK, reply.split(" ", -1)[1])
-          : new Result(
-              reply.contains("it is unknown whether") ? Outcome.UNKNOWN : Outcome.REJECTED, "");
+      for (Batch batch : batches) {
+        connection.send(command(batch));
+      }
+      for (Batch batch : batches) {
+        String reply = connection.reply().text();
+        run.note("%s from %s -> %s".formatted(batch.step().verb(), batch.first(), reply));
+        results.add(
+            reply.startsWith("OK ")
+                ? new Result(Outcome.OK, reply.split(" ", -1)[1])
+                : new Result(
+                    reply.contains("it is unknown whether") ? Outcome.UNKNOWN : Outcome.REJECTED,
+                    ""));
+      }
     } catch (IOException broken) {
-      run.note("%s from m%d -> %s".formatted(line, batch.first().number, broken));
-      return new Result(ifBroken, "");
+      run.note("the publish from %s -> %s".formatted(batches.get(0).first(), broken));
     }
+    results.addAll(Collections.nCopies(batches.size() - results.size(), new Result(ifBroken, "")));
+    return results;
+  }
+
+  private byte[] command(Batch batch) {
+    Step step = batch.step();
+    String verb = step.verb();
+    List<String> words = options(batch);
+    words.add(0, verb + " " + batch.topic().name + (verb.startsWith("D") ? " " + delay(step) : ""));
+    String prefix =
+        verb.endsWith("_EXT") ? "\0\2{}" : verb.endsWith("_TRACE") ? "\0".repeat(7) + "\1" : "";
+    List<byte[]> bodies =
+        batch.messages().stream().map(each -> (prefix + body(each)).getBytes(UTF_8)).toList();
+    return CommandBytes.withBody(
+        String.join(" ", words), isBatch(step) ? CommandBytes.batch(bodies) : bodies.get(0));
   }
 }

@@ -4,22 +4,26 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.WorkDirectory;
-import io.herald.multijvm.model.Call.Outcome;
-import io.herald.multijvm.model.Finding.Rule;
+import io.herald.multijvm.faults.harness.LoggedDisruptions;
+import io.herald.multijvm.faults.history.Call;
+import io.herald.multijvm.faults.history.Call.Outcome;
+import io.herald.multijvm.faults.history.ChannelHistory;
+import io.herald.multijvm.faults.history.Checker;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.History;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.faults.history.Limits;
+import io.herald.multijvm.faults.history.Message;
+import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.ConnectException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.time.LocalTime;
-import java.time.ZoneId;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -30,6 +34,11 @@ import java.util.regex.Pattern;
 /** One execution of a script: its model, its connections and its first finding. Thread-safe. */
 final class Run {
   static final List<String> TOPICS = List.of("a", "b");
+
+  private static final List<String> CHANNELS = List.of("c", "d");
+
+  /** How long an idle node may take for what has no response, such as storing a FIN. */
+  private static final Duration LATE = Duration.ofSeconds(3);
 
   /** How long a node may make no progress, on an idle machine. Retries back off for up to 30 s. */
   static final Duration STALL_LIMIT = Duration.ofSeconds(Long.getLong("model.stall-seconds", 50));
@@ -45,31 +54,42 @@ final class Run {
     }
   }
 
+  /**
+   * What a message contains.
+   *
+   * @param payload the part of the body that identifies it, and that an envelope leaves unchanged
+   * @param isPoison whether consumers fail to process it
+   */
+  record Content(Message message, String payload, boolean isPoison) {}
+
   final Deployment deployment;
+  final Tally tally;
   final History history;
-  final List<ModelTopic> topics;
+  final List<TopicHistory> topics;
   final List<Consumer> consumers = new CopyOnWriteArrayList<>();
-  final Map<Integer, Message> messages = new ConcurrentHashMap<>();
-  private final long startNanos = System.nanoTime();
+  final Map<Long, Content> contents = new ConcurrentHashMap<>();
+
   private final long startMillis = System.currentTimeMillis();
   private final AtomicReference<Throwable> failure = new AtomicReference<>();
-  private final Queue<String> trace = new ConcurrentLinkedQueue<>();
+  private volatile Duration late = LATE;
 
-  Run(Deployment deployment) {
+  /** Whether no other step runs. */
+  volatile boolean isStepAlone = true;
+
+  Run(Deployment deployment, Tally tally) throws IOException {
     this.deployment = deployment;
-    this.history =
-        new History(
-            () -> (System.nanoTime() - startNanos) / 1_000_000,
-            () -> deployment.mayHaveFailedOver(startNanos));
+    this.tally = tally;
+    this.history = new History(WorkDirectory.newLog("model"), System::currentTimeMillis);
     String suffix = Integer.toString(RUNS.incrementAndGet());
-    this.topics = TOPICS.stream().map(each -> new ModelTopic(history, each + suffix)).toList();
+    this.topics = TOPICS.stream().map(each -> history.topic(each + suffix)).toList();
+    topics.forEach(topic -> CHANNELS.forEach(topic::channel));
   }
 
-  ModelTopic topic(Step step) {
+  TopicHistory topic(Step step) {
     return topics.get(TOPICS.indexOf(step.topic()));
   }
 
-  ModelChannel channel(Step step) {
+  ChannelHistory channel(Step step) {
     return topic(step).channel(step.channel());
   }
 
@@ -77,25 +97,28 @@ final class Run {
     return deployment.node(step.number("node", 0));
   }
 
-  long epochMillis(long time) {
-    return startMillis + time;
+  boolean isPoison(Message message) {
+    return contents.get(message.number).isPoison();
   }
 
   /** The message that has this body, which may be inside an envelope. */
-  Message messageOf(String body) {
+  Message messageOf(TopicHistory topic, String body) {
     Matcher number = NUMBER.matcher(body);
-    Message message = number.find() ? messages.get(Integer.valueOf(number.group(1))) : null;
-    if (message == null || !body.contains(message.payload())) {
-      throw new Finding(Rule.UNEXPECTED, "never published: " + abbreviated(body));
+    Content content = number.find() ? contents.get(Long.valueOf(number.group(1))) : null;
+    if (content == null
+        || !body.contains(content.payload())
+        || !topic.messages.contains(content.message())) {
+      throw new Finding(
+          Invariant.I2_EXPECTED, "never published to " + topic + ": " + abbreviated(body));
     }
-    return message;
+    return content.message();
   }
 
-  static String query(ModelTopic topic) {
+  static String query(TopicHistory topic) {
     return "?topic=" + topic.name;
   }
 
-  static String query(ModelChannel channel) {
+  static String query(ChannelHistory channel) {
     return query(channel.topic) + "&channel=" + channel.name;
   }
 
@@ -114,7 +137,7 @@ final class Run {
       int status = response.status();
       note("%s -> %d %s".formatted(what, status, response.text()));
       if (status == 500) {
-        throw new Finding(Rule.RESPONSE, what + " failed with " + response.text());
+        throw new Finding(Invariant.I11_REMEMBERED, what + " failed with " + response.text());
       }
       Outcome outcome =
           status == 200
@@ -157,7 +180,7 @@ final class Run {
     long before = finishedCount();
     while (!Await.isMetWithin(STALL_LIMIT, checked)) {
       if (finishedCount() == before) {
-        throw new Finding(Rule.STUCK, problem.get());
+        throw new Finding(Invariant.I9_RECOVERED, problem.get());
       }
       before = finishedCount();
     }
@@ -166,12 +189,12 @@ final class Run {
   private long finishedCount() {
     return topics.stream()
         .flatMap(topic -> topic.channels.stream())
-        .mapToLong(ModelChannel::finishedCount)
+        .mapToLong(ChannelHistory::finishedCount)
         .sum();
   }
 
   /** Closes a channel's consumers, or all of them for null. */
-  void closeConsumers(ModelChannel channel) throws InterruptedException {
+  void closeConsumers(ChannelHistory channel) throws InterruptedException {
     for (Consumer consumer : consumers) {
       if (channel == null || consumer.channel == channel) {
         consumer.close(false);
@@ -194,18 +217,40 @@ final class Run {
       throw new IllegalStateException(cause);
     }
     deployment.checkAlive();
+    late = Collections.max(List.of(late, Await.scaled(LATE)));
+  }
+
+  /** Adds the failovers and moves that the nodes have logged to the history. */
+  void readLogs() {
+    if (deployment.store != Store.EMBEDDED) {
+      LoggedDisruptions.tell(deployment.outputs(), history, startMillis - 1000); // in whole seconds
+    }
+  }
+
+  /** Throws the first violation in the history, if there is one. All clients must have stopped. */
+  void checkHistory() {
+    readLogs();
+    Limits usual = Limits.DEFAULT;
+    Limits limits =
+        new Limits(
+            usual.settle(),
+            late,
+            usual.recovery(),
+            usual.duplicateShare(),
+            usual.residentBytes(),
+            Duration.ofMillis(TopicHistory.CLOCK_ERROR_MILLIS));
+    List<Finding> findings = new Checker(limits).check(history);
+    findings.forEach(finding -> note(finding.getMessage()));
+    if (!findings.isEmpty()) {
+      throw findings.get(0);
+    }
   }
 
   void note(String event) {
-    trace.add(LocalTime.now(ZoneId.systemDefault()) + " " + abbreviated(event.strip()));
+    history.note(abbreviated(event.strip()));
   }
 
   private static String abbreviated(String text) {
     return text.length() > 2000 ? text.substring(0, 2000) + "…" : text;
-  }
-
-  /** Writes all steps, responses and deliveries to a new file. */
-  Path saveTrace() throws IOException {
-    return Files.write(WorkDirectory.newLog("model"), trace);
   }
 }

@@ -59,10 +59,12 @@ public final class LoggedDisruptions {
     if (!cluster.shape().isShared()) {
       return 0;
     }
-    List<MatchResult> lines =
-        cluster.nodes().stream()
-            .flatMap(node -> LINE.matcher(node.logOfAllLives()).results())
-            .toList();
+    return tell(cluster.nodes().stream().map(ClusterNode::logOfAllLives).toList(), history, from);
+  }
+
+  /** The same for the logs of nodes that share a store. */
+  public static int tell(List<String> logs, History history, long from) {
+    List<MatchResult> lines = logs.stream().flatMap(log -> LINE.matcher(log).results()).toList();
     List<Long> transfers =
         lines.stream()
             .filter(line -> TRANSFER.matcher(line.group()).find())

@@ -3,9 +3,6 @@ package io.herald.multijvm.faults.history;
 import static io.herald.multijvm.faults.history.Invariant.I7_BALANCED;
 
 import io.herald.multijvm.faults.history.FinalCounts.Account;
-import java.util.HashSet;
-import java.util.Set;
-import java.util.TreeSet;
 
 /** I7: at the end nothing is left, and topics count exactly what is stored. */
 final class Balance {
@@ -20,38 +17,20 @@ final class Balance {
     if (!counts.areComplete()) {
       return;
     }
-    Set<String> topics = new TreeSet<>();
-    history.sends().forEach(send -> topics.add(send.topic()));
-    for (String topic : topics) {
+    for (TopicHistory topic : history.topics()) {
       long counted =
           counts.accounts().stream()
-              .filter(account -> account.isTopic() && account.topic().equals(topic))
+              .filter(account -> account.isTopic() && account.topic().equals(topic.name))
               .mapToLong(Account::messageCount)
               .sum();
-      long stored = stored(history, topic);
+      // A message that is not acknowledged has an ID if it was delivered.
+      long stored =
+          topic.messages.stream()
+              .filter(each -> each.publish.isOk() || each.partition() >= 0)
+              .count();
       if (counted != stored) {
         violations.add(I7_BALANCED, topic + " counts " + counted + ", stored are " + stored);
       }
     }
-  }
-
-  /**
-   * The number of messages that were acknowledged, or delivered without having been acknowledged.
-   */
-  private static long stored(History history, String topic) {
-    Set<Long> stored = new HashSet<>();
-    for (ChannelHistory channel : history.channels()) {
-      if (channel.key().topic().equals(topic)) {
-        stored.addAll(channel.receipts().keySet());
-      }
-    }
-    for (Send send : history.sends()) {
-      for (long id = send.firstId(); send.isAcknowledged() && id < send.endId(); id++) {
-        if (send.topic().equals(topic)) {
-          stored.add(id);
-        }
-      }
-    }
-    return stored.size();
   }
 }

@@ -1,63 +1,286 @@
 package io.herald.multijvm.faults.history;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
 
-/** What one channel delivered. */
-final class ChannelHistory {
-  private final ChannelKey key;
-  private final Map<Long, List<Receipt>> receipts = new ConcurrentHashMap<>();
-  private volatile long existsFrom = Long.MAX_VALUE;
-  private long consumedFrom = Long.MAX_VALUE;
-  volatile boolean isOrdered;
-  volatile boolean storesFins;
+/**
+ * What a channel has delivered, and what it may contain. For each message, a {@link Register} says
+ * whether it is unfinished.
+ *
+ * <p>A dead letter counts as unfinished until a consumer has finished its redriven copy, which has
+ * the same body and a new ID. Thread-safe.
+ */
+public final class ChannelHistory {
+  /** A request that makes some messages unfinished or finished. */
+  private record Change(Call call, boolean isUnfinished, Function<Message, Effect> effect) {}
 
-  ChannelHistory(ChannelKey key) {
-    this.key = key;
+  public final TopicHistory topic;
+  public final String name;
+  public final Settings settings;
+  public final Register<Boolean> exists;
+  public final Register<Boolean> isPaused;
+
+  /** In the order of their arrival. */
+  final List<Receipt> receipts = new ArrayList<>();
+
+  final List<ConsumerSession> sessions = new CopyOnWriteArrayList<>();
+
+  /** The calls during which it and its dead-letter topic were empty. */
+  final List<Call> drains = new CopyOnWriteArrayList<>();
+
+  private final History history;
+  private final Map<Message, List<Receipt>> byMessage = new HashMap<>();
+  private final List<Change> changes = new CopyOnWriteArrayList<>();
+
+  /** Calls other than faults that can take a message away from its consumer or bring it back. */
+  private final List<Call> interruptions = new CopyOnWriteArrayList<>();
+
+  /** Consumers that may have left with messages that they had not even read. */
+  private final List<Call> departures = new CopyOnWriteArrayList<>();
+
+  /** Consumers that filter, or whose deliveries are not recorded. */
+  private final List<Call> hiddenConsumers = new CopyOnWriteArrayList<>();
+
+  private volatile boolean mayHaveSkippedBlocked;
+
+  ChannelHistory(TopicHistory topic, String name) {
+    this.topic = topic;
+    this.name = name;
+    this.history = topic.history;
+    this.settings = new Settings(history);
+    this.exists = new Register<>(history, false);
+    this.isPaused = new Register<>(history, false);
   }
 
-  void existsFrom(long time) {
-    existsFrom = Math.min(existsFrom, time);
+  // Recording
+
+  /** A topic's first channel receives the messages that are waiting. */
+  public void create(Call call) {
+    exists.write(call, true);
+    changes.add(new Change(call, true, message -> inherits(message, call)));
   }
 
-  synchronized void consumedFrom(long time) {
-    consumedFrom = Math.min(consumedFrom, time);
-  }
-
-  /** When its first consumer subscribed. */
-  synchronized long consumedFrom() {
-    return consumedFrom;
-  }
-
-  void add(Receipt receipt) {
-    List<Receipt> sameMessage = receipts.computeIfAbsent(receipt.id(), id -> new ArrayList<>(1));
-    synchronized (sameMessage) {
-      sameMessage.add(receipt);
+  private Effect inherits(Message message, Call creation) {
+    if (exists.is(true, creation.begin, creation.end())
+        || !topic.mayWithhold(message, creation)
+        || !topic.mayRetain(message, creation)) {
+      return Effect.NONE;
     }
+    boolean isFirst =
+        topic.channels.stream()
+            .allMatch(
+                each ->
+                    each.exists.is(
+                        false,
+                        message.publish.begin,
+                        each == this ? creation.begin - 1 : creation.end()));
+    return Effect.CERTAIN.certainIf(
+        isFirst && !topic.hadEphemeralChannel && topic.holds(message, creation));
   }
 
-  ChannelKey key() {
-    return key;
+  public void delete(Call call, boolean isCertain) {
+    exists.write(call, false, isCertain);
+    isPaused.write(call, false, isCertain);
+    settings.reset(call, isCertain);
+    discard(call, message -> Effect.CERTAIN.certainIf(isCertain));
   }
 
-  /** True if this message must be delivered to this channel. */
-  boolean isOwed(Send send) {
-    return send.topic().equals(key.topic()) && send.invokedAt() >= existsFrom;
+  /** Finishes the selected messages, but not those that the topic withholds. */
+  public void skip(Call call, Function<Message, Effect> selected) {
+    discard(call, each -> selected.apply(each).certainIf(!topic.mayWithhold(each, call)));
   }
 
-  boolean has(long id) {
-    return receipts.containsKey(id);
+  public void discard(Call call, Function<Message, Effect> selected) {
+    interrupt(call);
+    changes.add(new Change(call, false, selected));
+  }
+
+  /** Makes the selected messages unfinished again. A rewind never finishes a message. */
+  public void rewind(Call call, Function<Message, Effect> selected) {
+    interrupt(call);
+    Function<Message, Effect> retained =
+        each ->
+            topic.mayRetain(each, call)
+                ? selected.apply(each).certainIf(topic.retains(each, call))
+                : Effect.NONE;
+    changes.add(new Change(call, true, retained));
+  }
+
+  public void unblock(Call call, boolean isSkipping) {
+    if (isSkipping) {
+      mayHaveSkippedBlocked = true;
+    }
+    interrupt(call);
+  }
+
+  public void interrupt(Call call) {
+    interruptions.add(call);
+  }
+
+  public void depart(Call call) {
+    departures.add(call);
+  }
+
+  public void hideConsumer(Call call) {
+    hiddenConsumers.add(call);
+  }
+
+  /** It and its dead-letter topic were empty during a call, and its cursors were stored. */
+  public void drained(Call call) {
+    drains.add(call);
+    Call after = history.between(call.end() + 1, call.end() + 1);
+    changes.add(new Change(after, false, any -> Effect.CERTAIN));
+  }
+
+  synchronized Receipt add(ConsumerSession session, Message message, long id, int attempt) {
+    List<Receipt> same = byMessage.computeIfAbsent(message, any -> new ArrayList<>(1));
+    Receipt previous = null;
+    for (Receipt each : same) {
+      previous = each.session == session && each.id == id ? each : previous;
+    }
+    Receipt receipt = new Receipt(session, message, id, attempt, history.now(), previous);
+    same.add(receipt);
+    receipts.add(receipt);
+    return receipt;
+  }
+
+  // Queries
+
+  /** A message's deliveries, in the order of their arrival. */
+  synchronized List<Receipt> receiptsOf(Message message) {
+    return List.copyOf(byMessage.getOrDefault(message, List.of()));
   }
 
   /** The number of distinct messages delivered. */
-  int size() {
-    return receipts.size();
+  synchronized int size() {
+    return byMessage.size();
   }
 
-  /** Receipts by message, each list in the order of arrival. */
-  Map<Long, List<Receipt>> receipts() {
-    return receipts;
+  /** Whether it has consumers, and they have not received a message yet. */
+  synchronized boolean isAwaiting(Message message) {
+    return !sessions.isEmpty() && !byMessage.containsKey(message);
+  }
+
+  /** Whether a new consumer has a reason to wait for a message. */
+  public boolean mayDeliverSoon() {
+    long now = history.now();
+    return isPaused.mayBe(false, now, now)
+        && topic.messages.stream().anyMatch(each -> isOwed(each, now, now));
+  }
+
+  /** The number of messages that consumers have finished at least once. */
+  public synchronized long finishedCount() {
+    return byMessage.values().stream()
+        .filter(same -> same.stream().anyMatch(Receipt::hasFin))
+        .count();
+  }
+
+  /** The size of the messages that consumers have failed to process. */
+  public long failedBytes() {
+    return topic.messages.stream()
+        .filter(each -> !receiptsOf(each).stream().allMatch(Receipt::hasFin))
+        .mapToLong(each -> each.bytes)
+        .sum();
+  }
+
+  /** The messages that may be unfinished. */
+  public List<Message> mayBeUnfinished() {
+    long now = history.now();
+    return topic.messages.stream().filter(each -> mayBeUnfinished(each, now, now)).toList();
+  }
+
+  boolean mayBeUnfinished(Message message, long from, long to) {
+    return state(message, message.publish).mayBe(true, from, to);
+  }
+
+  /** Whether a message was unfinished all the time between two instants. */
+  boolean isOwed(Message message, long from, long to) {
+    return isOwed(message, message.publish, from, to);
+  }
+
+  /** The same, if the message was stored during some call. */
+  boolean isOwed(Message message, Call stored, long from, long to) {
+    return state(message, stored).is(true, from, to)
+        && !topic.mayHaveRemoved(message, to)
+        && !settings.between("skip", stored.begin, to).contains("true")
+        && settings.isUnset("unwanted", stored.begin, to);
+  }
+
+  private Register<Boolean> state(Message message, Call stored) {
+    Register<Boolean> state = new Register<>(history, false);
+    if (exists.mayBe(true, stored.begin, stored.end())) {
+      state.write(stored, true, exists.is(true, stored.begin, stored.end()));
+    }
+    for (Change change : changes) {
+      boolean isLater = change.call().overlaps(stored.begin, Long.MAX_VALUE);
+      Effect effect = isLater ? change.effect().apply(message) : Effect.NONE;
+      if (effect != Effect.NONE) {
+        state.write(change.call(), change.isUnfinished(), effect == Effect.CERTAIN);
+      }
+    }
+    for (Receipt receipt : receiptsOf(message)) {
+      if (receipt.hasFin()) { // it has no response, so only a drain shows that it is stored
+        state.write(history.between(receipt.finishedAt, receipt.finishedAt), false, false);
+      }
+    }
+    return state;
+  }
+
+  /** Whether a message may have moved to the dead-letter topic by some time. */
+  public boolean mayBeDeadLetter(Message message, long at) {
+    long since = message.publish.begin;
+    boolean isReported = false;
+    boolean hasFailed = false;
+    for (Receipt receipt : receiptsOf(message)) {
+      isReported |= receipt.receivedAt <= at && receipt.isReportedDead;
+      hasFailed |= receipt.receivedAt <= at && receipt.state != Receipt.State.FINISHED;
+    }
+    boolean isBlocking =
+        settings.constant("order-on-failure", since, at).equals("block")
+            && !settings.constant("order-by", since, at).isEmpty()
+            && !message.publish.key.isEmpty()
+            && !mayHaveSkippedBlocked;
+    return !isBlocking
+        && (isReported
+            || (!settings.isUnset("max-attempts", since, at)
+                && (hasFailed
+                    || Call.anyOverlaps(departures, since, at)
+                    || history.isDisrupted(topic, since, at))));
+  }
+
+  boolean mayBeOrdered(long from, long to) {
+    return topic.isOrdered.mayBe(true, from, to) || !settings.isUnset("order-by", from, to);
+  }
+
+  boolean isInterrupted(long from, long to) {
+    return Call.anyOverlaps(interruptions, from, to);
+  }
+
+  /** Whether no request, fault or move can have interfered with its deliveries. */
+  boolean isUndisturbed(long from, long to) {
+    return !isInterrupted(from, to) && !history.isDisrupted(topic, from, to);
+  }
+
+  /**
+   * Whether a consumer has seen everything that the channel has delivered between two instants. A
+   * node may notice late that another one has left.
+   */
+  boolean isOnlyConsumer(ConsumerSession session, long from, long to, Limits limits) {
+    long since = from - limits.late().toMillis();
+    for (ConsumerSession other : sessions) {
+      if (other != session && other.openedAt <= to && other.closedAt >= since) {
+        return false;
+      }
+    }
+    return !Call.anyOverlaps(hiddenConsumers, since, to);
+  }
+
+  @Override
+  public String toString() {
+    return topic + "/" + name;
   }
 }

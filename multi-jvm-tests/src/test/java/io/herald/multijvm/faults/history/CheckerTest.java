@@ -2,6 +2,7 @@ package io.herald.multijvm.faults.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.FinalCounts.Account;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -10,13 +11,19 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** The checker detects injected violations, and reports none for a valid history. */
+/** Shows each rule a history that breaks it, and a similar one that it must accept. */
+@Tag("fast")
 class CheckerTest {
   private static final ChannelKey CHANNEL = new ChannelKey("topic", "channel");
   private static final Duration MESSAGE_TIMEOUT = Duration.ofMinutes(1);
+  private static final int READY = 10;
+  private static final String ID = "0000000000000009";
   private static final Limits LIMITS =
       new Limits(
           Duration.ofMillis(1500),
@@ -30,14 +37,19 @@ class CheckerTest {
   private final Random random = new Random(1);
   private long now = 1_000_000;
   private History history;
+  private TopicHistory topic;
+  private ChannelHistory channel;
   private ConsumerSession session;
   private int published;
+  private String key = "";
 
   @BeforeEach
   void begin() throws IOException {
     history = new History(directory.resolve("history.log"), () -> now);
     history.channelExists(CHANNEL);
-    session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
+    channel = history.channel(CHANNEL);
+    topic = channel.topic;
+    session = open(channel);
     for (int i = 0; i < 200; i++) {
       finish(receive(publish()));
     }
@@ -53,11 +65,9 @@ class CheckerTest {
     Receipt requeued = receive(publish());
     history.requeued(requeued, 100);
     now += 100;
-    finish(receive(requeued.id(), requeued.messageId(), 2));
+    finish(again(requeued, 2));
     Send batch = publish(3, 0);
-    for (long id = batch.firstId(); id < batch.endId(); id++) {
-      finish(receive(id, "m" + id, 1));
-    }
+    batch.messages.forEach(message -> finish(receive(message, message.number, 1)));
     Send refused = invoke(1, 0);
     history.failed(refused, "E_PUB_FAILED disk full");
 
@@ -72,7 +82,7 @@ class CheckerTest {
   @Test
   void aLostMessageIsFound() {
     Send lost = publish();
-    assertThat(history.isAllReceived()).isFalse();
+    assertThat(history.isAllFinished()).isFalse();
     assertViolation("I1_KEPT: " + StampedMessage.text(lost.firstId()));
   }
 
@@ -80,7 +90,7 @@ class CheckerTest {
   void aMessageLostOnOneOfTwoChannelsIsFound() {
     history.channelExists(new ChannelKey("topic", "second"));
     finish(receive(publish()));
-    assertViolation("came to topic/second");
+    assertViolation("is lost on topic/second");
   }
 
   @Test
@@ -112,7 +122,7 @@ class CheckerTest {
   @Test
   void anUnsentMessageIsFound() {
     byte[] body = new StampedMessage(StampedMessage.id(9, 9), 0, "topic").body(random);
-    assertThat(history.received(session, "m9", 1, body)).isEmpty();
+    assertThat(history.received(session, ID, 1, body)).isEmpty();
     assertViolation("I2_EXPECTED");
   }
 
@@ -121,7 +131,7 @@ class CheckerTest {
     Send send = publish();
     byte[] body = body(send.firstId());
     body[body.length - 1] ^= 1;
-    history.received(session, "m", 1, body);
+    history.received(session, ID, 1, body);
     assertViolation("I2_EXPECTED");
   }
 
@@ -129,7 +139,7 @@ class CheckerTest {
   void aMessageOfAnotherTopicIsFound() {
     Send send = publish();
     byte[] body = new StampedMessage(send.firstId(), 0, "other").body(random);
-    history.received(session, "m", 1, body);
+    history.received(session, ID, 1, body);
     assertViolation("I2_EXPECTED");
   }
 
@@ -137,7 +147,7 @@ class CheckerTest {
   void aDuplicateAfterASettledFinIsFound() {
     Receipt finished = finish(receive(publish()));
     now += 2000;
-    finish(receive(finished.id(), finished.messageId(), 2));
+    finish(again(finished, 2));
     assertViolation("I3_SETTLED: came again after FIN");
   }
 
@@ -145,8 +155,8 @@ class CheckerTest {
   void aFaultExcusesADuplicateAndCountsIt() {
     Receipt finished = finish(receive(publish()));
     kill();
-    session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
-    finish(receive(finished.id(), finished.messageId(), 2));
+    session = open(channel);
+    finish(again(finished, 2));
     assertThat(check().violations()).isEmpty();
     assertThat(check().duplicates()).isEqualTo(1);
   }
@@ -156,8 +166,8 @@ class CheckerTest {
     Receipt finished = finish(receive(publish()));
     now += 10_001;
     kill();
-    session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
-    finish(receive(finished.id(), finished.messageId(), 2));
+    session = open(channel);
+    finish(again(finished, 2));
     assertViolation("I3_SETTLED: came again after FIN");
   }
 
@@ -166,8 +176,8 @@ class CheckerTest {
     Receipt finished = finish(receive(publish()));
     work(1600);
     kill();
-    session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
-    finish(receive(finished.id(), finished.messageId(), 2));
+    session = open(channel);
+    finish(again(finished, 2));
 
     assertViolation("I3_SETTLED: came again after FIN");
   }
@@ -178,8 +188,8 @@ class CheckerTest {
     received.forEach(this::finish);
     now += 3000;
     kill();
-    session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
-    received.forEach(before -> finish(receive(before.id(), before.messageId(), 2)));
+    session = open(channel);
+    received.forEach(before -> finish(again(before, 2)));
 
     assertThat(check().violations()).isEmpty();
     assertThat(check().duplicates()).isEqualTo(3);
@@ -187,15 +197,15 @@ class CheckerTest {
 
   @Test
   void aFinMayRaceWithATimeoutUnlessItWasProcessed() {
-    session = history.opened(CHANNEL, Duration.ofSeconds(1));
+    session = history.opened(channel, Duration.ofSeconds(1), READY);
     Send slow = publish();
     now += 1000;
     Receipt crossing = finish(receive(slow));
-    finish(receive(crossing.id(), crossing.messageId(), 2));
+    finish(again(crossing, 2));
     assertThat(check().violations()).isEmpty();
 
     work(10);
-    finish(receive(crossing.id(), crossing.messageId(), 3));
+    finish(again(crossing, 3));
     assertViolation("I3_SETTLED: came again after FIN");
   }
 
@@ -205,10 +215,10 @@ class CheckerTest {
     work(10);
     Receipt crossing = finish(receive(publish()));
     history.moved(now, now + 100);
-    finish(receive(crossing.id(), crossing.messageId(), 2));
+    finish(again(crossing, 2));
     assertThat(check().violations()).isEmpty();
 
-    finish(receive(heard.id(), heard.messageId(), 2));
+    finish(again(heard, 2));
     assertViolation("I3_SETTLED: came again after FIN");
   }
 
@@ -218,7 +228,7 @@ class CheckerTest {
     Receipt finished = finish(receive(publish()));
     history.troubled(now, now + 20_000, "lease expired");
     now += 20_000;
-    finish(receive(finished.id(), finished.messageId(), 2));
+    finish(again(finished, 2));
     finish(receive(deferred));
 
     assertThat(check().violations()).singleElement().asString().contains("ms late");
@@ -232,7 +242,7 @@ class CheckerTest {
     Send deferred = publish(1, now);
     finish(receive(deferred));
     now += 60_000;
-    session = history.opened(unread, MESSAGE_TIMEOUT);
+    session = open(history.channel(unread));
     finish(receive(deferred));
 
     assertThat(check().violations()).isEmpty();
@@ -244,8 +254,8 @@ class CheckerTest {
         List.of(finish(receive(publish())), finish(receive(publish())), finish(receive(publish())));
     work(10);
     kill();
-    session = history.opened(CHANNEL, MESSAGE_TIMEOUT);
-    finished.forEach(before -> finish(receive(before.id(), before.messageId(), 2)));
+    session = open(channel);
+    finished.forEach(before -> finish(again(before, 2)));
     assertViolation("I3_SETTLED: 3 of 208");
   }
 
@@ -253,7 +263,7 @@ class CheckerTest {
   void anInFlightMessageMustNotBeRedelivered() {
     Receipt held = receive(publish());
     now += 1000;
-    finish(receive(held.id(), held.messageId(), 2));
+    finish(again(held, 2));
     assertViolation("I3_SETTLED: came again while held");
   }
 
@@ -264,12 +274,12 @@ class CheckerTest {
     fencing.owned("partition|another/0", 1, now);
     fencing.owned("partition|another/0", 2, now + 500);
     now += 1000;
-    Receipt tooEarly = receive(held.id(), held.messageId(), 2);
+    Receipt tooEarly = again(held, 2);
     now += 1000;
     fencing.owned("partition|topic/0", 1, now);
     now += 1000;
     fencing.owned("partition|topic/0", 2, now);
-    finish(receive(held.id(), held.messageId(), 3));
+    finish(again(held, 3));
     assertThat(check().violations()).singleElement().asString().contains("then " + tooEarly);
   }
 
@@ -277,7 +287,7 @@ class CheckerTest {
   void aTimedOutMessageMayBeRedelivered() {
     Receipt held = receive(publish());
     now += MESSAGE_TIMEOUT.toMillis();
-    finish(receive(held.id(), held.messageId(), 2));
+    finish(again(held, 2));
     assertThat(check().violations()).isEmpty();
   }
 
@@ -285,7 +295,7 @@ class CheckerTest {
   void anEarlyDeferredMessageIsFound() {
     Send deferred = publish(1, now + 5000);
     now += 4000;
-    finish(receive(deferred.firstId(), "m", 1));
+    finish(receive(deferred));
     assertViolation("I6_TIMELY: 998 ms early");
   }
 
@@ -295,13 +305,13 @@ class CheckerTest {
     now += 500;
     FaultWindow window = history.fault("kill");
     now += 20_000;
-    finish(receive(deferred.firstId(), "m", 1));
+    finish(receive(deferred));
     window.close();
     assertThat(check().violations()).isEmpty();
 
     Send late = publish(1, now + 1000);
     now += 40_000;
-    finish(receive(late.firstId(), "n", 1));
+    finish(receive(late));
     assertViolation("I6_TIMELY: 39002 ms late");
   }
 
@@ -310,7 +320,7 @@ class CheckerTest {
     Receipt requeued = receive(publish());
     history.requeued(requeued, 1000);
     now += 900;
-    finish(receive(requeued.id(), requeued.messageId(), 2));
+    finish(again(requeued, 2));
     assertViolation("I6_TIMELY: came again too early");
   }
 
@@ -318,23 +328,23 @@ class CheckerTest {
   void attemptsThatDoNotIncreaseAreFound() {
     Receipt requeued = receive(publish());
     history.requeued(requeued, 0);
-    finish(receive(requeued.id(), requeued.messageId(), 1));
+    finish(again(requeued, 1));
     assertViolation("I6_TIMELY: attempts do not rise");
   }
 
   @Test
   void aMessageLeftAtTheEndIsFound() {
     Account account = new Account("node0", "topic", "channel", 0, 0, 1, 200);
-    Report report = check(new FinalCounts(List.of(account, topic(200)), true));
+    Report report = check(new FinalCounts(List.of(account, counted(200)), true));
     assertThat(report.violations()).anyMatch(text -> text.startsWith("I7_BALANCED: not empty"));
   }
 
   @Test
   void aWrongCounterIsFound() {
-    Report report = check(new FinalCounts(List.of(topic(150), topic(51)), true));
+    Report report = check(new FinalCounts(List.of(counted(150), counted(51)), true));
     assertThat(report.violations())
         .containsExactly("I7_BALANCED: topic counts 201, stored are 200");
-    assertThat(check(new FinalCounts(List.of(topic(51)), false)).violations()).isEmpty();
+    assertThat(check(new FinalCounts(List.of(counted(51)), false)).violations()).isEmpty();
   }
 
   @Test
@@ -375,16 +385,327 @@ class CheckerTest {
   @Test
   void aMessageThatIsStoredTwiceIsFound() {
     Receipt first = finish(receive(publish()));
-    finish(receive(first.id(), "another id", 1));
-    assertViolation("I12_ATOMIC: stored as [");
+    finish(receive(first.message, 9999, 1));
+    assertViolation("I12_ATOMIC: also stored as");
   }
 
   @Test
   void halfABatchIsFound() {
     Send batch = invoke(4, 0);
     history.unknown(batch, "reset");
-    finish(receive(batch.firstId(), "m", 1));
-    assertViolation("I12_ATOMIC: 1 of 4 came");
+    assertThat(check().violations()).isEmpty();
+    finish(receive(batch));
+    assertViolation("is missing from its batch");
+  }
+
+  @Test
+  void aMessageThatIsRequeuedAndNeverReturnsIsLost() {
+    history.requeued(receive(publish()), 0);
+    assertViolation("I1_KEPT");
+  }
+
+  @Test
+  void anEmptiedMessageMustNotBeDelivered() {
+    Send emptied = publish();
+    channel.skip(call(Outcome.UNKNOWN), any -> Effect.CERTAIN);
+    Receipt first = receive(emptied);
+    channel.skip(call(Outcome.OK), any -> Effect.CERTAIN);
+    assertValid();
+    reconnect();
+    again(first, 2);
+    assertFinding("I2_EXPECTED: finished, removed");
+  }
+
+  @Test
+  void withoutOtherTrafficACrashExcusesOnlyARecentFin() {
+    Receipt old = finish(receive(publish()));
+    reconnect();
+    now += LIMITS.late().toMillis();
+    Receipt recent = finish(receive(publish()));
+    history.trouble("kill").end(Outcome.OK);
+    now += 5000;
+    reconnect();
+    finish(again(recent, 1));
+    assertValid();
+    finish(again(old, 1));
+    assertFinding("I3_SETTLED: came again after FIN");
+  }
+
+  @Test
+  void aFinIsStoredOnceItsChannelHasDrained() {
+    Receipt finished = finish(receive(publish()));
+    channel.drained(call(Outcome.OK));
+    kill();
+    reconnect();
+    assertValid();
+    finish(again(finished, 1));
+    assertFinding("I2_EXPECTED: finished, removed");
+  }
+
+  @Test
+  void aDeadLetterIsRedrivenOnce() {
+    Receipt dead = receive(publish());
+    history.reportedDead(dead);
+    finish(receive(dead.message, 9000, 1));
+    assertValid();
+    finish(receive(dead.message, 9001, 1));
+    assertFinding("I3_SETTLED: came again after FIN");
+  }
+
+  @Test
+  void maxAttemptsLimitsTheDeliveries() {
+    channel.settings.get("max-attempts").write(call(Outcome.OK), "1");
+    Receipt first = receive(publish());
+    history.requeued(first, 0);
+    assertValid();
+    again(first, 2);
+    assertFinding("I3_SETTLED: exceeds max-attempts");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRewindMustReplayUnlessRetentionMayHaveDeletedTheMessages(boolean hasRetention) {
+    topic.settings.get("retention-age").write(call(Outcome.OK), hasRetention ? "1s" : "");
+    channel.rewind(call(Outcome.OK), any -> Effect.CERTAIN);
+    channel.drained(call(Outcome.OK));
+    assertFindingUnless(hasRetention, "I1_KEPT");
+  }
+
+  @Test
+  void aRestoreBringsBackWhatWasUnfinishedInTheBackup() {
+    Send before = publish();
+    Call backup = call(Outcome.OK);
+    Send after = publish();
+    finish(receive(before));
+    history.restore(backup, call(Outcome.OK));
+    reconnect();
+    assertValid();
+    receive(after);
+    assertFinding("I2_EXPECTED: finished, removed");
+    channel.drained(call(Outcome.OK));
+    assertFinding("I1_KEPT: 0:200");
+  }
+
+  @Test
+  void aRecoveryMayLoseOnlyTheNewestMessages() {
+    Send older = publish();
+    now++;
+    long safe = now;
+    publish();
+    topic.allowLoss(safe);
+    assertViolation("I1_KEPT");
+    finish(receive(older));
+    assertThat(check().violations()).isEmpty();
+  }
+
+  @Test
+  void anIdIsIssuedOnce() {
+    finish(receive(publish().messages.get(0), 7, 1));
+    assertFinding("have the same ID");
+    history.areNodesIndependent = true;
+    assertValid();
+  }
+
+  @Test
+  void aBatchIsStoredInOnePiece() {
+    Send batch = publish(2, 0);
+    finish(receive(batch));
+    finish(receive(batch.messages.get(1), 9000, 1));
+    assertFinding("is stored apart from its batch");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void pipelinedPublishesAreStoredAndDeliveredInOrder(boolean hasTwoConnections) {
+    Send first = invoke(1, 0);
+    Send second = invoke(1, 0);
+    first.follow(1);
+    second.follow(hasTwoConnections ? 2 : 1);
+    List.of(first, second).forEach(history::ok);
+    finish(receive(second.messages.get(0), 9000, 1));
+    finish(receive(first.messages.get(0), 9001, 1));
+    assertFindingUnless(hasTwoConnections, "is stored before");
+    assertFindingUnless(hasTwoConnections, "passed over");
+  }
+
+  @Test
+  void onlyMessagesWithAnotherKeyMayOvertake() {
+    channel.settings.get("order-by").write(call(Outcome.OK), "key");
+    key = "one";
+    receive(publish());
+    key = "another";
+    finish(receive(publish()));
+    assertValid();
+    key = "one";
+    receive(publish());
+    assertFinding("overtook");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anOrderedTopicHasOneMessageOfABatchInFlight(boolean isFinished) {
+    topic.isOrdered.write(call(Outcome.OK), true);
+    Send batch = publish(2, 0);
+    Receipt first = receive(batch);
+    if (isFinished) {
+      finish(first);
+    }
+    receive(batch.messages.get(1), first.id + 1, 1);
+    assertFindingUnless(isFinished, "overtook");
+  }
+
+  @Test
+  void aCrashRepeatsOnlyTheLatestMessageOfAKey() {
+    channel.settings.get("order-by").write(call(Outcome.OK), "key");
+    key = "one";
+    Receipt older = finish(receive(publish()));
+    Receipt latest = finish(receive(publish()));
+    kill();
+    reconnect();
+    finish(again(latest, 2));
+    assertValid();
+    finish(again(older, 2));
+    assertFinding("I4_ORDERED");
+  }
+
+  @Test
+  void aConsumerHoldsNoMoreThanItsReadyCount() {
+    Receipt first = receive(publish());
+    for (int held = 1; held < READY; held++) {
+      receive(publish());
+    }
+    finish(first);
+    receive(publish());
+    assertValid();
+    receive(publish());
+    assertFinding("I5_WITHHELD: exceeds RDY");
+  }
+
+  @Test
+  void attemptsAreSkippedOnlyIfAnotherConsumerMayHaveHadTheMessage() {
+    Receipt first = receive(publish());
+    history.requeued(first, 0);
+    finish(again(first, 3));
+    assertFinding("I6_TIMELY: attempts are skipped");
+    channel.hideConsumer(history.begin());
+    assertValid();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aCrashUndoesOnlyRecentAttempts(boolean isRecent) {
+    Receipt first = receive(publish());
+    history.requeued(first, 0);
+    history.requeued(again(first, 2), 5000);
+    work(isRecent ? 10 : 1600);
+    kill();
+    reconnect();
+    finish(again(first, 1));
+    assertFindingUnless(isRecent, "I6_TIMELY: a fault undid an old attempt");
+  }
+
+  @Test
+  void aMessageThatDoesNotTimeOutIsFound() {
+    Receipt held = receive(publish());
+    now += MESSAGE_TIMEOUT.plus(LIMITS.late()).toMillis();
+    finish(again(held, 2));
+    assertViolation("I6_TIMELY: did not time out");
+  }
+
+  @Test
+  void aPauseAndATtlHoldMessagesBack() {
+    topic.settings.get("ttl").write(call(Outcome.OK), "1s");
+    Send old = publish();
+    finish(receive(publish(1, now)));
+    assertValid();
+    now += 600_000;
+    reconnect();
+    receive(old);
+    assertFinding("I5_WITHHELD: expired");
+    channel.isPaused.write(call(Outcome.OK), true);
+    receive(publish());
+    assertFinding("I5_WITHHELD: delivered during a pause");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {6_000, 11_000})
+  void aTtlExcusesOnlyALossAfterTheEndOfTheDelayAndTheTtl(int age) {
+    topic.settings.get("ttl").write(call(Outcome.OK), "5s");
+    publish(1, now + 5000);
+    now += age;
+    channel.drained(call(Outcome.OK));
+    assertFindingUnless(age > 10_000, "I1_KEPT");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1_000, 6_000})
+  void aTtlDoesNotExcuseAMessageThatWasPassedOverBeforeItExpired(int age) {
+    topic.settings.get("ttl").write(call(Outcome.OK), "5s");
+    publish().messages.get(0).id = 200;
+    now += age;
+    finish(receive(publish()));
+    now += 60_000;
+    channel.drained(call(Outcome.OK));
+    assertFindingUnless(age > 5_000, "passed over");
+  }
+
+  @Test
+  void aFullTopicDropsOnlyOldMessages() {
+    topic.settings.get("limit-bytes").write(call(Outcome.OK), "2MiB");
+    topic.settings.get("when-full").write(call(Outcome.OK), "drop-oldest");
+    publish();
+    publish().messages.get(0).bytes = 2 << 20;
+    channel.drained(call(Outcome.OK));
+    assertValid();
+    publish();
+    channel.drained(call(Outcome.OK));
+    assertFinding("I1_KEPT: 0:202");
+  }
+
+  /** A rule that compares all pairs of messages would not finish. */
+  @Test
+  void aHundredThousandMessagesAreChecked() {
+    work(250_000);
+    channel.settings.get("order-by").write(call(Outcome.OK), "key");
+    key = "one";
+    work(250_000);
+
+    assertThat(check().violations()).isEmpty();
+  }
+
+  private Call call(Outcome outcome) {
+    now += 10;
+    Call call = history.begin().end(outcome);
+    now += 10;
+    return call;
+  }
+
+  private void reconnect() {
+    history.closed(session, "CLS");
+    session.wasHeard();
+    now++;
+    session = open(channel);
+  }
+
+  /** What the rules for scripts find. */
+  private List<String> findings() {
+    return new Checker(LIMITS).check(history).stream().map(Finding::getMessage).toList();
+  }
+
+  private void assertValid() {
+    assertThat(findings()).isEmpty();
+  }
+
+  private void assertFinding(String text) {
+    assertThat(findings()).anyMatch(finding -> finding.contains(text));
+  }
+
+  private void assertFindingUnless(boolean isValid, String text) {
+    if (isValid) {
+      assertValid();
+    } else {
+      assertFinding(text);
+    }
   }
 
   private Send publish() {
@@ -399,22 +720,32 @@ class CheckerTest {
   }
 
   private Send invoke(int count, long dueAt) {
-    Send send = history.invoke(StampedMessage.id(1, published), count, "topic", dueAt, "");
+    Send send = history.invoke(published, count, "topic", dueAt, key);
     published += count;
     return send;
   }
 
   private Receipt receive(Send send) {
-    return receive(send.firstId(), "m" + send.firstId(), 1);
+    return receive(send.messages.get(0), send.firstId(), 1);
   }
 
-  private Receipt receive(long id, String messageId, int attempt) {
+  private Receipt again(Receipt before, int attempt) {
+    return receive(before.message, before.id, attempt);
+  }
+
+  private Receipt receive(Message message, long id, int attempt) {
     now++;
-    return history.received(session, messageId, attempt, body(id)).orElseThrow();
+    return history
+        .received(session, "%016x".formatted(id), attempt, body(message.number))
+        .orElseThrow();
+  }
+
+  private ConsumerSession open(ChannelHistory subscribed) {
+    return history.opened(subscribed, MESSAGE_TIMEOUT, READY);
   }
 
   private byte[] body(long id) {
-    return new StampedMessage(id, history.sendOf(id).dueAt(), "topic").body(random);
+    return new StampedMessage(id, 0, "topic").body(random);
   }
 
   private Receipt finish(Receipt receipt) {
@@ -437,7 +768,7 @@ class CheckerTest {
     window.close();
   }
 
-  private static Account topic(long messageCount) {
+  private static Account counted(long messageCount) {
     return new Account("node0", "topic", "", 0, 0, 0, messageCount);
   }
 

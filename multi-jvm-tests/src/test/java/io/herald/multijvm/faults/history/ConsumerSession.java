@@ -1,45 +1,47 @@
 package io.herald.multijvm.faults.history;
 
-import java.time.Duration;
-
 /** One consumer connection. Its in-flight messages are released when it closes. */
 public final class ConsumerSession {
-  private final int number;
-  private final ChannelKey channel;
-  private final Duration messageTimeout;
-  private final long openedAt;
-  private volatile long closedAt = Long.MAX_VALUE;
+  final ChannelHistory channel;
 
-  ConsumerSession(int number, ChannelKey channel, Duration messageTimeout, long openedAt) {
-    this.number = number;
+  /** How long it may hold a message. */
+  final long timeoutMillis;
+
+  final int readyCount;
+
+  /** An instant before its SUB. */
+  final long openedAt;
+
+  /** The maximum value while it is open. */
+  volatile long closedAt = Long.MAX_VALUE;
+
+  private final String name;
+  private volatile boolean wasHeard;
+
+  ConsumerSession(ChannelHistory channel, long timeoutMillis, int readyCount, long openedAt) {
     this.channel = channel;
-    this.messageTimeout = messageTimeout;
+    this.timeoutMillis = timeoutMillis;
+    this.readyCount = readyCount;
     this.openedAt = openedAt;
+    this.name = "consumer " + channel.sessions.size() + " of " + channel;
   }
 
   synchronized void close(long now) {
     closedAt = Math.min(closedAt, now);
   }
 
-  public int number() {
-    return number;
+  /** Records that the node had read all of its replies when it closed. */
+  public void wasHeard() {
+    wasHeard = true;
   }
 
-  public ChannelKey channel() {
-    return channel;
+  /** From when on its latest replies may be lost; the maximum value if never. */
+  long brokenAt() {
+    return wasHeard ? Long.MAX_VALUE : closedAt;
   }
 
-  /** How long it may hold a message. */
-  Duration messageTimeout() {
-    return messageTimeout;
-  }
-
-  long openedAt() {
-    return openedAt;
-  }
-
-  /** When it closed, in epoch milliseconds; the maximum value while it is open. */
-  long closedAt() {
-    return closedAt;
+  @Override
+  public String toString() {
+    return name;
   }
 }

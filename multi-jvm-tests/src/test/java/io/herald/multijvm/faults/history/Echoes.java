@@ -1,37 +1,32 @@
 package io.herald.multijvm.faults.history;
 
+import io.herald.protocol.message.MessageId;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
 /**
  * Infers when the nodes were making progress. FIN, REQ and TOUCH have no response, and elapsed time
- * proves little on a busy machine. But if a published after some instant reaches a consumer (an
- * echo), the store, the partition and the connection have all run since then.
+ * proves little on a busy machine. But if a message published after some instant reaches a consumer
+ * (an echo), the store, the partition and the connection have all run since then.
  */
 final class Echoes {
-  private static final int OFFSET_DIGITS = 12;
-
-  private record Way(ConsumerSession session, String partition) {
+  private record Way(ConsumerSession session, int partition) {
     static Way of(Receipt receipt) {
-      String id = receipt.messageId();
-      return new Way(receipt.session(), id.substring(0, Math.max(0, id.length() - OFFSET_DIGITS)));
+      return new Way(receipt.session, MessageId.partition(receipt.id));
     }
   }
 
-  /** For each publish time, the first arrival of a published at or after it. */
+  /** For each publish time, the first arrival of a message published at or after it. */
   private final Map<Way, NavigableMap<Long, Long>> arrivals = new HashMap<>();
 
   Echoes(History history) {
     for (ChannelHistory channel : history.channels()) {
-      for (List<Receipt> same : channel.receipts().values()) {
-        for (Receipt receipt : same) {
-          arrivals
-              .computeIfAbsent(Way.of(receipt), way -> new TreeMap<>())
-              .merge(history.sendOf(receipt.id()).invokedAt(), receipt.receivedAt(), Math::min);
-        }
+      for (Receipt receipt : channel.receipts) {
+        arrivals
+            .computeIfAbsent(Way.of(receipt), way -> new TreeMap<>())
+            .merge(receipt.message.publish.begin, receipt.receivedAt, Math::min);
       }
     }
     for (NavigableMap<Long, Long> times : arrivals.values()) {
@@ -44,8 +39,8 @@ final class Echoes {
   }
 
   /**
-   * The first arrival, on the receipt's route, of a published after this time; the maximum value if
-   * there was none.
+   * The first arrival, on the receipt's route, of a message published after this time; the maximum
+   * value if there was none.
    */
   long after(long time, Receipt receipt) {
     Map.Entry<Long, Long> first = arrivals.get(Way.of(receipt)).higherEntry(time);
@@ -57,6 +52,6 @@ final class Echoes {
    * echo shows that the consumer sent it, and the second that the node read it.
    */
   long heardAt(Receipt receipt) {
-    return after(after(receipt.saidAt(), receipt), receipt);
+    return after(after(receipt.saidAt, receipt), receipt);
   }
 }

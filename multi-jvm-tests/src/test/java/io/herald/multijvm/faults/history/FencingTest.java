@@ -1,6 +1,5 @@
 package io.herald.multijvm.faults.history;
 
-import static io.herald.multijvm.faults.history.Invariant.I8_FENCED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -45,8 +44,8 @@ class FencingTest {
     fencing.stored("segment|topic|1|0|0", 7, "first");
     fencing.stored("segment|topic|1|0|0", 7, "second");
     assertThat(history.findings())
-        .containsExactly(
-            new Finding(I8_FENCED, "number 7 of segment|topic|1|0|0 is by first and second"));
+        .extracting(Finding::getMessage)
+        .containsExactly("I8_FENCED: number 7 of segment|topic|1|0|0 is by first and second");
   }
 
   @Test
@@ -54,6 +53,7 @@ class FencingTest {
     fencing.owned(KEY, 3, 10);
     fencing.owned(KEY, 2, 20);
     assertThat(history.findings())
-        .containsExactly(new Finding(I8_FENCED, "epoch of partition|topic/0 fell from 3 to 2"));
+        .extracting(Finding::getMessage)
+        .containsExactly("I8_FENCED: epoch of partition|topic/0 fell from 3 to 2");
   }
 }

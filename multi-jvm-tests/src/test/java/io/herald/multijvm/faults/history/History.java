@@ -1,13 +1,14 @@
 package io.herald.multijvm.faults.history;
 
+import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.Receipt.State;
-import io.herald.multijvm.faults.history.Send.Outcome;
 import io.herald.protocol.error.ErrorCode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -15,39 +16,52 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
-import java.util.stream.LongStream;
 
 /**
- * Everything that the participants observed in one round. Each event is also written to a file for
- * analyzing failures.
+ * Everything that the clients of one round or script have observed. Most events are also written to
+ * a file for analyzing failures. Times are those of the given clock. Thread-safe.
  */
 public final class History implements AutoCloseable {
+  /** A restore that sets everything back to its state during a backup. */
+  public record Restore(Call backup, Call call) {}
+
+  /** A change of owners; of any topic's partitions if {@code topic} is empty. */
   private record HandOver(String topic, long from, long to) {}
 
-  private record Trouble(long from, long to) {}
+  public final List<Restore> restores = new CopyOnWriteArrayList<>();
 
-  private record Loss(String topic, long from, long to) {}
+  /**
+   * Whether disks have been small, so that writes fail, and segments are deleted or evicted early.
+   */
+  public volatile boolean wasDiskSmall;
 
-  private final Queue<Loss> losses = new ConcurrentLinkedQueue<>();
+  /**
+   * Whether several nodes each store their part of a topic, with partitions and IDs of the same
+   * names.
+   */
+  public volatile boolean areNodesIndependent;
+
   private final LongSupplier clock;
   private final HistoryFile file;
-  private final Map<Long, Send> sendOf = new ConcurrentHashMap<>();
+  private final Map<String, TopicHistory> topics = new ConcurrentSkipListMap<>();
+  private final Map<Long, Message> messages = new ConcurrentHashMap<>();
   private final Queue<Send> sends = new ConcurrentLinkedQueue<>();
-  private final Map<ChannelKey, ChannelHistory> channels = new ConcurrentHashMap<>();
-  private final Queue<FaultWindow> windows = new ConcurrentLinkedQueue<>();
-  private final Queue<HandOver> handOvers = new ConcurrentLinkedQueue<>();
-  private final Queue<Trouble> troubles = new ConcurrentLinkedQueue<>();
-  private final Queue<String> foreignMessages = new ConcurrentLinkedQueue<>();
+  private final List<FaultWindow> windows = new CopyOnWriteArrayList<>();
+  private final List<HandOver> handOvers = new CopyOnWriteArrayList<>();
+  private final List<Call> troubles = new CopyOnWriteArrayList<>();
   private final Queue<String> errorFrames = new ConcurrentLinkedQueue<>();
   private final Queue<Finding> findings = new ConcurrentLinkedQueue<>();
   private final AtomicLong residentMax = new AtomicLong();
   private final AtomicLong acknowledged = new AtomicLong();
-  private final AtomicInteger sessions = new AtomicInteger();
+  private final AtomicLong sequences = new AtomicLong();
 
   /**
+   * Creates an empty history.
+   *
    * @param file the event log
    * @param clock the nodes' clock, in epoch milliseconds
    */
@@ -56,160 +70,144 @@ public final class History implements AutoCloseable {
     this.file = new HistoryFile(file);
   }
 
-  /** Before its bytes are sent: from now on the broker may deliver it. */
-  public Send invoke(long firstId, int count, String topic, long dueAt, String key) {
-    Send send = new Send(firstId, count, topic, dueAt, key, now());
-    for (long id = firstId; id < send.endId(); id++) {
-      sendOf.put(id, send);
-    }
-    sends.add(send);
-    file.add(send.invokedAt(), "invoke", send);
-    return send;
+  public long now() {
+    return clock.getAsLong();
   }
 
-  /** Records an OK. The broker must now deliver the message. */
-  public void ok(Send send) {
-    send.end(Outcome.OK, now());
-    acknowledged.addAndGet(send.count());
-    file.add(send.endedAt(), "ok", send);
+  /** A call that begins now. */
+  public Call begin() {
+    return new Call(this, now());
   }
 
-  /** Records an error frame. */
-  public void failed(Send send, String frame) {
-    boolean isRefused = !frame.contains(ErrorCode.OUTCOME_UNKNOWN);
-    send.end(isRefused ? Outcome.FAILED : Outcome.UNKNOWN, now());
-    errorFrames.add(frame);
-    file.add(send.endedAt(), "fail " + frame, send);
+  /** A successful call in the past. */
+  public Call between(long from, long to) {
+    return new Call(this, from).succeededAt(to);
   }
 
-  /** Records that no response will arrive. */
-  public void unknown(Send send, String why) {
-    send.end(Outcome.UNKNOWN, now());
-    file.add(send.endedAt(), "unknown " + why, send);
+  public TopicHistory topic(String name) {
+    return topics.computeIfAbsent(name, any -> new TopicHistory(this, name));
+  }
+
+  public ChannelHistory channel(ChannelKey key) {
+    return topic(key.topic()).channel(key.channel());
   }
 
   /** The broker has confirmed that this channel exists. */
   public void channelExists(ChannelKey key) {
-    long now = now();
-    channel(key).existsFrom(now);
-    file.add(now, "channel", key);
+    long before = now() - 1;
+    channel(key).create(between(before, before));
+    file.add(before, "channel", key);
   }
 
-  /** The channel is ordered by key, and may store each FIN before the key's next delivery. */
-  public void channelIsOrdered(ChannelKey key, boolean storesFins) {
-    channel(key).isOrdered = true;
-    channel(key).storesFins = storesFins;
+  // Publishers
+
+  /** Before its bytes are sent: from now on the broker may deliver it. */
+  public Send invoke(long firstId, int count, String topic, long dueAt, String key) {
+    Send send = new Send(topic(topic), firstId, count, dueAt, key);
+    send.messages.forEach(message -> messages.put(message.number, message));
+    send.topic.messages.addAll(send.messages);
+    sends.add(send);
+    file.add(send.begin, "invoke", send);
+    return send;
   }
 
-  /** A recovery may lose what happened to this topic since a time in epoch milliseconds. */
-  public void allowLoss(String topic, long since) {
-    losses.add(new Loss(topic, since, now()));
-    troubled(since, now(), "recovery of " + topic);
+  /** Identifies a connection, or a publisher that waits for each OK; see {@link Send#follow}. */
+  public long newSequence() {
+    return sequences.incrementAndGet();
   }
 
-  boolean hasLoss(String topic) {
-    return losses.stream().anyMatch(loss -> loss.topic().equals(topic));
+  /** Records an OK. The broker must now deliver the messages. */
+  public void ok(Send send) {
+    send.end(Outcome.OK);
+    acknowledged.addAndGet(send.count());
+    file.add(send.end(), "ok", send);
   }
 
-  boolean isDoubtful(Send send) {
-    return !losses.isEmpty()
-        && losses.stream()
-            .anyMatch(
-                loss ->
-                    loss.topic().equals(send.topic())
-                        && send.invokedAt() <= loss.to()
-                        && (!send.isAcknowledged() || send.endedAt() >= loss.from()));
+  /** Records an error frame. */
+  public void failed(Send send, String frame) {
+    send.end(frame.contains(ErrorCode.OUTCOME_UNKNOWN) ? Outcome.UNKNOWN : Outcome.REJECTED);
+    errorFrames.add(frame);
+    file.add(now(), "fail " + frame, send);
   }
 
-  /** The IDs of a topic's messages that were acknowledged before a time, and must still exist. */
-  public Set<Long> acknowledgedBefore(String topic, long time) {
-    Set<Long> ids = new HashSet<>();
-    for (Send send : sends) {
-      if (send.topic().equals(topic)
-          && send.isAcknowledged()
-          && send.endedAt() < time
-          && !isDoubtful(send)) {
-        LongStream.range(send.firstId(), send.endId()).forEach(ids::add);
-      }
-    }
-    return ids;
+  /** Records that no response will arrive. */
+  public void unknown(Send send, String why) {
+    send.end(Outcome.UNKNOWN);
+    file.add(now(), "unknown " + why, send);
   }
 
-  /**
-   * Whether a topic's consumers have received a message sent after a time, and all earlier ones.
-   */
-  public boolean hasProgressed(String topic, long since) {
-    for (Send send : sends) {
-      if (send.topic().equals(topic) && send.isAcknowledged()) {
-        if (!isReceivedEverywhere(send, false)) {
-          return false;
-        } else if (send.invokedAt() > since) {
-          return true;
-        }
-      }
-    }
-    return false;
-  }
+  // Consumers
 
-  /** A consumer is subscribed. */
-  public ConsumerSession opened(ChannelKey channel, Duration messageTimeout) {
+  /** A consumer is about to subscribe. */
+  public ConsumerSession opened(ChannelHistory channel, Duration messageTimeout, int readyCount) {
     ConsumerSession session =
-        new ConsumerSession(sessions.incrementAndGet(), channel, messageTimeout, now());
-    channel(channel).consumedFrom(session.openedAt());
-    file.add(session.openedAt(), "consumer " + session.number(), channel);
+        new ConsumerSession(channel, messageTimeout.toMillis(), readyCount, now());
+    channel.sessions.add(session);
+    file.add(session.openedAt, "opened", session);
     return session;
   }
 
   /** The broker has closed a consumer's connection, or the consumer is about to. */
   public void closed(ConsumerSession session, String why) {
     session.close(now());
-    file.add(session.closedAt(), "end of consumer " + session.number(), why);
+    file.add(session.closedAt, "closed: " + why, session);
   }
 
-  /** Records a delivery. Returns empty if this test did not send the message. */
+  /** Records the delivery of a {@link StampedMessage}. Returns empty if it was never sent. */
   public Optional<Receipt> received(
       ConsumerSession session, String messageId, int attempt, byte[] body) {
-    long now = now();
-    Optional<StampedMessage> message = StampedMessage.decode(body);
-    if (message.isEmpty() || isStrange(message.get(), session.channel())) {
-      foreignMessages.add(session.channel() + ": " + messageId + " " + message);
-      file.add(now, "foreign", messageId + " " + message);
-      return Optional.empty();
+    Optional<StampedMessage> stamp = StampedMessage.decode(body);
+    Optional<Message> message =
+        stamp
+            .filter(each -> each.topic().equals(session.channel.topic.name))
+            .map(each -> messages.get(each.id()));
+    if (message.isEmpty()) {
+      found(
+          Invariant.I2_EXPECTED,
+          session + " got " + messageId + ", which was never sent: " + stamp);
     }
-    long id = message.get().id();
-    Receipt receipt = new Receipt(session, id, messageId, attempt, now);
-    channel(session.channel()).add(receipt);
-    file.add(now, "got " + messageId, receipt);
-    return Optional.of(receipt);
+    return message.map(each -> received(session, messageId, attempt, each));
   }
 
-  private boolean isStrange(StampedMessage message, ChannelKey channel) {
-    return !message.topic().equals(channel.topic()) || !sendOf.containsKey(message.id());
+  /** Records a delivery. */
+  public Receipt received(ConsumerSession session, String messageId, int attempt, Message message) {
+    Receipt receipt =
+        session.channel.add(session, message, HexFormat.fromHexDigitsToLong(messageId), attempt);
+    file.add(receipt.receivedAt, "got", receipt);
+    return receipt;
   }
 
   /** FIN is about to be sent. */
   public void finished(Receipt receipt) {
-    receipt.say(State.FINISHED, now(), 0);
-    file.add(receipt.saidAt(), "fin", receipt);
+    say(receipt, State.FINISHED, "fin");
   }
 
   /** REQ is about to be sent. */
   public void requeued(Receipt receipt, long delayMillis) {
-    receipt.say(State.REQUEUED, now(), delayMillis);
-    file.add(receipt.saidAt(), "req " + delayMillis, receipt);
+    receipt.requeuedUntil = now() + delayMillis;
+    say(receipt, State.REQUEUED, "req " + delayMillis);
+  }
+
+  /** A request to dead-letter it, or the reason for its failure, is about to be sent. */
+  public void reportedDead(Receipt receipt) {
+    receipt.isReportedDead = true;
+    requeued(receipt, 0);
   }
 
   /** TOUCH is about to be sent. */
   public void touched(Receipt receipt) {
-    receipt.say(State.HELD, now(), 0);
-    file.add(receipt.saidAt(), "touch", receipt);
+    say(receipt, State.TOUCHED, "touch");
   }
 
   /** FIN, REQ or TOUCH was rejected. */
   public void refused(Receipt receipt, String frame) {
-    receipt.say(State.REFUSED, now(), 0);
     errorFrames.add(frame);
-    file.add(receipt.saidAt(), "refused", receipt);
+    say(receipt, State.REFUSED, frame);
+  }
+
+  private void say(Receipt receipt, State state, String what) {
+    receipt.say(state, now());
+    file.add(receipt.saidAt, what, receipt.messageId());
   }
 
   /** An error frame that belongs to no message. */
@@ -217,6 +215,8 @@ public final class History implements AutoCloseable {
     errorFrames.add(frame);
     file.add(now(), "error frame to " + who, frame);
   }
+
+  // Faults
 
   /** Starts a fault window; close it once the fault is repaired. */
   public FaultWindow fault(String name) {
@@ -237,26 +237,39 @@ public final class History implements AutoCloseable {
     return now;
   }
 
-  /** A partition of this topic has changed owners since {@code from}, in epoch milliseconds. */
+  /** A partition of this topic has changed owners since {@code from}. */
   void handedOver(String topic, long from) {
-    HandOver handOver = new HandOver(topic, from, now());
-    handOvers.add(handOver);
-    file.add(handOver.to(), "handed over", topic);
+    handOvers.add(new HandOver(topic, from, now()));
+    file.add(now(), "handed over", topic);
   }
 
-  /** Partitions of any topic may have moved during this interval, in epoch milliseconds. */
+  /** Partitions of any topic may have moved during this interval. */
   public void moved(long from, long to) {
-    channels.keySet().forEach(key -> handOvers.add(new HandOver(key.topic(), from, to)));
+    handOvers.add(new HandOver("", from, to));
     file.add(from, "moved until", to);
   }
 
   /**
-   * Nodes lost contact with each other or their store during this interval without an injected
-   * fault. This excuses only redeliveries.
+   * Nodes lost contact with each other or their store during this interval. Unlike a fault window,
+   * this excuses no delay.
    */
   public void troubled(long from, long to, String how) {
-    troubles.add(new Trouble(from, to));
+    troubles.add(between(from, to));
     file.add(from, "trouble until " + to, how);
+  }
+
+  /** The same from now until the returned call ends. */
+  public Call trouble(String how) {
+    Call call = begin();
+    troubles.add(call);
+    file.add(call.begin, "trouble", how);
+    return call;
+  }
+
+  /** Everything is set back to its state during a backup. */
+  public void restore(Call backup, Call call) {
+    restores.add(new Restore(backup, call));
+    channels().forEach(channel -> channel.interrupt(call));
   }
 
   /** A node's resident memory in bytes. */
@@ -275,66 +288,81 @@ public final class History implements AutoCloseable {
     file.add(now(), "note", text);
   }
 
+  // Queries
+
   /** Messages acknowledged so far. */
   public long acknowledgedCount() {
     return acknowledged.get();
   }
 
-  /** True if every acknowledged message has reached every channel that must receive it. */
-  public boolean isAllReceived() {
-    return sends.stream()
-        .filter(Send::isAcknowledged)
-        .allMatch(send -> isReceivedEverywhere(send, true));
-  }
-
-  private boolean isReceivedEverywhere(Send send, boolean isFinal) {
-    for (ChannelHistory channel : channels.values()) {
-      if (channel.isOwed(send)
-          && !isDoubtful(send)
-          && (isFinal || channel.consumedFrom() < Long.MAX_VALUE)) {
-        for (long id = send.firstId(); id < send.endId(); id++) {
-          if (!channel.has(id)) {
-            return false;
-          }
-        }
+  /**
+   * The numbers of a topic's messages that were acknowledged before a time, and must still exist.
+   */
+  public Set<Long> acknowledgedBefore(String topic, long time) {
+    Set<Long> numbers = new HashSet<>();
+    for (Message message : topic(topic).messages) {
+      if (message.publish.isOk() && message.publish.end() < time && !message.isDoubtful) {
+        numbers.add(message.number);
       }
     }
-    return true;
+    return numbers;
+  }
+
+  /** True if consumers have finished every message that a channel must deliver. */
+  public boolean isAllFinished() {
+    long after = now() + 1;
+    return channels().stream()
+        .allMatch(
+            channel ->
+                channel.topic.messages.stream()
+                    .noneMatch(each -> channel.isOwed(each, after, after)));
+  }
+
+  /** True if a fault was active at any time during the interval. */
+  public boolean isFaulty(long from, long to) {
+    for (FaultWindow window : windows) {
+      if (window.touches(from, to)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** True if nodes may have lost their latest changes during the interval. */
+  boolean isUpset(long from, long to) {
+    return isFaulty(from, to) || Call.anyOverlaps(troubles, from, to);
+  }
+
+  /** True if a partition of this topic may have changed owners gracefully during the interval. */
+  boolean isHandedOver(TopicHistory topic, long from, long to) {
+    for (HandOver each : handOvers) {
+      if ((each.topic().isEmpty() || each.topic().equals(topic.name))
+          && each.from() <= to
+          && from <= each.to()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  boolean isDisrupted(TopicHistory topic, long from, long to) {
+    return isUpset(from, to) || isHandedOver(topic, from, to);
   }
 
   Collection<Send> sends() {
     return sends;
   }
 
-  Send sendOf(long id) {
-    return sendOf.get(id);
+  Collection<TopicHistory> topics() {
+    return topics.values();
   }
 
-  Collection<ChannelHistory> channels() {
-    return channels.values();
-  }
-
-  /** True if a fault was active at any time during the interval. */
-  public boolean isFaulty(long from, long to) {
-    return windows.stream().anyMatch(window -> window.touches(from, to));
-  }
-
-  boolean isTroubled(long from, long to) {
-    return troubles.stream().anyMatch(each -> each.from() <= to && from <= each.to());
-  }
-
-  /** True if a partition of this topic may have changed owners during the interval. */
-  boolean isHandedOver(String topic, long from, long to) {
-    return handOvers.stream()
-        .anyMatch(each -> each.topic().equals(topic) && each.from() <= to && from <= each.to());
+  List<ChannelHistory> channels() {
+    return topics().stream().flatMap(topic -> topic.channels.stream()).toList();
   }
 
   List<FaultWindow> windows() {
-    return List.copyOf(windows);
-  }
-
-  List<String> foreignMessages() {
-    return List.copyOf(foreignMessages);
+    return windows;
   }
 
   List<String> errorFrames() {
@@ -347,14 +375,6 @@ public final class History implements AutoCloseable {
 
   long residentMax() {
     return residentMax.get();
-  }
-
-  private ChannelHistory channel(ChannelKey key) {
-    return channels.computeIfAbsent(key, ChannelHistory::new);
-  }
-
-  private long now() {
-    return clock.getAsLong();
   }
 
   /** The path of the event log. */

@@ -4,13 +4,15 @@ package io.herald.multijvm.faults.history;
 public enum Invariant {
   /** No acknowledged message is lost, on any channel that existed when it was sent. */
   I1_KEPT,
-  /** Only sent messages are delivered, and their bodies are intact. */
+  /** Only messages that were sent and not removed are delivered, and their bodies are intact. */
   I2_EXPECTED,
   /** Finished and in-flight messages are not redelivered, except for a few during faults. */
   I3_SETTLED,
   /** Messages are stored and delivered in the order that their connection or key requires. */
   I4_ORDERED,
-  /** Deferred messages are never early and not too late, and attempt counts increase. */
+  /** Nothing is delivered during a pause, after its TTL, or beyond a ready count. */
+  I5_WITHHELD,
+  /** Delays and message timeouts end neither early nor much too late, and attempts are counted. */
   I6_TIMELY,
   /** Once the cluster is idle, no messages are left and the counters match what was stored. */
   I7_BALANCED,
@@ -18,9 +20,9 @@ public enum Invariant {
   I8_FENCED,
   /** Publishing and consuming continue through a majority, and resume soon after a fault. */
   I9_RECOVERED,
-  /** Only documented errors on the wire, bounded memory. */
+  /** Only documented errors on the wire, no stack traces, bounded memory. */
   I10_ORDERLY,
-  /** Deleted stays deleted, created stays created. */
+  /** Responses agree with earlier requests: deleted stays deleted, created stays created. */
   I11_REMEMBERED,
   /** A publish is stored at most once, whole or not at all. */
   I12_ATOMIC,

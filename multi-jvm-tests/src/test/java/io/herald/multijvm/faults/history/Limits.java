@@ -6,8 +6,8 @@ import java.time.Duration;
  * The tolerances that the checker allows.
  *
  * @param settle the maximum time until a FIN is durable
- * @param late how late a deferred message may be; this only detects stuck messages, because nodes
- *     on a busy machine may stall for seconds
+ * @param late how late a node may read a reply, store a FIN, end a delay or expire a message; this
+ *     only detects stuck messages, because nodes on a busy machine may stall for seconds
  * @param recovery how soon publishing and consuming must resume after a fault
  * @param duplicateShare the fraction of a round's deliveries that may be of finished messages,
  *     since a crash can undo the latest FINs

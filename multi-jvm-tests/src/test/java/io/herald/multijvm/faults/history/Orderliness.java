@@ -20,6 +20,6 @@ final class Orderliness {
     if (history.residentMax() > limits.residentBytes()) {
       violations.add(I10_ORDERLY, "a node occupied " + history.residentMax() + " bytes");
     }
-    history.findings().forEach(finding -> violations.add(finding.invariant(), finding.text()));
+    history.findings().forEach(violations::add);
   }
 }

@@ -1,93 +1,111 @@
 package io.herald.multijvm.faults.history;
 
+import io.herald.protocol.message.MessageId;
+
 /** One delivery of a message to a consumer, and the consumer's reply. */
 public final class Receipt {
   /** The consumer's latest reply. */
-  public enum State {
-    /** Nothing, or TOUCH. */
+  enum State {
     HELD,
-    /** FIN. */
+    TOUCHED,
     FINISHED,
-    /** REQ. */
     REQUEUED,
-    /** FIN, REQ or TOUCH was rejected, because the message had timed out. */
+    /** FIN, REQ or TOUCH was rejected, because the message was no longer in flight. */
     REFUSED
   }
 
-  private final ConsumerSession session;
-  private final long id;
-  private final String messageId;
-  private final int attempt;
-  private final long receivedAt;
-  private volatile State state = State.HELD;
-  private volatile long saidAt;
-  private volatile long notBefore;
-  private volatile long finishedAt = Long.MAX_VALUE;
+  public final Message message;
 
-  Receipt(ConsumerSession session, long id, String messageId, int attempt, long receivedAt) {
-    this.session = session;
-    this.id = id;
-    this.messageId = messageId;
-    this.attempt = attempt;
-    this.receivedAt = receivedAt;
-    this.saidAt = receivedAt;
-  }
+  /** The broker's message ID. */
+  public final long id;
 
-  void say(State what, long now, long delayMillis) {
-    state = what;
-    finishedAt = what == State.FINISHED ? now : finishedAt;
-    saidAt = now;
-    notBefore = now + delayMillis;
-  }
+  /** How often this consumer has received this ID, including this time. */
+  public final int count;
 
-  public ConsumerSession session() {
-    return session;
-  }
+  final ConsumerSession session;
+  final int attempt;
+  final long receivedAt;
 
-  /** The ID of the {@link StampedMessage}. */
-  public long id() {
-    return id;
-  }
+  /** Its index among the deliveries of its channel. */
+  final int position;
 
-  /** The broker's message ID. A second ID means that the message was stored twice. */
-  public String messageId() {
-    return messageId;
-  }
+  /** What the same consumer received with this ID before; null if nothing. */
+  final Receipt previous;
 
-  public int attempt() {
-    return attempt;
-  }
+  volatile State state = State.HELD;
 
-  /** The delivery time in epoch milliseconds. */
-  public long receivedAt() {
-    return receivedAt;
-  }
+  /** The time just before its latest reply was sent, or the delivery time if none was. */
+  volatile long saidAt;
 
-  long finishedAt() {
-    return finishedAt;
-  }
+  /** The time just before FIN was sent, even if that was rejected; the maximum value if never. */
+  volatile long finishedAt = Long.MAX_VALUE;
 
-  public State state() {
-    return state;
-  }
-
-  /** The time just before FIN, REQ or TOUCH was sent, or the delivery time if none was. */
-  long saidAt() {
-    return saidAt;
-  }
+  /** The same for FIN or REQ. */
+  volatile long releasedAt = Long.MAX_VALUE;
 
   /** The earliest time at which a requeued message may be redelivered. */
-  long notBefore() {
-    return notBefore;
+  volatile long requeuedUntil;
+
+  /** Whether the consumer has asked to dead-letter it, or has given a reason for its failure. */
+  volatile boolean isReportedDead;
+
+  Receipt(
+      ConsumerSession session,
+      Message message,
+      long id,
+      int attempt,
+      long receivedAt,
+      Receipt previous) {
+    this.session = session;
+    this.message = message;
+    this.id = id;
+    this.attempt = attempt;
+    this.receivedAt = receivedAt;
+    this.previous = previous;
+    this.count = previous == null ? 1 : previous.count + 1;
+    this.saidAt = receivedAt;
+    this.position = session.channel.receipts.size();
+  }
+
+  void say(State what, long now) {
+    saidAt = now;
+    if (what == State.FINISHED) {
+      finishedAt = now;
+    }
+    if (what != State.TOUCHED) {
+      releasedAt = Math.min(releasedAt, now);
+    }
+    state = what;
+  }
+
+  /** The broker's message ID as on the wire. */
+  public String messageId() {
+    return MessageId.toString(id);
+  }
+
+  boolean hasFin() {
+    return finishedAt != Long.MAX_VALUE;
+  }
+
+  /** Whether it is not a redriven copy. */
+  boolean isOriginal() {
+    return id == message.id;
+  }
+
+  /** The earliest time at which it can have been sent, since its time in buffers is unknown. */
+  long sentAfter() {
+    return Math.max(session.openedAt, Math.max(message.publish.begin, message.publish.dueAt));
   }
 
   @Override
   public String toString() {
-    return StampedMessage.text(id)
+    return message
+        + " as "
+        + messageId()
         + " attempt "
         + attempt
-        + " to consumer "
-        + session.number()
+        + " to "
+        + session
         + " at "
         + receivedAt
         + ", "

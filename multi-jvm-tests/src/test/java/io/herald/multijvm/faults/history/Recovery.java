@@ -3,7 +3,6 @@ package io.herald.multijvm.faults.history;
 import static io.herald.multijvm.faults.history.Invariant.I9_RECOVERED;
 
 import java.util.Collection;
-import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 
@@ -23,16 +22,14 @@ final class Recovery {
     NavigableSet<Long> invocations = new TreeSet<>();
     NavigableSet<Long> oks = new TreeSet<>();
     for (Send send : history.sends()) {
-      invocations.add(send.invokedAt());
-      if (send.isAcknowledged()) {
-        oks.add(send.endedAt());
+      invocations.add(send.begin);
+      if (send.isOk()) {
+        oks.add(send.end());
       }
     }
     NavigableSet<Long> receipts = new TreeSet<>();
     for (ChannelHistory channel : history.channels()) {
-      for (List<Receipt> same : channel.receipts().values()) {
-        same.forEach(receipt -> receipts.add(receipt.receivedAt()));
-      }
+      channel.receipts.forEach(receipt -> receipts.add(receipt.receivedAt));
     }
     for (FaultWindow window : history.windows()) {
       if (!window.isHealed()) {

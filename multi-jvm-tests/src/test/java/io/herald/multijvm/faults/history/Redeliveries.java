@@ -8,10 +8,10 @@ import java.util.List;
 
 /**
  * Checks when a message may be redelivered (I3, and the attempt counts of I6). Outside a fault,
- * that requires a requeue, a timeout, a closed connection, or a graceful partition handoff, which
- * preserves everything but the in-flight assignments. A fault may only undo replies processed
- * shortly before it started. A reply that the node has not processed yet ({@link Echoes}) may race
- * with a timeout or a move.
+ * that requires a requeue, a timeout, a closed connection, an administrative request, or a graceful
+ * partition handoff, which preserves everything but the in-flight assignments. A fault may only
+ * undo replies processed shortly before it started. A reply that the node has not processed yet
+ * ({@link Echoes}) may race with a timeout or a move.
  */
 final class Redeliveries {
   private final History history;
@@ -29,15 +29,25 @@ final class Redeliveries {
     this.echoes = new Echoes(history);
   }
 
-  void check() {
-    for (ChannelHistory channel : history.channels()) {
-      for (List<Receipt> same : channel.receipts().values()) {
-        deliveries += same.size();
-        for (int i = 1; i < same.size(); i++) {
-          checkAgain(same.get(i - 1), same.get(i));
+  void check(ChannelHistory channel) {
+    deliveries += channel.receipts.size();
+    for (Message message : channel.topic.messages) {
+      List<Receipt> same = message.isDoubtful ? List.of() : channel.receiptsOf(message);
+      for (int i = 1; i < same.size(); i++) {
+        Receipt before = same.get(i - 1);
+        Receipt again = same.get(i);
+        if (before.id == again.id) {
+          checkAgain(channel, before, again);
+        } else {
+          checkCopy(channel, before, again);
         }
+        checkMaxAttempts(channel, again);
       }
     }
+  }
+
+  /** Even in a fault, few FINs may be undone. */
+  void checkShare() {
     if (forgotten > limits.duplicateShare() * deliveries) {
       violations.add(
           I3_SETTLED, forgotten + " of " + deliveries + " deliveries were of finished messages");
@@ -54,25 +64,68 @@ final class Redeliveries {
     return forgotten;
   }
 
-  private void checkAgain(Receipt before, Receipt again) {
-    if (isOldNews(before, again) || history.isDoubtful(history.sendOf(again.id()))) {
+  private void checkAgain(ChannelHistory channel, Receipt before, Receipt again) {
+    if (isOldNews(before, again) || channel.isInterrupted(before.sentAfter(), again.receivedAt)) {
       return;
     }
-    if (before.state() == State.FINISHED) {
+    if (before.state == State.FINISHED) {
       duplicates++;
-      forgotten += echoes.heardAt(before) <= again.receivedAt() ? 1 : 0;
+      forgotten += echoes.heardAt(before) <= again.receivedAt ? 1 : 0;
       if (isSettled(before, again) && !mayHaveCrossed(before, again)) {
-        violations.add(I3_SETTLED, "came again after FIN: " + before + "; then " + again);
+        add(I3_SETTLED, "came again after FIN", before, again);
       }
-    } else if (isUpset(before.receivedAt() - settleMillis(), again.receivedAt())) {
-      return; // The consumer's reply may have been undone.
+    } else if (history.isUpset(before.receivedAt - settleMillis(), again.receivedAt)) {
+      if (before.state == State.REQUEUED
+          && again.attempt < before.attempt
+          && isSettled(before, again)) {
+        add(I6_TIMELY, "a fault undid an old attempt", before, again);
+      }
     } else if (isStillHeld(before, again) && !mayHaveCrossed(before, again)) {
-      violations.add(I3_SETTLED, "came again while held: " + before + "; then " + again);
+      add(I3_SETTLED, "came again while held", before, again);
     } else if (isTooEarly(before, again) && !mayHaveCrossed(before, again)) {
-      violations.add(I6_TIMELY, "came again too early: " + before + "; then " + again);
-    } else if (again.attempt() <= before.attempt()) {
-      violations.add(I6_TIMELY, "attempts do not rise: " + before + "; then " + again);
+      add(I6_TIMELY, "came again too early", before, again);
+    } else {
+      checkAttempt(channel, before, again);
     }
+  }
+
+  /** A message repeats its last attempt if its dead letter is rejected. */
+  private void checkAttempt(ChannelHistory channel, Receipt before, Receipt again) {
+    long at = again.receivedAt;
+    if (again.attempt <= before.attempt && !channel.mayBeDeadLetter(again.message, at)) {
+      add(I6_TIMELY, "attempts do not rise", before, again);
+    } else if (again.attempt > before.attempt + 1
+        && before.session == again.session
+        && !isHandedOver(before, at)
+        && channel.isOnlyConsumer(again.session, before.sentAfter(), at, limits)) {
+      add(I6_TIMELY, "attempts are skipped", before, again);
+    }
+  }
+
+  /** A dead letter is redriven once, and only if its message is unfinished. */
+  private void checkCopy(ChannelHistory channel, Receipt before, Receipt again) {
+    if (before.state == State.FINISHED
+        && channel.isUndisturbed(before.message.publish.begin, again.receivedAt)
+        && isSettled(before, again)
+        && !mayHaveCrossed(before, again)) {
+      add(I3_SETTLED, "came again after FIN", before, again);
+    }
+  }
+
+  /** A message returns to its channel if a full disk rejects its dead letter. */
+  private void checkMaxAttempts(ChannelHistory channel, Receipt receipt) {
+    String limit =
+        channel.settings.constant("max-attempts", receipt.sentAfter(), receipt.receivedAt);
+    if (!limit.isEmpty()
+        && receipt.count > Integer.parseInt(limit)
+        && !history.wasDiskSmall
+        && channel.isUndisturbed(receipt.sentAfter(), receipt.receivedAt)) {
+      violations.add(I3_SETTLED, "exceeds max-attempts: " + receipt);
+    }
+  }
+
+  private void add(Invariant invariant, String what, Receipt before, Receipt again) {
+    violations.add(invariant, what + ": " + before + "; then " + again);
   }
 
   /**
@@ -80,17 +133,18 @@ final class Redeliveries {
    * another.
    */
   private static boolean isOldNews(Receipt before, Receipt again) {
-    return again.attempt() < before.attempt()
-        && again.session() != before.session()
-        && again.session().openedAt() <= before.receivedAt();
+    return again.attempt < before.attempt
+        && again.session != before.session
+        && again.session.openedAt <= before.receivedAt;
   }
 
-  /** The broker read the FIN, and nothing happened until it was durable. */
-  private boolean isSettled(Receipt finished, Receipt again) {
-    long durableAt = echoes.after(heardAt(finished) + settleMillis(), finished);
-    long until = Math.min(atTheLatest(durableAt, finished), again.receivedAt() + settleMillis());
-    return finished.session().closedAt() > until
-        && !isUpset(finished.saidAt() - settleMillis(), until);
+  /** The broker read the reply, and nothing happened until it was durable. */
+  private boolean isSettled(Receipt replied, Receipt again) {
+    long durableAt = echoes.after(heardAt(replied) + settleMillis(), replied);
+    long until = Math.min(atTheLatest(durableAt, replied), again.receivedAt + settleMillis());
+    long unsafeUntil = history.wasDiskSmall ? Math.max(until, again.receivedAt) : until;
+    return replied.session.brokenAt() > until
+        && !history.isUpset(replied.saidAt - settleMillis(), unsafeUntil);
   }
 
   /**
@@ -100,10 +154,9 @@ final class Redeliveries {
    */
   private boolean mayHaveCrossed(Receipt before, Receipt again) {
     long heardAt = heardAt(before);
-    long timeoutAt = sentAfter(before) + before.session().messageTimeout().toMillis();
-    return isHandedOver(before, Math.min(heardAt, again.receivedAt()))
-        || (again.receivedAt() < heardAt
-            && again.receivedAt() + limits.inexactMillis() >= timeoutAt);
+    long timeoutAt = before.sentAfter() + before.session.timeoutMillis;
+    return isHandedOver(before, Math.min(heardAt, again.receivedAt))
+        || (again.receivedAt < heardAt && again.receivedAt + limits.inexactMillis() >= timeoutAt);
   }
 
   private long heardAt(Receipt receipt) {
@@ -112,24 +165,11 @@ final class Redeliveries {
 
   /** Without publishes there is no echo, but a node that is not stuck has still made progress. */
   private long atTheLatest(long echo, Receipt receipt) {
-    return Math.min(echo, receipt.saidAt() + limits.late().toMillis());
-  }
-
-  /**
-   * The earliest time at which the delivery can have been sent, since its time in buffers is
-   * unknown.
-   */
-  private long sentAfter(Receipt receipt) {
-    Send send = history.sendOf(receipt.id());
-    return Math.max(receipt.session().openedAt(), Math.max(send.invokedAt(), send.dueAt()));
+    return Math.min(echo, receipt.saidAt + limits.late().toMillis());
   }
 
   private boolean isHandedOver(Receipt receipt, long until) {
-    return history.isHandedOver(receipt.session().channel().topic(), sentAfter(receipt), until);
-  }
-
-  private boolean isUpset(long from, long to) {
-    return history.isFaulty(from, to) || history.isTroubled(from, to);
+    return history.isHandedOver(receipt.message.publish.topic, receipt.sentAfter(), until);
   }
 
   /**
@@ -137,18 +177,18 @@ final class Redeliveries {
    * an error.
    */
   private boolean isStillHeld(Receipt before, Receipt again) {
-    long time = again.receivedAt();
-    long timeoutAt = before.saidAt() + before.session().messageTimeout().toMillis();
-    return before.state() == State.HELD
+    long time = again.receivedAt;
+    long heldFrom = before.state == State.TOUCHED ? before.saidAt : before.sentAfter();
+    return before.releasedAt == Long.MAX_VALUE
         && !isHandedOver(before, time)
-        && before.session().closedAt() > time
-        && time + limits.inexactMillis() < timeoutAt;
+        && before.session.closedAt > time
+        && time + limits.inexactMillis() < heldFrom + before.session.timeoutMillis;
   }
 
   private boolean isTooEarly(Receipt before, Receipt again) {
-    return before.state() == State.REQUEUED
-        && again.receivedAt() + limits.inexactMillis() < before.notBefore()
-        && before.session().closedAt() > again.receivedAt();
+    return before.state == State.REQUEUED
+        && again.receivedAt + limits.inexactMillis() < before.requeuedUntil
+        && before.session.brokenAt() > again.receivedAt;
   }
 
   private long settleMillis() {

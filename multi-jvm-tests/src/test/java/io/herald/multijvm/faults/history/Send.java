@@ -1,92 +1,61 @@
 package io.herald.multijvm.faults.history;
 
+import java.util.List;
+import java.util.stream.LongStream;
+
 /**
- * One PUB, DPUB or MPUB: messages {@code firstId} to {@code firstId + count - 1}. Its outcome is
- * unknown until a response arrives.
+ * One publish, with all of its retries: messages {@code firstId} to {@code firstId + count - 1}.
  */
-public final class Send {
-  /** What the publisher knows. */
-  public enum Outcome {
-    /** No response, or an inconclusive error: it may have been stored, but at most once. */
-    UNKNOWN,
-    /** OK: it is stored. */
-    OK,
-    /** Any other error frame: it is not stored. */
-    FAILED
-  }
+public final class Send extends Call {
+  final TopicHistory topic;
 
-  private final long firstId;
-  private final int count;
-  private final String topic;
-  private final long dueAt;
-  private final String key;
-  private final long invokedAt;
-  private volatile Outcome outcome = Outcome.UNKNOWN;
-  private volatile long endedAt = Long.MAX_VALUE;
+  /** The earliest delivery time; 0 for immediate delivery. */
+  final long dueAt;
 
-  Send(long firstId, int count, String topic, long dueAt, String key, long invokedAt) {
-    this.firstId = firstId;
-    this.count = count;
+  /** The key of its messages for every kind of ordering; empty if they have none. */
+  public final String key;
+
+  public final List<Message> messages;
+
+  /** Identifies its connection, or its publisher if that waits for each OK; 0 if neither. */
+  volatile long sequence;
+
+  Send(TopicHistory topic, long firstId, int count, long dueAt, String key) {
+    super(topic.history, topic.history.now());
     this.topic = topic;
     this.dueAt = dueAt;
     this.key = key;
-    this.invokedAt = invokedAt;
+    this.messages =
+        LongStream.range(firstId, firstId + count)
+            .mapToObj(number -> new Message(number, this))
+            .toList();
   }
 
-  void end(Outcome how, long now) {
-    endedAt = now;
-    outcome = how;
+  /** Declares that it is sent behind the earlier publishes of a {@link History#newSequence}. */
+  public void follow(long sequence) {
+    this.sequence = sequence;
   }
 
   public long firstId() {
-    return firstId;
+    return messages.get(0).number;
   }
 
   /** The first ID after its messages. */
   public long endId() {
-    return firstId + count;
+    return firstId() + count();
   }
 
-  /** How many messages it carries. */
   public int count() {
-    return count;
+    return messages.size();
   }
 
-  public String topic() {
-    return topic;
-  }
-
-  /** The earliest delivery time in epoch milliseconds; 0 for immediate delivery. */
-  public long dueAt() {
-    return dueAt;
-  }
-
-  /** Its ordering key; empty if it has none. */
-  String key() {
-    return key;
-  }
-
-  /** The time just before it was sent, in epoch milliseconds. */
-  public long invokedAt() {
-    return invokedAt;
-  }
-
-  /** When its response arrived or it was abandoned; the maximum value until then. */
-  public long endedAt() {
-    return endedAt;
-  }
-
-  public Outcome outcome() {
-    return outcome;
-  }
-
-  public boolean isAcknowledged() {
-    return outcome == Outcome.OK;
+  public long delayMillis() {
+    return Math.max(0, dueAt - begin);
   }
 
   @Override
   public String toString() {
-    String ids = StampedMessage.text(firstId) + (count > 1 ? "+" + (count - 1) : "");
-    return outcome + " " + ids + " to " + topic + " at " + invokedAt;
+    String ids = StampedMessage.text(firstId()) + (count() > 1 ? "+" + (count() - 1) : "");
+    return outcome() + " " + ids + " to " + topic + " at " + begin;
   }
 }

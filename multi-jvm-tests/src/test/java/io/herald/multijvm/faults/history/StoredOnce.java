@@ -4,55 +4,90 @@ import static io.herald.multijvm.faults.history.Invariant.I12_ATOMIC;
 import static io.herald.multijvm.faults.history.Invariant.I1_KEPT;
 import static io.herald.multijvm.faults.history.Invariant.I2_EXPECTED;
 
-import io.herald.multijvm.faults.history.Send.Outcome;
-import java.util.List;
+import io.herald.protocol.message.MessageId;
+import java.util.HashMap;
+import java.util.Map;
 
 /** I1, I2 and I12: acknowledged means stored, and stored means once and whole. */
 final class StoredOnce {
   private StoredOnce() {}
 
-  static void check(History history, Violations violations) {
-    history
-        .foreignMessages()
-        .forEach(foreignMessage -> violations.add(I2_EXPECTED, foreignMessage));
-    for (ChannelHistory channel : history.channels()) {
-      for (Send send : history.sends()) {
-        if (channel.isOwed(send) && !history.isDoubtful(send)) {
-          checkWhole(send, channel, violations);
+  static void check(TopicHistory topic, Violations violations) {
+    for (ChannelHistory channel : topic.channels) {
+      for (Receipt receipt : channel.receipts) {
+        Message message = receipt.message;
+        if (message.id == MessageId.NONE && !channel.mayBeDeadLetter(message, receipt.receivedAt)) {
+          message.id = receipt.id;
         }
       }
-      channel.receipts().values().stream()
-          .filter(same -> !history.isDoubtful(history.sendOf(same.get(0).id())))
-          .forEach(same -> checkOnce(same, channel, violations));
-      if (channel.isOrdered) {
-        KeyOrder.check(history, channel, violations);
-      }
+    }
+    for (ChannelHistory channel : topic.channels) {
+      channel.receipts.forEach(receipt -> checkExpected(channel, receipt, violations));
+      channel.drains.forEach(drain -> checkDrained(channel, drain, violations));
+    }
+    if (!topic.history.areNodesIndependent && topic.reshapes.isEmpty()) {
+      checkIds(topic, violations);
     }
   }
 
-  private static void checkWhole(Send send, ChannelHistory channel, Violations violations) {
-    int received = 0;
-    for (long id = send.firstId(); id < send.endId(); id++) {
-      if (channel.has(id)) {
-        received++;
-      } else if (send.isAcknowledged()) {
+  private static void checkExpected(
+      ChannelHistory channel, Receipt receipt, Violations violations) {
+    Message message = receipt.message;
+    long at = receipt.receivedAt;
+    if (message.publish.isRejected()) {
+      violations.add(I2_EXPECTED, "refused, but came: " + receipt + "; " + message.publish);
+    } else if (!receipt.isOriginal()) {
+      if (!message.isDoubtful && !channel.mayBeDeadLetter(message, at)) {
         violations.add(
-            I1_KEPT, StampedMessage.text(id) + " never came to " + channel.key() + ": " + send);
+            I12_ATOMIC, "also stored as " + MessageId.toString(message.id) + ": " + receipt);
       }
-    }
-    if (send.outcome() == Outcome.FAILED && received > 0) {
-      violations.add(I2_EXPECTED, "refused, but came to " + channel.key() + ": " + send);
-    }
-    if (!send.isAcknowledged() && received > 0 && received < send.count()) {
-      violations.add(
-          I12_ATOMIC, received + " of " + send.count() + " came to " + channel.key() + ": " + send);
+    } else if (!channel.mayBeUnfinished(message, receipt.sentAfter(), at)) {
+      violations.add(I2_EXPECTED, "finished, removed or older than its channel: " + receipt);
+    } else if (channel.settings.constant("skip", message.publish.begin, at).equals("true")) {
+      violations.add(I2_EXPECTED, "the channel skips all messages: " + receipt);
     }
   }
 
-  private static void checkOnce(List<Receipt> same, ChannelHistory channel, Violations violations) {
-    List<String> ids = same.stream().map(Receipt::messageId).distinct().toList();
-    if (ids.size() > 1) {
-      violations.add(I12_ATOMIC, "stored as " + ids + " in " + channel.key() + ": " + same.get(0));
+  /** Even a restore or a recovery issues no ID twice. A new topic with the same name may. */
+  private static void checkIds(TopicHistory topic, Violations violations) {
+    Map<Long, Message> owners = new HashMap<>();
+    for (Message message : topic.messages) {
+      Message other =
+          message.publish.isOk() && message.id != MessageId.NONE
+              ? owners.put(message.id, message)
+              : null;
+      if (other != null) {
+        violations.add(
+            I12_ATOMIC, other + " and " + message + " of " + topic + " have the same ID");
+      }
     }
+  }
+
+  /** Checks that nothing was unfinished during a call in which the channel was empty. */
+  static void checkDrained(ChannelHistory channel, Call drain, Violations violations) {
+    for (Message message : channel.topic.messages) {
+      Send send = message.publish;
+      boolean isAcknowledged = send.isOk() && send.end() < drain.begin;
+      if (isAcknowledged && channel.isOwed(message, drain.begin, drain.end())) {
+        violations.add(
+            I1_KEPT,
+            message + " is lost on " + channel + ": " + send + "; " + channel.receiptsOf(message));
+      } else if (!isAcknowledged && !send.isRejected() && isRestOfBatch(channel, message, drain)) {
+        violations.add(
+            I12_ATOMIC, message + " is missing from its batch on " + channel + ": " + send);
+      }
+    }
+  }
+
+  /** The delivery of any message of a publish is as good as its acknowledgment. */
+  private static boolean isRestOfBatch(ChannelHistory channel, Message message, Call drain) {
+    long seenAt =
+        message.publish.messages.stream()
+            .flatMap(each -> channel.receiptsOf(each).stream())
+            .mapToLong(receipt -> receipt.receivedAt)
+            .min()
+            .orElse(Long.MAX_VALUE);
+    Call stored = channel.topic.history.between(message.publish.begin, seenAt);
+    return seenAt < drain.begin && channel.isOwed(message, stored, drain.begin, drain.end());
   }
 }

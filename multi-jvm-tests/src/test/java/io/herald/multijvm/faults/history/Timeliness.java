@@ -1,39 +1,94 @@
 package io.herald.multijvm.faults.history;
 
+import static io.herald.multijvm.faults.history.Invariant.I5_WITHHELD;
 import static io.herald.multijvm.faults.history.Invariant.I6_TIMELY;
 
-/** I6: a deferred message is never early, and is late only if a fault excuses it. */
+import java.util.List;
+
+/** I5 and I6: when a message must not be delivered, and when it must be. */
 final class Timeliness {
+  private final ChannelHistory channel;
+  private final TopicHistory topic;
   private final History history;
   private final Limits limits;
   private final Violations violations;
 
-  Timeliness(History history, Limits limits, Violations violations) {
-    this.history = history;
+  Timeliness(ChannelHistory channel, Limits limits, Violations violations) {
+    this.channel = channel;
+    this.topic = channel.topic;
+    this.history = topic.history;
     this.limits = limits;
     this.violations = violations;
   }
 
-  void check() {
-    for (ChannelHistory channel : history.channels()) {
-      channel.receipts().values().forEach(same -> checkFirst(same.get(0), channel));
+  /** Delays, pauses and TTLs hold messages back. */
+  void checkWithheld() {
+    for (Receipt receipt : channel.receipts) {
+      Send send = receipt.message.publish;
+      long at = receipt.receivedAt;
+      if (send.dueAt - at > limits.inexactMillis()) {
+        violations.add(I6_TIMELY, (send.dueAt - at) + " ms early: " + receipt + "; " + send);
+      }
+      if (!channel.isPaused.mayBe(false, Math.min(at, receipt.sentAfter()), at)
+          || !topic.isPaused.mayBe(false, send.begin, at)) {
+        violations.add(I5_WITHHELD, "delivered during a pause: " + receipt);
+      }
+      String ttl = topic.settings.constant("ttl", send.begin, at);
+      if (!ttl.isEmpty() && receipt.isOriginal() && send.isOk()) {
+        checkNotExpired(receipt, Settings.millis(ttl));
+      }
     }
   }
 
-  private void checkFirst(Receipt first, ChannelHistory channel) {
-    Send send = history.sendOf(first.id());
-    if (send.dueAt() == 0) {
+  private void checkNotExpired(Receipt receipt, long ttl) {
+    Send send = receipt.message.publish;
+    long at = receipt.receivedAt;
+    long sent = receipt.previous == null ? receipt.sentAfter() : receipt.previous.receivedAt;
+    long expiry = send.end() + send.delayMillis() + ttl;
+    long late = limits.late().toMillis();
+    // A node suspends expiry for one TTL after some starts, and a paused channel expires nothing.
+    long calm = sent - late - ttl;
+    if (sent > expiry + late
+        && !history.isDisrupted(topic, calm, at)
+        && !channel.isPaused.mayBe(true, calm, at)) {
+      violations.add(I5_WITHHELD, "expired " + (sent - expiry) + " ms ago: " + receipt);
+    }
+  }
+
+  /**
+   * While consumers keep up, deferred and timed-out messages are late only if a fault excuses it.
+   */
+  void checkNotLate() {
+    if (channel.mayBeOrdered(history.now(), history.now())) {
       return;
     }
-    long early = send.dueAt() - first.receivedAt();
-    if (early > limits.inexactMillis()) {
-      violations.add(I6_TIMELY, early + " ms early: " + first + "; " + send);
+    for (Receipt receipt : channel.receipts) {
+      Send send = receipt.message.publish;
+      List<Receipt> same = channel.receiptsOf(receipt.message);
+      long at = receipt.receivedAt;
+      if (send.dueAt != 0 && same.get(0) == receipt && !receipt.message.isDoubtful) {
+        long due = Math.max(Math.max(send.dueAt, send.begin), channel.sessions.get(0).openedAt);
+        if (at > latest(due, at)) {
+          violations.add(I6_TIMELY, (at - send.dueAt) + " ms late: " + receipt + "; " + send);
+        }
+      }
+      if (receipt.releasedAt == Long.MAX_VALUE) {
+        checkTimesOut(receipt, same);
+      }
     }
-    if (channel.isOwed(send)
-        && !channel.isOrdered
-        && !history.isDoubtful(send)
-        && first.receivedAt() > latest(send, channel, first.receivedAt())) {
-      violations.add(I6_TIMELY, -early + " ms late: " + first + "; " + send);
+  }
+
+  private void checkTimesOut(Receipt held, List<Receipt> same) {
+    int next = same.indexOf(held) + 1;
+    long until =
+        Math.min(
+            held.session.closedAt, next < same.size() ? same.get(next).receivedAt : history.now());
+    long from = held.sentAfter() - limits.recovery().toMillis();
+    if (until > latest(held.saidAt + held.session.timeoutMillis, until)
+        && channel.isUndisturbed(from, until)
+        && channel.isOnlyConsumer(held.session, held.saidAt, until, limits)
+        && channel.isOwed(held.message, until - 1, until - 1)) {
+      violations.add(I6_TIMELY, "did not time out until " + until + ": " + held);
     }
   }
 
@@ -41,8 +96,7 @@ final class Timeliness {
    * The deadline for a message that arrived at {@code receivedAt}. Messages due soon after a fault
    * may also wait for the backlog that it caused.
    */
-  private long latest(Send send, ChannelHistory channel, long receivedAt) {
-    long due = Math.max(Math.max(send.dueAt(), send.invokedAt()), channel.consumedFrom());
+  private long latest(long due, long receivedAt) {
     long latest = due + limits.late().plus(limits.clocksApart()).toMillis();
     long recovery = limits.recovery().toMillis();
     for (FaultWindow window : history.windows()) {

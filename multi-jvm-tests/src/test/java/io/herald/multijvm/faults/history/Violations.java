@@ -9,26 +9,27 @@ import java.util.Map;
 final class Violations {
   private static final int TOLD = 10;
 
-  private final Map<Invariant, List<String>> told = new EnumMap<>(Invariant.class);
+  private final List<Finding> told = new ArrayList<>();
   private final Map<Invariant, Integer> counts = new EnumMap<>(Invariant.class);
 
   void add(Invariant invariant, String text) {
-    int count = counts.merge(invariant, 1, Integer::sum);
-    if (count <= TOLD) {
-      told.computeIfAbsent(invariant, any -> new ArrayList<>()).add(invariant + ": " + text);
+    add(new Finding(invariant, text));
+  }
+
+  void add(Finding finding) {
+    if (counts.merge(finding.invariant, 1, Integer::sum) <= TOLD) {
+      told.add(finding);
     }
   }
 
-  List<String> texts() {
-    List<String> texts = new ArrayList<>();
-    told.forEach(
-        (invariant, some) -> {
-          texts.addAll(some);
-          int more = counts.get(invariant) - some.size();
-          if (more > 0) {
-            texts.add(invariant + ": and " + more + " more");
+  List<Finding> findings() {
+    List<Finding> all = new ArrayList<>(told);
+    counts.forEach(
+        (invariant, count) -> {
+          if (count > TOLD) {
+            all.add(new Finding(invariant, "and " + (count - TOLD) + " more"));
           }
         });
-    return texts;
+    return all;
   }
 }

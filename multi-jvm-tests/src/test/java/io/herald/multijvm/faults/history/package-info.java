@@ -1,12 +1,13 @@
 /**
- * What publishers and consumers saw, and whether it is valid. This package uses no sockets or
- * processes, and the caller supplies the clock.
+ * What clients saw, and whether docs/guarantees.md allows it. The workload of the fault rounds and
+ * the scripts of the reference model record into a {@link
+ * io.herald.multijvm.faults.history.History}, and the {@link
+ * io.herald.multijvm.faults.history.Checker} applies the same rules to both. This package uses no
+ * sockets or processes, and the caller supplies the clock.
  *
- * <p>{@link io.herald.multijvm.faults.history.History} records {@link
- * io.herald.multijvm.faults.history.Send}s with their outcome, {@link
- * io.herald.multijvm.faults.history.Receipt}s with what the consumer did, and {@link
- * io.herald.multijvm.faults.history.FaultWindow}s. {@link
- * io.herald.multijvm.faults.history.Checker} validates the history with one class per invariant.
- * The invariants are numbered as in docs/reliability.md.
+ * <p>Requests overlap, and some have an unknown outcome, so a history does not hold one state. It
+ * keeps every write with the time span of its request, and asks a {@link
+ * io.herald.multijvm.faults.history.Register} which values were possible. The checker reports only
+ * what is wrong for all of them. The invariants are numbered as in docs/reliability.md.
  */
 package io.herald.multijvm.faults.history;

@@ -27,6 +27,7 @@ public final class Composer {
   private final int paddingMax;
   private final Random random;
   private long next;
+  private int lastNode = -1;
 
   /**
    * @param publisher the publisher's number, which is unique within the history
@@ -109,7 +110,10 @@ public final class Composer {
 
   private Send invoke(int count, long dueAt, int node) {
     Send send = invoke(count, dueAt, "");
-    history.note(send + " via node " + node);
+    if (node != lastNode) {
+      lastNode = node;
+      history.note("publisher " + publisher + " uses node " + node);
+    }
     return send;
   }
 

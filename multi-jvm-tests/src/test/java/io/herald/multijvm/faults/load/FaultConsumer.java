@@ -10,9 +10,11 @@ import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Random;
 
 /** Runs one consumer connection until it fails or is stopped. */
@@ -20,6 +22,10 @@ final class FaultConsumer implements Runnable {
   private static final int READY = 200;
   private static final int LONGEST_DELAY_MILLIS = 500;
   private static final int OPEN_RECEIPTS_MAX = 4096;
+
+  /** It replies to its first messages late, to reveal a node that sends too many at once. */
+  private static final Duration FIRST_REPLY_DELAY = Duration.ofMillis(100);
+
   private static final Duration POLL = Duration.ofMillis(50);
   private static final Duration DEFAULT_MESSAGE_TIMEOUT = Duration.ofMinutes(1);
 
@@ -32,6 +38,8 @@ final class FaultConsumer implements Runnable {
   /** The latest receipts by message ID, for matching errors to deliveries. */
   private final Map<String, Receipt> open = new LinkedHashMap<>();
 
+  private final Queue<Receipt> unanswered = new ArrayDeque<>();
+  private long repliesFrom;
   private ConsumerSession session;
   private volatile NsqConnection connection;
   private volatile boolean stopped;
@@ -74,7 +82,7 @@ final class FaultConsumer implements Runnable {
         timeout = manner.messageTimeout().get();
         opened.identify("{\"msg_timeout\":" + timeout.toMillis() + "}");
       }
-      session = history.opened(channel, timeout);
+      session = history.opened(history.channel(channel), timeout, READY);
       connection = opened;
       history.closed(session, consume()); // record this before its messages are redelivered
     } catch (IOException e) {
@@ -91,6 +99,9 @@ final class FaultConsumer implements Runnable {
         Optional<Frame> frame = connection.poll(POLL);
         if (frame.isPresent()) {
           handle(frame.get());
+        }
+        while (!unanswered.isEmpty() && history.now() >= repliesFrom) {
+          reply(unanswered.remove());
         }
       }
       return "stopped";
@@ -116,7 +127,7 @@ final class FaultConsumer implements Runnable {
     String[] words = text.split(" ", 4);
     Receipt receipt = words.length > 2 ? open.get(words[2]) : null;
     if (receipt == null) {
-      history.errorFrame("consumer " + session.number(), text);
+      history.errorFrame(session.toString(), text);
     } else {
       history.refused(receipt, text);
     }
@@ -129,8 +140,14 @@ final class FaultConsumer implements Runnable {
       connection.fin(delivery.id());
       return;
     }
-    Receipt receipt = received.get();
-    remember(receipt);
+    remember(received.get());
+    unanswered.add(received.get());
+    if (repliesFrom == 0) {
+      repliesFrom = history.now() + FIRST_REPLY_DELAY.toMillis();
+    }
+  }
+
+  private void reply(Receipt receipt) throws IOException {
     int choice = random.nextInt(1000);
     if (choice < manner.requeuedPerThousand()) {
       int delay = random.nextBoolean() ? 0 : 1 + random.nextInt(LONGEST_DELAY_MILLIS);

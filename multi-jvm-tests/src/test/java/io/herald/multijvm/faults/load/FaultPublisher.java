@@ -73,8 +73,9 @@ final class FaultPublisher implements Runnable {
       node = another();
       try (NsqConnection connection = NsqConnection.open(node.tcp())) {
         connection.readTimeout(ANSWER_LIMIT);
+        long sequence = history.newSequence();
         for (int i = 0; i < WINDOWS_PER_CONNECTION && !stopped; i++) {
-          publishWindow(connection);
+          publishWindow(connection, sequence);
           failuresInARow = 0;
         }
       } catch (IOException e) {
@@ -98,12 +99,13 @@ final class FaultPublisher implements Runnable {
     return choice.get(random.nextInt(choice.size()));
   }
 
-  private void publishWindow(NsqConnection connection) throws IOException {
+  private void publishWindow(NsqConnection connection, long sequence) throws IOException {
     List<Send> window = new ArrayList<>();
     ByteArrayOutputStream commands = new ByteArrayOutputStream();
     int messages = 0;
     for (int i = 0; i < WINDOW; i++) {
       Command command = composer.any(node.index());
+      command.send().follow(sequence);
       window.add(command.send());
       messages += command.send().count();
       commands.writeBytes(command.bytes());

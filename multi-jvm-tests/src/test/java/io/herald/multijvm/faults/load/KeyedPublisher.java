@@ -32,6 +32,7 @@ public final class KeyedPublisher implements Runnable {
   private final History history;
   private final Pace pace;
   private final Deque<Post> repeatable = new ArrayDeque<>();
+  private final long sequence;
   private int turn;
   private volatile boolean stopped;
 
@@ -49,6 +50,7 @@ public final class KeyedPublisher implements Runnable {
     this.nodes = nodes;
     this.posts = posts;
     this.history = history;
+    this.sequence = history.newSequence();
     this.pace = new Pace(messagesPerSecond);
   }
 
@@ -71,9 +73,10 @@ public final class KeyedPublisher implements Runnable {
     }
   }
 
-  /** Publishes once, and returns when that is acknowledged or the publisher is stopped. */
+  /** Sends one publish, and returns when it is acknowledged or the publisher is stopped. */
   public Post publish() throws InterruptedException {
     Post post = posts.get();
+    post.send().follow(sequence);
     for (Optional<String> failure = send(post); failure.isPresent(); failure = send(post)) {
       history.unknown(post.send(), failure.get());
       if (stopped) {
@@ -89,7 +92,7 @@ public final class KeyedPublisher implements Runnable {
   private void repeatAnOldOne(Post latest) throws InterruptedException {
     long oldest = System.currentTimeMillis() - REPEATED_AGE_MAX.toMillis();
     repeatable.add(latest);
-    repeatable.removeIf(post -> post.send().invokedAt() < oldest);
+    repeatable.removeIf(post -> post.send().begin < oldest);
     Post old = repeatable.poll();
     if (old != null) {
       history.note("repeated " + old.send() + ": " + send(old).orElse("OK"));

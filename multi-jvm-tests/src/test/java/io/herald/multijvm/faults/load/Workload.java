@@ -4,6 +4,7 @@ import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.CountsReader;
 import io.herald.multijvm.faults.harness.TestCluster;
+import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.ChannelKey;
 import io.herald.multijvm.faults.history.FinalCounts;
 import io.herald.multijvm.faults.history.History;
@@ -113,6 +114,7 @@ public final class Workload implements AutoCloseable {
     this.plan = plan;
     this.random = random;
     this.bookKeeper = new CountsReader(cluster);
+    history.areNodesIndependent = !cluster.shape().isShared() && cluster.shape().nodeCount() > 1;
   }
 
   /** Creates topics and channels, and starts all clients. */
@@ -160,12 +162,13 @@ public final class Workload implements AutoCloseable {
     ChannelKey backlog = new ChannelKey(topic, BACKLOG);
     for (ChannelKey key : List.of(first, byKey, backlog)) {
       createEverywhere(key, isOrdered ? "&ordered=true&partition_num=2" : "");
-      if (isOrdered) {
-        history.channelIsOrdered(key, false);
-      }
     }
     postEverywhere("/channel/config" + query(byKey) + "&order-by=key");
-    history.channelIsOrdered(byKey, cluster.shape().isShared() || !cluster.shape().isOnPowerDisk());
+    Call setup = history.between(history.now() - 1, history.now() - 1);
+    history.channel(byKey).settings.get("order-by").write(setup, "key");
+    history.topic(topic).isOrdered.write(setup, isOrdered);
+    history.topic(topic).mayLoseStoredFins =
+        cluster.shape().isOnPowerDisk() && !cluster.shape().isShared();
     subscribe(first, ConsumerBehavior.PROMPT);
     subscribe(byKey, ConsumerBehavior.PROMPT);
     unread.add(backlog);
@@ -262,7 +265,9 @@ public final class Workload implements AutoCloseable {
         PROGRESS_LIMIT,
         () -> {
           Await.pass(PROGRESS_POLL);
-          return names.stream().filter(topic -> !history.hasProgressed(topic, since)).toList();
+          return names.stream()
+              .filter(topic -> !history.topic(topic).hasProgressed(since))
+              .toList();
         },
         List::isEmpty);
   }
@@ -277,7 +282,7 @@ public final class Workload implements AutoCloseable {
         .execute(publisher::stop);
     for (long sent = 0; sent < bytes; ) {
       Composer.Post post = publisher.publish();
-      if (!post.send().isAcknowledged()) {
+      if (!post.send().isOk()) {
         throw new AssertionError(topic + " accepts no publishes");
       }
       sent += post.body().length;
@@ -289,7 +294,7 @@ public final class Workload implements AutoCloseable {
    * Call it while they are unavailable.
    */
   public void allowLoss(Collection<String> names, long since) {
-    names.forEach(topic -> history.allowLoss(topic, since));
+    names.forEach(topic -> history.topic(topic).allowLoss(since));
   }
 
   /**
@@ -306,9 +311,11 @@ public final class Workload implements AutoCloseable {
     return plainTopics.get(random.nextInt(plainTopics.size()));
   }
 
-  /** One of its channels. */
+  /** A channel of a plain topic, for an additional consumer that finishes and records nothing. */
   public ChannelKey anyChannel() {
-    return new ChannelKey(anyTopic(), CHANNELS.get(random.nextInt(CHANNELS.size())));
+    ChannelKey key = new ChannelKey(anyTopic(), CHANNELS.get(random.nextInt(CHANNELS.size())));
+    history.channel(key).hideConsumer(history.begin());
+    return key;
   }
 
   /** Resets all consumer connections, which are then reopened. */
@@ -370,7 +377,7 @@ public final class Workload implements AutoCloseable {
       emptySince = now;
       return false;
     }
-    return history.isAllReceived() || now - emptySince > LOST_AFTER.toNanos();
+    return history.isAllFinished() || now - emptySince > LOST_AFTER.toNanos();
   }
 
   /** Leaves the nodes as they were. */

@@ -1,12 +1,14 @@
-package io.herald.multijvm.model;
+package io.herald.multijvm.faults.history;
+
+import java.util.List;
 
 /**
  * A request or a fault, which takes effect at an unknown instant between its begin and its end.
  * Times are milliseconds of a {@link History}. Thread-safe.
  */
-final class Call {
+public sealed class Call permits Send {
   /** The three outcomes of docs/guarantees.md. A pending call is {@code UNKNOWN}. */
-  enum Outcome {
+  public enum Outcome {
     OK,
     REJECTED,
     UNKNOWN
@@ -15,7 +17,7 @@ final class Call {
   /** How long after its response a request with an unknown outcome may still take effect. */
   private static final long LATE_MILLIS = 20_000;
 
-  final long begin;
+  public final long begin;
   private final History history;
   private volatile long end = Long.MAX_VALUE;
   private volatile Outcome outcome = Outcome.UNKNOWN;
@@ -25,17 +27,28 @@ final class Call {
     this.begin = begin;
   }
 
-  Call end(Outcome result) {
+  /** Ends it now. */
+  public Call end(Outcome result) {
     end = history.now() + (result == Outcome.UNKNOWN ? LATE_MILLIS : 0);
     outcome = result;
     return this;
   }
 
-  long end() {
+  public long end() {
     return end;
   }
 
-  boolean isOk() {
+  Call succeededAt(long time) {
+    end = time;
+    outcome = Outcome.OK;
+    return this;
+  }
+
+  Outcome outcome() {
+    return outcome;
+  }
+
+  public boolean isOk() {
     return outcome == Outcome.OK;
   }
 
@@ -44,7 +57,16 @@ final class Call {
   }
 
   /** Whether it may have taken effect between these times. */
-  boolean overlaps(long from, long to) {
+  public boolean overlaps(long from, long to) {
     return !isRejected() && begin <= to && end >= from;
+  }
+
+  static boolean anyOverlaps(List<Call> calls, long from, long to) {
+    for (Call call : calls) {
+      if (call.overlaps(from, to)) {
+        return true;
+      }
+    }
+    return false;
   }
 }

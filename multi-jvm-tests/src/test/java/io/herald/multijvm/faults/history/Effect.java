@@ -1,18 +1,18 @@
-package io.herald.multijvm.model;
+package io.herald.multijvm.faults.history;
 
 /** Whether a successful request affects a particular message. */
-enum Effect {
+public enum Effect {
   NONE,
   POSSIBLE,
   CERTAIN;
 
   /** This effect if a condition is known to hold, and otherwise at most {@link #POSSIBLE}. */
-  Effect certainIf(boolean condition) {
+  public Effect certainIf(boolean condition) {
     return this == CERTAIN && !condition ? POSSIBLE : this;
   }
 
   /** The effect on exactly the other messages. */
-  Effect inverse() {
+  public Effect inverse() {
     return this == POSSIBLE ? POSSIBLE : this == NONE ? CERTAIN : NONE;
   }
 }

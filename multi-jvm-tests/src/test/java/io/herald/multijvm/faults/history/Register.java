@@ -1,4 +1,4 @@
-package io.herald.multijvm.model;
+package io.herald.multijvm.faults.history;
 
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -11,43 +11,47 @@ import java.util.concurrent.CopyOnWriteArrayList;
  * successful write that began after its end has ended, as in Lamport's regular register.
  * Thread-safe.
  */
-final class Register<V> {
+public final class Register<V> {
   /**
    * One write.
    *
    * @param isCertain false if the request may leave the value as it is although it succeeds
    */
-  record Write<V>(Call call, Set<V> values, boolean isCertain) {}
+  private record Write<V>(Call call, Set<V> values, boolean isCertain) {}
 
   private final History history;
-  private final V initial;
+  private final Set<V> initial;
   private final List<Write<V>> writes = new CopyOnWriteArrayList<>();
 
   Register(History history, V initial) {
     this.history = history;
-    this.initial = initial;
+    this.initial = Set.of(initial);
   }
 
-  void write(Call call, V value) {
+  public void write(Call call, V value) {
     write(call, value, true);
   }
 
-  void write(Call call, V value, boolean isCertain) {
+  public void write(Call call, V value, boolean isCertain) {
     writes.add(new Write<>(call, Set.of(value), isCertain));
   }
 
   /** Whether it had this value all the time between two instants. */
-  boolean is(V value, long from, long to) {
-    return possible(from, to).equals(Set.of(value));
+  public boolean is(V value, long from, long to) {
+    Set<V> values = possible(from, to);
+    return values.size() == 1 && values.contains(value);
   }
 
   /** Whether it may have had this value at some time between two instants. */
-  boolean mayBe(V value, long from, long to) {
+  public boolean mayBe(V value, long from, long to) {
     return possible(from, to).contains(value);
   }
 
   /** The values that it may have had at some time between two instants. */
   Set<V> possible(long from, long to) {
+    if (writes.isEmpty()) {
+      return initial;
+    }
     List<Write<V>> all = new ArrayList<>(writes);
     for (History.Restore restore : history.restores) {
       if (restore.call().begin <= to) {
@@ -56,21 +60,24 @@ final class Register<V> {
         all.add(new Write<>(restore.call(), possible(backup.begin, end), true));
       }
     }
-    long overwrittenBefore =
-        all.stream()
-            .filter(each -> each.isCertain() && each.call().isOk() && each.call().end() < from)
-            .mapToLong(each -> each.call().begin)
-            .max()
-            .orElse(Long.MIN_VALUE);
-    Set<V> values = new HashSet<>();
-    if (overwrittenBefore == Long.MIN_VALUE) {
-      values.add(initial);
+    long overwrittenBefore = Long.MIN_VALUE;
+    for (Write<V> each : all) {
+      if (each.isCertain() && each.call().isOk() && each.call().end() < from) {
+        overwrittenBefore = Math.max(overwrittenBefore, each.call().begin);
+      }
     }
+    Set<V> values = overwrittenBefore == Long.MIN_VALUE ? initial : Set.of();
     for (Write<V> each : all) {
       if (each.call().overlaps(overwrittenBefore, to)) {
-        values.addAll(each.values());
+        values = values.isEmpty() ? each.values() : union(values, each.values());
       }
     }
     return values;
+  }
+
+  private static <V> Set<V> union(Set<V> some, Set<V> more) {
+    Set<V> all = new HashSet<>(some);
+    all.addAll(more);
+    return all;
   }
 }

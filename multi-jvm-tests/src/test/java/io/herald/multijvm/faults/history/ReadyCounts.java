@@ -1,0 +1,44 @@
+package io.herald.multijvm.faults.history;
+
+import static io.herald.multijvm.faults.history.Invariant.I5_WITHHELD;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** I5: a consumer never holds more messages than its ready count. */
+final class ReadyCounts {
+  private ReadyCounts() {}
+
+  static void check(ChannelHistory channel, Limits limits, Violations violations) {
+    Map<ConsumerSession, List<Receipt>> unanswered = new HashMap<>();
+    for (Receipt receipt : channel.receipts) {
+      ConsumerSession session = receipt.session;
+      long at = receipt.receivedAt;
+      long mayHaveTimedOut = at + limits.inexactMillis() - session.timeoutMillis;
+      List<Receipt> held = unanswered.computeIfAbsent(session, any -> new ArrayList<>());
+      held.removeIf(
+          each ->
+              each.releasedAt <= at
+                  || each.sentAfter() <= mayHaveTimedOut
+                  || each.id == receipt.id);
+      if (held.size() >= session.readyCount) {
+        held.removeIf(each -> !isInFlight(channel, each, at));
+      }
+      if (held.size() >= session.readyCount) {
+        violations.add(I5_WITHHELD, "exceeds RDY " + session.readyCount + ": " + receipt);
+        held.clear();
+      }
+      held.add(receipt);
+    }
+  }
+
+  /** The reply to an earlier delivery may have applied to this one. */
+  private static boolean isInFlight(ChannelHistory channel, Receipt receipt, long at) {
+    return receipt.previous == null
+        && receipt.isOriginal()
+        && channel.isUndisturbed(receipt.sentAfter(), at)
+        && channel.isOwed(receipt.message, at, at);
+  }
+}

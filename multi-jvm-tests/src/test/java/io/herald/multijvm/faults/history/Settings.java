@@ -1,0 +1,77 @@
+package io.herald.multijvm.faults.history;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** The settings of a topic or channel by name; the empty string means unset. Thread-safe. */
+public final class Settings {
+  private static final Set<String> UNSET = Set.of("");
+
+  private final History history;
+  private final Map<String, Register<String>> values = new ConcurrentHashMap<>();
+  private final List<Call> resets = new ArrayList<>();
+
+  Settings(History history) {
+    this.history = history;
+  }
+
+  public synchronized Register<String> get(String name) {
+    return values.computeIfAbsent(
+        name,
+        any -> {
+          Register<String> value = new Register<>(history, "");
+          resets.forEach(reset -> value.write(reset, ""));
+          return value;
+        });
+  }
+
+  /** Unsets all settings, as a deletion does. */
+  synchronized void reset(Call call, boolean isCertain) {
+    values.values().forEach(value -> value.write(call, "", isCertain));
+    if (isCertain) {
+      resets.add(call);
+    }
+  }
+
+  /** The values that a setting may have had between two instants. */
+  Set<String> between(String name, long from, long to) {
+    Register<String> value = values.get(name);
+    return value == null ? UNSET : value.possible(from, to);
+  }
+
+  boolean isUnset(String name, long from, long to) {
+    Set<String> possible = between(name, from, to);
+    return possible.size() == 1 && possible.contains("");
+  }
+
+  /** The value that a setting had all the time; empty if it was unset or uncertain. */
+  String constant(String name, long from, long to) {
+    Set<String> possible = between(name, from, to);
+    return possible.size() == 1 ? possible.iterator().next() : "";
+  }
+
+  public Set<String> since(String name, long time) {
+    return between(name, time, history.now());
+  }
+
+  public boolean isUnsetSince(String name, long time) {
+    return isUnset(name, time, history.now());
+  }
+
+  public String constantSince(String name, long time) {
+    return constant(name, time, history.now());
+  }
+
+  /** Parses a duration in whole seconds, such as {@code 2s}. */
+  public static long millis(String seconds) {
+    return 1000 * Long.parseLong(seconds.replace("s", ""));
+  }
+
+  /** Parses a size in whole mebibytes, such as {@code 2MiB}. */
+  static long bytes(String mebibytes) {
+    return Long.parseLong(mebibytes.replace("MiB", "")) << 20;
+  }
+}

@@ -1,0 +1,197 @@
+package io.herald.multijvm.faults.history;
+
+import io.herald.protocol.message.MessageId;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+
+/** What a topic may contain, given its publishes and administrative requests. Thread-safe. */
+public final class TopicHistory {
+  /** Covers the clocks of the test and of a node. */
+  public static final long CLOCK_ERROR_MILLIS = 100;
+
+  /** More than a stored message takes besides its payload. */
+  private static final int OVERHEAD_BYTES = 400;
+
+  public final String name;
+  public final Settings settings;
+  public final Register<Boolean> isPaused;
+
+  /** Whether it was created as an ordered topic. */
+  public final Register<Boolean> isOrdered;
+
+  /** In the order of their publishes. */
+  public final Queue<Message> messages = new ConcurrentLinkedQueue<>();
+
+  public final List<ChannelHistory> channels = new CopyOnWriteArrayList<>();
+
+  /** Expansions and deletions, after which a deduplication key may be unknown. */
+  public final List<Call> reshapes = new CopyOnWriteArrayList<>();
+
+  /** Whether keys may have moved to other partitions, so that a replay is not ordered. */
+  public volatile boolean mayBeRemapped;
+
+  /** Whether an ephemeral channel may have received the messages that waited for a channel. */
+  public volatile boolean hadEphemeralChannel;
+
+  /** Whether the archive has lost what may have been the only copy of a segment. */
+  public volatile boolean mayHaveLostSegments;
+
+  /** Whether a redrive may have appended old messages again. */
+  public volatile boolean mayHaveCopies;
+
+  /** Whether a power cut or a recovery may undo FINs that were stored. */
+  public volatile boolean mayLoseStoredFins;
+
+  final History history;
+  private final List<Call> emptyings = new CopyOnWriteArrayList<>();
+  private final List<Call> deletions = new CopyOnWriteArrayList<>();
+
+  TopicHistory(History history, String name) {
+    this.name = name;
+    this.history = history;
+    this.settings = new Settings(history);
+    this.isPaused = new Register<>(history, false);
+    this.isOrdered = new Register<>(history, false);
+  }
+
+  /** The history of a channel, whether or not the channel exists. */
+  public synchronized ChannelHistory channel(String channel) {
+    for (ChannelHistory each : channels) {
+      if (each.name.equals(channel)) {
+        return each;
+      }
+    }
+    ChannelHistory added = new ChannelHistory(this, channel);
+    channels.add(added);
+    return added;
+  }
+
+  public void empty(Call call) {
+    emptyings.add(call);
+    channels.forEach(each -> each.discard(call, message -> Effect.CERTAIN));
+  }
+
+  public void delete(Call call) {
+    reshapes.add(call);
+    isPaused.write(call, false);
+    isOrdered.write(call, false);
+    settings.reset(call, true);
+    channels.forEach(each -> each.delete(call, true));
+    deletions.add(call);
+  }
+
+  /** Whether a message may be in the log at some time during a call. */
+  boolean mayRetain(Message message, Call call) {
+    return stored(message).mayBe(true, call.begin, call.end());
+  }
+
+  /** Whether a message was in the log all the time during a call, if it is unfinished. */
+  boolean holds(Message message, Call call) {
+    return stored(message).is(true, call.begin, call.end());
+  }
+
+  /** Whether a message was in the log all the time during a call, even if it is finished. */
+  public boolean retains(Message message, Call call) {
+    return holds(message, call)
+        && !history.wasDiskSmall
+        && Stream.of("retention-age", "retention-bytes", "limit-bytes", "overflow-limit-bytes")
+            .allMatch(limit -> settings.isUnset(limit, message.publish.begin, call.end()));
+  }
+
+  private Register<Boolean> stored(Message message) {
+    Register<Boolean> isStored = new Register<>(history, false);
+    isStored.write(message.publish, true);
+    emptyings.forEach(call -> isStored.write(call, false, false));
+    deletions.forEach(call -> isStored.write(call, false));
+    return isStored;
+  }
+
+  /** Whether a message may wait in the topic during a call, instead of being in the channels. */
+  boolean mayWithhold(Message message, Call call) {
+    long from = message.publish.begin;
+    return isPaused.mayBe(true, from, call.end())
+        || channels.stream().noneMatch(each -> each.exists.is(true, from, call.end()));
+  }
+
+  /** Whether a message may have been removed from all channels by some time. */
+  boolean mayHaveRemoved(Message message, long at) {
+    int partition = message.partition();
+    return message.isDoubtful
+        || message.mayBeDestroyed
+        || mayHaveExpired(message, at)
+        || (partition != MessageId.OVERFLOW_PARTITION && mayHaveDropped(message, "", at))
+        || ((partition < 0 || partition == MessageId.OVERFLOW_PARTITION)
+            && mayHaveDropped(message, "overflow-", at));
+  }
+
+  private boolean mayHaveExpired(Message message, long at) {
+    Send send = message.publish;
+    long age = at + CLOCK_ERROR_MILLIS - send.begin - send.delayMillis();
+    for (String ttl : settings.between("ttl", send.begin, at)) {
+      if (!ttl.isEmpty() && age >= Settings.millis(ttl)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * A full partition drops its oldest segment. Limits are at least two segments, so half of the
+   * limit is newer than any dropped message; this requires a quarter.
+   */
+  private boolean mayHaveDropped(Message message, String prefix, long at) {
+    long from = message.publish.begin;
+    if (!settings
+        .between(prefix.isEmpty() ? "when-full" : "overflow-when-full", from, at)
+        .contains("drop-oldest")) {
+      return false;
+    }
+    long newer =
+        messages.stream()
+            .filter(each -> each.publish.overlaps(mayHaveCopies ? Long.MIN_VALUE : from, at))
+            .mapToLong(each -> (long) each.bytes + OVERHEAD_BYTES)
+            .sum();
+    return settings.between(prefix + "limit-bytes", from, at).stream()
+        .anyMatch(limit -> !limit.isEmpty() && newer >= Settings.bytes(limit) / 4);
+  }
+
+  /** Whether a message's segment may have been evicted to the archive. */
+  public boolean mayBeEvicted(Message message) {
+    return history.wasDiskSmall
+        || !settings.isUnsetSince("local-retention-age", message.publish.begin)
+        || !settings.isUnsetSince("local-retention-bytes", message.publish.begin);
+  }
+
+  /** Lets a recovery lose what has happened to it from some time until now. */
+  public void allowLoss(long since) {
+    mayLoseStoredFins = true;
+    history.troubled(since, history.now(), "recovery of " + name);
+    for (Message message : messages) {
+      if (message.publish.overlaps(since, Long.MAX_VALUE)) {
+        message.isDoubtful = true;
+      }
+    }
+  }
+
+  /** Whether its consumers have received a message sent after some time, and all earlier ones. */
+  public boolean hasProgressed(long since) {
+    for (Message message : messages) {
+      if (message.publish.isOk() && !message.isDoubtful) {
+        if (channels.stream().anyMatch(each -> each.isAwaiting(message))) {
+          return false;
+        } else if (message.publish.begin > since) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  @Override
+  public String toString() {
+    return name;
+  }
+}
