@@ -330,6 +330,9 @@ class CheckerTest {
     history.requeued(requeued, 0);
     finish(again(requeued, 1));
     assertViolation("I6_TIMELY: attempts do not rise");
+
+    history.moved(now, now);
+    assertThat(check().violations()).isEmpty();
   }
 
   @Test

@@ -9,9 +9,9 @@ import java.util.List;
 /**
  * Checks when a message may be redelivered (I3, and the attempt counts of I6). Outside a fault,
  * that requires a requeue, a timeout, a closed connection, an administrative request, or a graceful
- * partition handoff, which preserves everything but the in-flight assignments. A fault may only
- * undo replies processed shortly before it started. A reply that the node has not processed yet
- * ({@link Echoes}) may race with a timeout or a move.
+ * partition handoff, which loses the in-flight assignments and the latest attempts. A fault may
+ * only undo replies processed shortly before it started. A reply that the node has not processed
+ * yet ({@link Echoes}) may race with a timeout or a move.
  */
 final class Redeliveries {
   private final History history;
@@ -89,14 +89,16 @@ final class Redeliveries {
     }
   }
 
-  /** A message repeats its last attempt if its dead letter is rejected. */
+  /** A message repeats its last attempt if its dead letter is rejected, and may after a move. */
   private void checkAttempt(ChannelHistory channel, Receipt before, Receipt again) {
     long at = again.receivedAt;
+    if (isHandedOver(before, at)) {
+      return;
+    }
     if (again.attempt <= before.attempt && !channel.mayBeDeadLetter(again.message, at)) {
       add(I6_TIMELY, "attempts do not rise", before, again);
     } else if (again.attempt > before.attempt + 1
         && before.session == again.session
-        && !isHandedOver(before, at)
         && channel.isOnlyConsumer(again.session, before.sentAfter(), at, limits)) {
       add(I6_TIMELY, "attempts are skipped", before, again);
     }

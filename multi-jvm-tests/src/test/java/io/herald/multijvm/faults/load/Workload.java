@@ -120,11 +120,11 @@ public final class Workload implements AutoCloseable {
   /** Creates topics and channels, and starts all clients. */
   public void start() throws Exception {
     int round = ROUNDS.incrementAndGet();
-    for (int i = 0; i < plan.topics(); i++) {
-      startPlain("round" + round + "-" + i);
-    }
     for (int i = 0; i < plan.keyedTopics(); i++) {
       startKeyed("round" + round + "-keyed-" + (char) ('a' + i));
+    }
+    for (int i = 0; i < plan.topics(); i++) {
+      startPlain("round" + round + "-" + i);
     }
     if (plan.isVaried()) {
       Random founding = newRandom(); // on another thread
