@@ -1,18 +1,9 @@
-.PHONY: fast lint check run bench house path pictures site notice reference ratis
+.PHONY: lint check run bench house path pictures site notice reference ratis
 
-# Fast tests: those without actors, sockets or waiting. Runs only in modules with uncommitted changes,
-# if they have such tests; make fast IN= runs all modules.
-IN = $(shell git status --porcelain | cut -c4- | sed -n 's|/src/.*||p' | sort -u)
-fast-in = $(shell git grep --untracked -l '@Tag("fast")' -- $(foreach module,$(1),'$(module)/src/test/*'))
-FAST = $(or $(if $(IN),$(call fast-in,$(IN))),$(call fast-in,*))
-list = $(shell printf '%s\n' $(FAST) | sed '$(1)' | sort -u | paste -sd, -)
-fast:
-	./mvnw -q -Plaunch -Dgroups=fast -Dsurefire.failIfNoSpecifiedTests=false -am -pl $(call list,s|/src/.*||) \
-	  -Dtest='$(call list,s|.*/herald/\([a-z]*\)/.*|io/herald/\1/**/*Test|)' test
-
-# The format check and Error Prone, which only sees code as it is compiled, hence the clean build
+# The format check and Error Prone, which only sees code as it is compiled, hence the clean build.
+# It runs long enough for the optimizing compiler to pay off.
 lint:
-	./mvnw -q -Plint clean test-compile
+	MAVEN_OPTS=-XX:TieredStopAtLevel=4 ./mvnw -q -Plint clean test-compile
 
 check:
 	./mvnw --batch-mode verify

@@ -70,8 +70,9 @@
     <tests.left.out>long</tests.left.out>
     <!-- Reports totals for each module instead of each test class. -->
     <tests.brief>true</tests.brief>
-    <!-- The number of cores that tests and their processes see; -1 = those of the machine. -->
-    <herald.cores>-1</herald.cores>
+    <!-- The number of cores that tests and their processes see; -1 = those of the machine. With
+         two, a node would have only one event loop. -->
+    <herald.cores>4</herald.cores>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
@@ -726,6 +727,7 @@
       <properties>
         <tests.left.out/>
         <tests.brief>false</tests.brief>
+        <herald.cores>-1</herald.cores>
       </properties>
     </profile>
     <!-- Adds the formatter and Error Prone, which are slower than the compiler; used by make lint and

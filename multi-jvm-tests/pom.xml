@@ -208,21 +208,6 @@
               </arguments>
             </configuration>
           </execution>
-          <execution>
-            <id>print-slowest-classes</id>
-            <phase>verify</phase>
-            <goals>
-              <goal>java</goal>
-            </goals>
-            <configuration>
-              <skip>${skipTests}</skip>
-              <mainClass>io.herald.multijvm.SlowestClasses</mainClass>
-              <classpathScope>test</classpathScope>
-              <arguments>
-                <argument>${project.basedir}/..</argument>
-              </arguments>
-            </configuration>
-          </execution>
         </executions>
       </plugin>
     </plugins>

@@ -1,11 +1,15 @@
 name: ci
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: '43 1 * * *' # the campaigns
 permissions:
   contents: read
 jobs:
   verify:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 90 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -18,4 +22,8 @@ jobs:
             25
             17
           cache: maven
-      - run: SHIPPED_JAVA_HOME="$JAVA_HOME_25_X64" .ci/run all
+      - uses: mamba-org/setup-micromamba@v2
+      # Packages and network namespaces require root.
+      - run: sudo --preserve-env env PATH="$PATH" SHIPPED_JAVA_HOME="$JAVA_HOME_25_X64" .ci/run $STAGES
+        env:
+          STAGES: ${{ github.event_name == 'schedule' && 'campaigns' || '' }}

@@ -212,11 +212,6 @@ public final class HeapBudget {
     return pool.byOwner.getOrDefault(owner, 0L);
   }
 
-  /** The bytes that each owner may use although another has filled the budget. */
-  public long minimumBytes() {
-    return pool.minimum;
-  }
-
   /** The usage that counts for this owner; compare thresholds with it, not with {@link #bytes}. */
   public long effectiveBytes() {
     return effectiveBytes(0);

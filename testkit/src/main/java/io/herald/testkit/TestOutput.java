@@ -1,6 +1,8 @@
 package io.herald.testkit;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
 
 import java.io.FileNotFoundException;
 import java.io.FileOutputStream;
@@ -10,6 +12,8 @@ import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.junit.platform.engine.TestExecutionResult;
@@ -71,7 +75,20 @@ public final class TestOutput implements TestExecutionListener {
           "==== Failed: %s%n%s%s%n==== The complete output is in %s"
               .formatted(id, trace, Redirect.CAPTURE.report(id), FILE));
     }
+    if (test.isContainer() && result.getStatus() == TestExecutionResult.Status.ABORTED) {
+      recordSkip(test.getLegacyReportingName() + ": " + result.getThrowable().orElseThrow());
+    }
     Redirect.CAPTURE.finished(id);
+  }
+
+  /** Surefire does not report a class whose setup was aborted, but CI must know about each skip. */
+  private static void recordSkip(String line) {
+    try {
+      Path reports = Files.createDirectories(Path.of("target", "surefire-reports"));
+      Files.writeString(reports.resolve("skipped-classes.txt"), line + "\n", CREATE, APPEND);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** Passes all output on, and keeps excerpts for the running tests and their classes. */
