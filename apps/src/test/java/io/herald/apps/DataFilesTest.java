@@ -53,8 +53,9 @@ class DataFilesTest {
               .orElseThrow();
       node.publish("t", "y".repeat(600_000)); // seals the segment
       Await.until("the segment is evicted", () -> Files.notExists(first.getParent()));
-      node.herald("backup", root.resolve("backup").toString());
-      try (InputStream backup = Files.newInputStream(root.resolve("backup"))) {
+      Path file = Files.createDirectory(root.resolve("backups")).resolve("file");
+      node.herald("backup", file.toString());
+      try (InputStream backup = Files.newInputStream(file)) {
         Restore.run(backup, root.resolve("restored"), (bytes, total) -> {});
       }
       disk = trace.completed().in(root);
@@ -71,6 +72,7 @@ class DataFilesTest {
       strings = {
         "data/archive-owner.tmp data",
         "archive/.+/topic=t/.+/.upload-.+ archive/.+/topic=t/[^/]+/0 archive",
+        "backups/file.+part backups",
         "restored/journal/.+.log restored/restored restored"
       })
   void filesAreFsyncedAndThenTheirNames(String paths) {
@@ -88,7 +90,7 @@ class DataFilesTest {
         "data/snapshots",
         "data/trash",
         "data/history",
-        "backup",
+        "backups/file",
         "restored",
         "restored/journal"
       })

@@ -1,14 +1,17 @@
 package io.herald.apps.admin;
 
 import io.herald.persistence.journal.FileErrors;
+import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Restore;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -80,10 +83,12 @@ public final class BackupCommand implements Callable<Integer> {
   private void save(InputStream backup, Path target) throws IOException {
     Path unfinished = Files.createTempFile(target.getParent(), target.getFileName() + ".", ".part");
     unfinished.toFile().deleteOnExit(); // also after Ctrl-C
-    try (var copy = new FileOutputStream(unfinished.toFile())) {
-      Restore.copy(backup, copy, progress("saved", err, System::nanoTime));
-      copy.getFD().sync();
+    try (var copy = FileChannel.open(unfinished, StandardOpenOption.WRITE)) {
+      Restore.copy(
+          backup, Channels.newOutputStream(copy), progress("saved", err, System::nanoTime));
+      copy.force(true);
       Files.move(unfinished, target, StandardCopyOption.ATOMIC_MOVE);
+      PrivateDirectory.sync(target.getParent());
     } finally {
       Files.deleteIfExists(unfinished);
     }
