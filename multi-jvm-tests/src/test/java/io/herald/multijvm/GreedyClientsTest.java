@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
+import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.StandardSocketOptions;
@@ -33,12 +34,11 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A node with 300 MB survives a thousand clients that send as fast as they can and never read. */
+/** A node with 300 MB survives clients that send as fast as they can and never read. */
 @Tag("long")
 @HeraldOnly("nsqd's memory has no limit")
 @Timeout(900)
 class GreedyClientsTest {
-  private static final int CLIENTS = 1000;
   private static final int MEBIBYTE = 1 << 20;
   private static final int METRICS_BYTES = 256 << 10; // the stream that reports the number
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -47,30 +47,35 @@ class GreedyClientsTest {
   static final SharedBroker BROKER =
       SharedBroker.with(LaunchOptions.defaults().withMaxHeapMebibytes(300));
 
-  /** A way to exhaust memory, which all clients use. */
+  /** A way to exhaust memory, and a number of clients that would exhaust it without a limit. */
   @SuppressWarnings("ImmutableEnumChecker") // the functions are stateless
   private enum Door {
     IDENTITIES(
+        100,
         BrokerProcess::tcp,
         () ->
             join("  V2", CommandBytes.identify("{\"client_id\":\"" + letters(5_000_000) + "\"}"))),
 
     TINY_MESSAGES(
+        20,
         BrokerProcess::tcp,
         () -> join("  V2NOP\n", CommandBytes.mpub("greedy", messages(750_000, 1)))),
     UNREAD_ERRORS(
+        40,
         BrokerProcess::tcp,
         () -> join("  V2SUB greedy channel\n", "FIN 0123456789abcdef\n".repeat(300_000))),
     BEGUN_BODIES(
-        BrokerProcess::http, () -> allButTheEnd(post("/pub?topic=greedy", letters(MEBIBYTE)))),
-    TINY_LINES(BrokerProcess::http, () -> post("/mpub?topic=greedy", "a\n".repeat(2_500_000))),
-    UNREAD_HISTORY(BrokerProcess::http, () -> get("/message/read?topic=history")),
+        400, BrokerProcess::http, () -> allButTheEnd(post("/pub?topic=greedy", letters(MEBIBYTE)))),
+    TINY_LINES(80, BrokerProcess::http, () -> post("/mpub?topic=greedy", "a\n".repeat(2_500_000))),
+    UNREAD_HISTORY(200, BrokerProcess::http, () -> get("/message/read?topic=history")),
     UNREAD_MESSAGES(
+        80,
         BrokerProcess::http,
         () -> get("/channel/peek?topic=history&channel=channel&body=full&limit=100")),
-    BEGUN_HEADS(BrokerProcess::lookupHttp, () -> allButTheEnd(get("/ping", 8))),
-    HEADS(BrokerProcess::console, () -> get("/ping", 3)),
+    BEGUN_HEADS(1000, BrokerProcess::lookupHttp, () -> allButTheEnd(get("/ping", 8))),
+    HEADS(1000, BrokerProcess::console, () -> get("/ping", 3)),
     REGISTRATIONS(
+        100,
         BrokerProcess::lookupTcp,
         () ->
             join(
@@ -81,10 +86,12 @@ class GreedyClientsTest {
                     .mapToObj(n -> "REGISTER topic" + n + " channel\n")
                     .collect(joining())));
 
+    private final int clients;
     private final Function<BrokerProcess, InetSocketAddress> port;
     private final Supplier<byte[]> bytes;
 
-    Door(Function<BrokerProcess, InetSocketAddress> port, Supplier<byte[]> bytes) {
+    Door(int clients, Function<BrokerProcess, InetSocketAddress> port, Supplier<byte[]> bytes) {
+      this.clients = Volume.of(clients, 1000);
       this.port = port;
       this.bytes = bytes;
     }
@@ -148,7 +155,7 @@ class GreedyClientsTest {
     assertThat(BROKER.http().post("/pub?topic=" + topic, "acknowledged").status()).isEqualTo(200);
 
     try (Selector clients = Selector.open()) {
-      connect(clients, door.port.apply(BROKER.process()));
+      connect(clients, door);
       flood(clients, ByteBuffer.wrap(door.bytes.get()));
       Await.until("it answers", TIMEOUT, GreedyClientsTest::isHealthy, yes -> yes);
       for (SelectionKey client : clients.keys()) {
@@ -188,12 +195,12 @@ class GreedyClientsTest {
     }
   }
 
-  private static void connect(Selector clients, InetSocketAddress address) throws IOException {
-    for (int n = 0; n < CLIENTS; n++) {
+  private static void connect(Selector clients, Door door) throws IOException {
+    for (int n = 0; n < door.clients; n++) {
       SocketChannel client = SocketChannel.open();
       client.setOption(
           StandardSocketOptions.SO_RCVBUF, 1024); // forces the node to buffer its responses
-      client.connect(address);
+      client.connect(door.port.apply(BROKER.process()));
       client.configureBlocking(false);
       client.register(clients, SelectionKey.OP_WRITE);
     }
