@@ -145,6 +145,29 @@ class PipeTest {
     assertThat(timestamps(COPY, to)).isEqualTo(timestamps(BROKER, from));
   }
 
+  @Test
+  void anIdempotentCopySurvivesACrashAndDeadLettersWhatIsTooLarge() throws Exception {
+    start(List.of(), List.of("--idempotent"));
+    publish(PORTION);
+    awaitAllFinished();
+    destination.rules(ProxyRules.oneWay(true)); // the OKs are lost
+    publish(PORTION);
+    awaitMoreCopiesThan(PORTION);
+
+    pipe.kill9();
+    restore(destination);
+    pipe.restart();
+    assertThat(BROKER.http().post("/pub?topic=" + from, new byte[LARGEST + 1]).status())
+        .isEqualTo(200);
+
+    Await.until(
+        pipe::logTail,
+        LIMIT,
+        () -> BROKER.http().topicStats(from + ".pipe.dead").path("message_count").asInt() == 1);
+    awaitAllFinished();
+    assertThat(copies()).isEqualTo(published);
+  }
+
   /** Half of the messages have a key, and the others only the order of their partition. */
   @Test
   void keysAndTheOrderOfPartitionsSurviveTheCopy() throws Exception {
