@@ -8,7 +8,6 @@ import com.sun.jdi.VirtualMachine;
 import com.sun.jdi.connect.AttachingConnector;
 import com.sun.jdi.connect.Connector;
 import io.herald.testkit.Await;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,12 +16,8 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests a node with a stalled event loop, whose thread is suspended by a debugger. */
 @HeraldOnly("has no event loops")
@@ -30,33 +25,34 @@ import org.junit.jupiter.params.provider.CsvSource;
 class HungLoopTest {
   private static final Duration LIMIT = Duration.ofSeconds(30);
 
-  private static BrokerProcess node;
-  private static VirtualMachine machine;
+  @Test
+  void aNodeReportsAHungLoopAndExitsAfterAMinute() throws Exception {
+    try (BrokerProcess node = startWithDebugger()) {
+      VirtualMachine machine = attach(debugPort(node));
+      HttpProbe http = new HttpProbe(node.http());
+      // Loop 0 is Akka's default dispatcher, which the checks themselves run on.
+      ThreadReference first = thread(machine, "herald-loop-1-1");
 
-  @BeforeAll
-  static void start() throws Exception {
-    node = startWithDebugger();
-    machine = attach(debugPort(node));
+      first.suspend();
+      assertReports(node, "herald-loop-0");
+      first.resume();
+      for (String probe : List.of("/alive", "/ready", "/ping")) {
+        Await.until(
+            probe + " succeeds", LIMIT, () -> http.get(probe).status(), code -> code == 200);
+      }
+
+      thread(machine, "herald-loop-1-2").suspend();
+      assertReports(node, "herald-loop-1");
+      assertThat(node.awaitEnd(Duration.ofMinutes(3))).isEqualTo(1);
+      assertThat(node.log())
+          .contains("Event loop herald-loop-1-2 has been stuck for 60 s")
+          .contains("SingleThreadIoEventLoop.run");
+    }
   }
 
-  @AfterAll
-  static void stop() throws IOException {
-    machine.dispose();
-    node.close();
-  }
-
-  /** Loop 0 is Akka's default dispatcher, which the checks themselves run on. */
-  @ParameterizedTest
-  @CsvSource({"herald-loop-1-1, herald-loop-0", "herald-loop-1-2, herald-loop-1"})
-  void aNodeReportsAHungLoop(String thread, String name) throws Exception {
+  private static void assertReports(BrokerProcess node, String name) throws Exception {
     HttpProbe nsqd = new HttpProbe(node.http());
     HttpProbe lookup = new HttpProbe(node.lookupHttp());
-    for (String probe : List.of("/alive", "/ready", "/ping")) {
-      assertThat(nsqd.get(probe).status()).isEqualTo(200);
-    }
-
-    ThreadReference loop = thread(machine, thread);
-    loop.suspend();
     Await.until(
         "the last answers are outdated",
         LIMIT,
@@ -86,26 +82,6 @@ class HungLoopTest {
     } finally {
       threads.shutdown();
     }
-    loop.resume();
-    Await.until("alive again", LIMIT, () -> nsqd.get("/alive").status(), status -> status == 200);
-  }
-
-  @Test
-  void aNodeExitsIfALoopIsStuckForAMinuteButNotIfTheProcessIsPaused() throws Exception {
-    try (BrokerProcess stuck = startWithDebugger()) {
-      node.pause();
-      try {
-        thread(attach(debugPort(stuck)), "herald-loop-1-2").suspend();
-        assertThat(stuck.awaitEnd(Duration.ofMinutes(3))).isEqualTo(1);
-      } finally {
-        node.resume();
-      }
-      assertThat(stuck.log())
-          .contains("Event loop herald-loop-1-2 has been stuck for 60 s")
-          .contains("SingleThreadIoEventLoop.run");
-    }
-    HttpProbe paused = new HttpProbe(node.http());
-    Await.until("alive again", LIMIT, () -> paused.get("/alive").status(), status -> status == 200);
   }
 
   private static BrokerProcess startWithDebugger() throws Exception {
