@@ -21,7 +21,6 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -31,7 +30,6 @@ import org.junit.jupiter.params.provider.CsvSource;
  * only the changes that CONTRIBUTING.md allows. Golden files cover the encodings themselves. Before
  * a release, {@code -Dherald.freeze=true} adds the permitted changes to the file.
  */
-@Tag("fast")
 class FrozenFormatsTest {
   private static final Path FILE = Path.of("src/test/resources/frozen-formats.txt");
   private static final String HERALD = "io.herald.";

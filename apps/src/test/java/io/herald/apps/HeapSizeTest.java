@@ -2,10 +2,8 @@ package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class HeapSizeTest {
   private static final long MEBIBYTE = 1 << 20;
 

@@ -14,12 +14,10 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Command lines that were written for nsqd, nsqlookupd or nsqadmin 1.3.0 are understood. */
-@Tag("fast")
 class NsqdFlagsTest {
   /** Each flag with a value that Herald shows as it was given. */
   private static final String WITH_VALUE =

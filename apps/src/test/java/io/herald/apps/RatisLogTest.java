@@ -9,10 +9,8 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import java.io.IOException;
 import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class RatisLogTest {
   @Test
   void repeatedWarningsAreLimitedAndHideNoOthers() {

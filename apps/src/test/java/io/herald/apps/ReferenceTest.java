@@ -41,7 +41,6 @@ import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -52,7 +51,6 @@ import picocli.CommandLine.Model.UsageMessageSpec;
  * Checks that the generated regions in docs/reference match the code. {@code make reference}
  * rewrites them.
  */
-@Tag("fast")
 class ReferenceTest {
   private static final Path ROOT = Path.of("..");
 

@@ -14,11 +14,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Documents, comments, messages and names use none of the words in {@code banned-words.tsv}. */
-@Tag("fast")
 class VocabularyTest {
   private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
   private static final Path RULES = Path.of("src/test/resources/banned-words.tsv");

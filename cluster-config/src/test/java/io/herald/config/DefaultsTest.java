@@ -6,14 +6,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * All defaults. Settings shared with nsqd have nsqd's defaults, except max-req-timeout and
  * data-path.
  */
-@Tag("fast")
 class DefaultsTest {
   private final Settings settings = Settings.defaults();
 

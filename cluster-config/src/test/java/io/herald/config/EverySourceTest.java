@@ -10,12 +10,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Every setting can be read from every source, into the component of the same name. */
-@Tag("fast")
 class EverySourceTest {
   private final Map<String, String> samples = Samples.textsByKey();
 

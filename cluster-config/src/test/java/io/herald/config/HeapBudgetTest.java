@@ -8,10 +8,8 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class HeapBudgetTest {
   @Test
   void allSharesAreListedAndLeaveAnEighthOfTheHeap() throws IllegalAccessException {

@@ -9,12 +9,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Precedence of the sources, and flags that are accepted with a warning. */
-@Tag("fast")
 class PrecedenceTest {
   @TempDir private Path directory;
 

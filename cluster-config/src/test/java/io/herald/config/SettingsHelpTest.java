@@ -3,10 +3,8 @@ package io.herald.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class SettingsHelpTest {
   private final List<String> lines = SettingsHelp.lines();
 

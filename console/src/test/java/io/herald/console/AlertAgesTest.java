@@ -5,10 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.console.HealthAlerts.Alert;
 import java.time.Instant;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class AlertAgesTest {
   private static final Instant NOON = Instant.parse("2026-12-21T12:00:00Z");
   private static final Alert OTHER = new Alert(true, "Node b is gone.", "nodes/b");

@@ -7,10 +7,8 @@ import io.herald.console.AuditTrail.Entry;
 import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class AuditTrailTest {
   private static final Instant NOON = Instant.parse("2026-12-21T12:00:00Z");
   private static final List<String> NODES = List.of("a:4151", "b:4151", "c:4151");

@@ -22,11 +22,9 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Sums and rates across nodes, and the resulting alerts. */
-@Tag("fast")
 class ClusterCountersTest {
   private static final Node ONE = new Node("one:4151", "one", 4151, "1.3.0", true, true);
   private static final Node TWO = new Node("two:4151", "two", 4151, "1.3.0", false, true);

@@ -3,10 +3,8 @@ package io.herald.console;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.http.javadsl.model.HttpRequest;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class ConsoleUserTest {
   /** Without --http-auth, the header is unused and must not fail the requests to other nodes. */
   @Test

@@ -13,11 +13,9 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The nsqadmin JSON, built from the {@code /stats} responses of nsqds. */
-@Tag("fast")
 class NsqadminResponsesTest {
   private static final String CLIENT =
       """

@@ -10,11 +10,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Bodies split at random positions yield the same messages or error as a naive parser. */
-@Tag("fast")
 class MessageSplitterTest {
   private static final long SEED = 20261121;
   private static final int RUNS = 20_000;

@@ -3,10 +3,8 @@ package io.herald.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.BitSet;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class PartialExportsTest {
   private static final BitSet STORED = BitSet.valueOf(new long[] {5});
 

@@ -7,12 +7,10 @@ import io.herald.broker.seek.SeekTarget;
 import io.herald.http.response.HttpError;
 import io.herald.protocol.message.MessageId;
 import java.time.Instant;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("fast")
 class SeekParameterTest {
   @Test
   void aTargetIsAPositionAnOffsetATimeOrAMessage() {

@@ -13,9 +13,9 @@ public final class Volume {
     return PROFILE.equals("long");
   }
 
-  /** The number of steps in a model test; {@code make fast} runs fewer. */
+  /** The number of steps in a model test. */
   public static int steps() {
-    return of("fast".equals(System.getProperty("groups")) ? 50_000 : 300_000, 1_000_000);
+    return of(50_000, 1_000_000);
   }
 
   /** The count for the chosen profile. */

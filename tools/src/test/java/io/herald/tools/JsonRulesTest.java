@@ -5,11 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
-@Tag("fast")
 class JsonRulesTest {
   /** If the rules threw an exception, the message would stop the copy on every delivery. */
   @Test

@@ -10,12 +10,10 @@ import io.herald.tools.step.FilterStep;
 import io.herald.tools.step.LimitStep;
 import java.util.List;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
-@Tag("fast")
 class PipeTextTest {
   private static PipeText parse(String line) {
     CommandLine command = PartOptions.commandLine(new PipeCommand(System.err));

@@ -8,11 +8,9 @@ import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What {@code herald backup} and {@code herald restore} print while they work. */
-@Tag("fast")
 class BackupProgressTest {
   @Test
   void printsProgressEveryFewSeconds() {

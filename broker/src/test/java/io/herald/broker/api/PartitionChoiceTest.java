@@ -7,12 +7,10 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.DedupKey;
 import java.util.Optional;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A topic of 3 partitions. The hash of "a" is 97, so 1 modulo 3; "b" is 2, "c" is 0. */
-@Tag("fast")
 class PartitionChoiceTest {
   private static final TopicSpec PLAIN = new TopicSpec(3, false);
   private static final TopicSpec ORDERED = new TopicSpec(3, true);

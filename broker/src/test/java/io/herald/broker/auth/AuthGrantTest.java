@@ -9,13 +9,11 @@ import java.util.List;
 import java.util.Random;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What an auth response allows, as nsqd interprets it. */
-@Tag("fast")
 class AuthGrantTest {
   private static AuthGrant grant(String... entries) throws AuthFailure {
     String json = "{\"ttl\":1,\"authorizations\":[" + String.join(",", entries) + "]}";

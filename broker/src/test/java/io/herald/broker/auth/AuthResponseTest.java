@@ -7,13 +7,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.herald.broker.auth.AuthServers.AuthFailure;
 import io.herald.protocol.text.RegexSet;
 import java.time.Duration;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Parsing and validation of an auth server's JSON response. */
-@Tag("fast")
 class AuthResponseTest {
   private static AuthGrant parse(String json) throws AuthFailure {
     return AuthGrant.parse(json.getBytes(UTF_8));

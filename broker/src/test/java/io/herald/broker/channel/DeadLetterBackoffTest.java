@@ -9,10 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class DeadLetterBackoffTest {
   private final Throwable full = new CompletionException(BrokerException.notStored("full"));
   private final DeadLetterBackoff backoff = new DeadLetterBackoff();

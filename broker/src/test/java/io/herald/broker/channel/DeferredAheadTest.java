@@ -6,10 +6,8 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class DeferredAheadTest {
   private record Message(long offset, long due) {}
 

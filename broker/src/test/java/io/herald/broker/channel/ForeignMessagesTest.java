@@ -3,10 +3,8 @@ package io.herald.broker.channel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.SplittableRandom;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class ForeignMessagesTest {
   @Test
   void readMessagesAreNoLongerCounted() {

@@ -12,13 +12,11 @@ import io.herald.protocol.message.Headers;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Checks each rule against the behavior of Youzan's nsqd (nsqd/ext_filter.go). */
-@Tag("fast")
 class HeaderFilterTest {
   @ParameterizedTest
   @CsvSource(

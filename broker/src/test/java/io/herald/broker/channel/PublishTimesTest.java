@@ -6,10 +6,8 @@ import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class PublishTimesTest {
   private static final long BORN = 1_000_000_000_000L;
 

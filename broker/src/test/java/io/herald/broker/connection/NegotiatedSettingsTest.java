@@ -17,14 +17,12 @@ import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.message.Headers;
 import java.io.IOException;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** NSQ protocol, IDENTIFY; nsqd's defaults and limits. */
-@Tag("fast")
 class NegotiatedSettingsTest {
   private static final BrokerSettings BROKER = Settings.defaults().broker();
   private static final NegotiatedSettings BEFORE = NegotiatedSettings.defaults(BROKER, "10.1.2.3");

@@ -14,10 +14,8 @@ import io.netty.buffer.UnpooledByteBufAllocator;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class OutboundQueueTest {
   private static final int WRITE_BYTES_MAX = 256 * 1024;
 

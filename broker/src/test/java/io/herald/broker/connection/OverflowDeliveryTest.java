@@ -7,14 +7,12 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Consumers of different speeds and an endless overflow, in simulated milliseconds. */
-@Tag("fast")
 class OverflowDeliveryTest {
   private static final int ENDLESS = Integer.MAX_VALUE;
 

@@ -9,14 +9,12 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.SplittableRandom;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * A seeded model of one connection's ready counts across several channels, with arbitrary message
  * delays in both directions. {@code -Dherald.model.seed=N} replays a run.
  */
-@Tag("fast")
 class ReadySharesModelTest {
   private static final int STEPS = Volume.of(100_000, 1_000_000);
   private static final int STEPS_PER_RUN = 2000;

@@ -19,7 +19,6 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -28,7 +27,6 @@ import org.junit.jupiter.api.Test;
  * checked by {@link KeyedChannel}. A failure prints its seed; {@code -Dherald.model.seed=N} replays
  * it, {@code -Dfaults.profile=long} runs a million steps.
  */
-@Tag("fast")
 class ChannelLedgerModelTest {
   private static final int STEPS = Volume.of(100_000, 1_000_000);
   private static final int STEPS_PER_RUN =

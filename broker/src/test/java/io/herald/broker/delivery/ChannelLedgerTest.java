@@ -6,14 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests the delivery rules individually: consumers, their in-flight messages, and how they settle
  * them.
  */
-@Tag("fast")
 class ChannelLedgerTest extends LedgerFixture {
   @Test
   void aMessageIsDeliveredAndFinishedOnce() {

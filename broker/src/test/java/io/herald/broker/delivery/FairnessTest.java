@@ -6,12 +6,10 @@ import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Arrays;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** With equal ready counts, no consumer gets more than 20% above its share of 100,000 messages. */
-@Tag("fast")
 class FairnessTest {
   private static final int MESSAGES = 100_000;
   private static final long NOW = 0;

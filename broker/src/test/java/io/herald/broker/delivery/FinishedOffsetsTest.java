@@ -10,10 +10,8 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class FinishedOffsetsTest {
   private final UnfinishedMessages messages = new UnfinishedMessages(0);
   private final FinishedOffsets finished = new FinishedOffsets(messages, messages::floor);

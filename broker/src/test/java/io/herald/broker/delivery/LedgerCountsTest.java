@@ -11,11 +11,9 @@ import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the ledger's view, and that its consistency check detects discrepancies. */
-@Tag("fast")
 class LedgerCountsTest extends LedgerFixture {
   private final UnfinishedMessages messages = ledger.messages;
   private final Redeliveries redeliveries = ledger.redeliveries;

@@ -9,11 +9,9 @@ import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Random;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests which ledger state is stored and recovered after a crash. */
-@Tag("fast")
 class LedgerCursorTest extends LedgerFixture {
   @Test
   void aFlushContainsTheChangesSinceThePreviousOne() {

@@ -6,11 +6,9 @@ import io.herald.broker.delivery.LedgerView.MessageState;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests messages that are no longer delivered: out of attempts, expired, or cancelled. */
-@Tag("fast")
 class LedgerDeadLetterTest extends LedgerFixture {
   private static final long MINUTE = 60_000;
 

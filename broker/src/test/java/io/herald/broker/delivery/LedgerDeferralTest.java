@@ -7,11 +7,9 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Random;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests messages that are deferred by REQ or DPUB. */
-@Tag("fast")
 class LedgerDeferralTest extends LedgerFixture {
   @Test
   void aRequeueWithDelayWaitsUntilItIsDue() {

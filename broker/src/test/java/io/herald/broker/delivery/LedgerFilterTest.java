@@ -10,11 +10,9 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests consumers with filters, which here match on the remainder of the offset. */
-@Tag("fast")
 class LedgerFilterTest extends LedgerFixture {
   private static final int EVEN = 1;
   private static final int ODD = 2;

@@ -15,7 +15,6 @@ import java.util.Random;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -23,7 +22,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests a ledger's heap and storage usage under any client behavior. */
-@Tag("fast")
 class LedgerMemoryTest extends LedgerFixture {
   private static final int COUNT = 60_000;
   private static final long DELAY = 600_000;

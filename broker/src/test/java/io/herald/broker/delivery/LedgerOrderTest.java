@@ -11,11 +11,9 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Random;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Ordering by key. {@link KeyedChannel} checks the invariant under random operations. */
-@Tag("fast")
 class LedgerOrderTest extends LedgerFixture {
   private static final Order SKIP = new Order(OrderBy.KEY, true, false);
   private static final Order BLOCK = new Order(OrderBy.KEY, true, true);

@@ -6,11 +6,9 @@ import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests redeliveries, and how they share capacity with new messages. */
-@Tag("fast")
 class LedgerRedeliveryTest extends LedgerFixture {
   @Test
   void messagesBeingFetchedArePutBackWhenTheChannelIsPaused() {

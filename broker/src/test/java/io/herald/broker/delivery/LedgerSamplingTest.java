@@ -2,11 +2,9 @@ package io.herald.broker.delivery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests consumers that receive only a sample of the messages. */
-@Tag("fast")
 class LedgerSamplingTest extends LedgerFixture {
   @Test
   void aSamplingConsumerLeavesTheRestToTheOthers() {

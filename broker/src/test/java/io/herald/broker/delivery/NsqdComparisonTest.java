@@ -20,7 +20,6 @@ import java.util.function.Consumer;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -30,7 +29,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * nsqd has a single queue, however many partitions Herald has. {@code -Dherald.model.seed=N}
  * selects other workloads; the default is fixed, because one threshold is statistical.
  */
-@Tag("fast")
 class NsqdComparisonTest {
   private static final int WORKLOADS = Volume.of(200, 10_000);
 

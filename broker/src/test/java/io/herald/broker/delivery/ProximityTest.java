@@ -5,12 +5,10 @@ import static io.herald.broker.delivery.Proximity.REGION;
 import static io.herald.broker.delivery.Proximity.ZONE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("fast")
 class ProximityTest extends LedgerFixture {
   @ParameterizedTest
   @CsvSource({

@@ -7,11 +7,9 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.PriorityQueue;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Compares the two queues with their JDK equivalents. */
-@Tag("fast")
 class QueuesTest {
   private record Deferred(long due, long offset) {}
 

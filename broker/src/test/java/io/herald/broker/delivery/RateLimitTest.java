@@ -3,10 +3,8 @@ package io.herald.broker.delivery;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class RateLimitTest {
   private final RateLimit limit = new RateLimit();
 

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,7 +20,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * time. {@code -Dherald.model.seed=N} selects another run; the default is fixed, because the
  * thresholds are statistical.
  */
-@Tag("fast")
 class SlowConsumerTest {
   private static final int HUNG = 100_000_000;
   private static final int TIMEOUT = 6000;

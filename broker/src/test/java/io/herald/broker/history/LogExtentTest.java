@@ -13,11 +13,9 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Compares the estimated bytes after an offset with the bytes actually appended. */
-@Tag("fast")
 class LogExtentTest {
   private static final int BATCH_BYTES_MAX = 192 * 1024;
 

@@ -3,10 +3,8 @@ package io.herald.broker.keeper;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class StoreErrorLogTest {
   @Test
   void thousandsOfFailuresLogOneLineEveryFewSeconds() {

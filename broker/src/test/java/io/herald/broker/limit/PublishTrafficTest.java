@@ -20,14 +20,12 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Simulates publishers against the limits, on a clock that the test advances. */
-@Tag("fast")
 class PublishTrafficTest {
   /** Fixed by default, because the tolerances are statistical. */
   private static final long SEED = Long.getLong("herald.model.seed", 1);

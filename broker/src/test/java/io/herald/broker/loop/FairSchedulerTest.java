@@ -10,13 +10,11 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Simulates a thread, on a clock that its tasks advance. */
-@Tag("fast")
 class FairSchedulerTest {
   private static final long MILLI = 1_000_000;
 

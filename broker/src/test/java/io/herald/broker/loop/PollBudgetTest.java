@@ -3,10 +3,8 @@ package io.herald.broker.loop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.function.IntUnaryOperator;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class PollBudgetTest {
   private static final int WAITS = 100_000;
 

@@ -19,11 +19,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the planner on logs with random message sizes, whose messages are finished at random. */
-@Tag("fast")
 class CompactionPlanTest {
   private static final Retention EXPIRED = new Retention(0, 0, new Limit("", 0, false));
   private static final Retention FULL = new Retention(0, 0, new Limit("", 1, false));

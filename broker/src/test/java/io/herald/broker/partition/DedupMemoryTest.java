@@ -9,10 +9,8 @@ import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class DedupMemoryTest {
   private static final int KEY_BYTES = DedupMemory.WINDOW_BYTES + DedupMemory.STORED_BYTES;
   private static final int KEYS = 100_000;

@@ -6,10 +6,8 @@ import io.herald.broker.partition.DiskReserve.Room;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.replicated.status.PeerDisks;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class DiskReserveTest {
   private static final long MIB = 1L << 20;
   private static final TopicOrPartition KEY = new TopicOrPartition("orders", 0);

@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -26,7 +25,6 @@ import org.junit.jupiter.api.Test;
  * time, changing settings, cleaning, and crashes between cleaning steps. Every message is checked
  * individually. A failure prints its seed; {@code -Dherald.model.seed=N} replays it.
  */
-@Tag("fast")
 class RetentionModelTest {
   private static final int STEPS = Volume.of(100_000, 1_000_000);
   private static final int STEPS_PER_RUN = 10_000;

@@ -12,10 +12,8 @@ import io.herald.persistence.partition.Segment;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class RetentionTest {
   /** Segments [0,100) of 1000 bytes sealed at 10, [100,200) of 500 at 20, and an open one. */
   private static final ManifestState MANIFEST =

@@ -25,7 +25,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -34,7 +33,6 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Runs the planner on every log of up to three sealed segments, until it has nothing left to do at
  * any disk pressure. The checks know only where each message is, and none of the planner's rules.
  */
-@Tag("fast")
 class SegmentPlannerTest {
   private static final int MESSAGES = 8; // per segment
   private static final int BYTES = 100; // per message

@@ -11,10 +11,8 @@ import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class LoadMeterTest {
   private static final TopicName ORDERS = new TopicName("orders");
   private static final double IDLE = 10;

@@ -6,10 +6,8 @@ import io.herald.broker.stats.LatencyWindow.Summary;
 import java.time.Duration;
 import java.util.List;
 import org.assertj.core.data.Percentage;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class LatencyWindowTest {
   private static final long SECOND = 1_000_000_000;
   private static final Percentage ONE_PERCENT = Percentage.withPercentage(1);

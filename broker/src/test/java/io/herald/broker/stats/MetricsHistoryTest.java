@@ -17,12 +17,10 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The metrics history after restarts, crashes and node loss. */
-@Tag("fast")
 class MetricsHistoryTest {
   private static final long NOON = 1_800_000_000; // divisible by all intervals
   private static final Name TOPIC = new Name("t", "");

@@ -8,10 +8,8 @@ import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class PartitionedStatsTest {
   private static final TopicName ORDERS = new TopicName("orders");
   private static final ChannelName BILLING = new ChannelName("billing");

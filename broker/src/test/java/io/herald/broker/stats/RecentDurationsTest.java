@@ -7,12 +7,10 @@ import io.herald.broker.stats.LatencyWindow.Percentile;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("fast")
 class RecentDurationsTest {
   private static final long MILLI = TimeUnit.MILLISECONDS.toNanos(1);
   private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);

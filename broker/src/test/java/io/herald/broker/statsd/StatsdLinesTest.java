@@ -17,11 +17,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Names, order and types match nsqd's statsd.go. Counters are deltas. */
-@Tag("fast")
 class StatsdLinesTest {
   private static final TopicName ORDERS = new TopicName("orders");
   private static final ChannelName BILLING = new ChannelName("billing");

@@ -4,11 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Lines are never split, and each packet holds as many as fit. */
-@Tag("fast")
 class StatsdPacketsTest {
   @Test
   void aPacketIsFilledToExactlyItsSize() {

@@ -2,12 +2,10 @@ package io.herald.broker.statsd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** nsqd's rules: nsqd.go, New, and internal/statsd/host.go. */
-@Tag("fast")
 class StatsdPrefixTest {
   @ParameterizedTest
   @CsvSource({

@@ -5,13 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import javax.security.auth.x500.X500Principal;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("fast")
 class CertificateSubjectTest {
   @ParameterizedTest
   @ValueSource(strings = {"client", "a client, with a comma", "CN=other"})

@@ -10,11 +10,9 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("fast")
 class YouzanCommandsTest {
   @ParameterizedTest
   @ValueSource(strings = {"--auth-http-address=127.0.0.1:1", "--http-auth=token"})

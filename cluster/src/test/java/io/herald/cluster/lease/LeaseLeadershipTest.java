@@ -26,7 +26,6 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -35,7 +34,6 @@ import org.junit.jupiter.api.Test;
  * listener's contract must hold. A failure prints its seed; {@code -Dherald.lease.seed=N} replays
  * it.
  */
-@Tag("fast")
 @Order(1)
 class LeaseLeadershipTest {
   private static final Duration LEASE = Duration.ofSeconds(8);

@@ -14,11 +14,9 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the rules against a model of Akka Cluster, with crashes, pauses and cut links. */
-@Tag("fast")
 class GossipRulesTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
   private static final int TICKS_PER_SECOND = 2;

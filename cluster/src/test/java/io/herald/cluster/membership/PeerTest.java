@@ -6,11 +6,9 @@ import io.herald.cluster.node.NodeId;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** When a node counts as reachable, with a timeout of three seconds. */
-@Tag("fast")
 class PeerTest {
   private static final NodeId SELF = new NodeId("akka://herald@self:1", 1);
   private static final NodeId OTHER = new NodeId("akka://herald@other:1", 2);

@@ -16,11 +16,9 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Balances the leaders of simulated Raft groups. {@code -Dherald.model.seed=N} replays a run. */
-@Tag("fast")
 class BalancingRoundsTest {
   private static final int REST_ROUNDS = 30;
 

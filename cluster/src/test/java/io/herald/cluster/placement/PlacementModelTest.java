@@ -15,7 +15,6 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -23,7 +22,6 @@ import org.junit.jupiter.api.Test;
  * until no more shards move. {@code -Dherald.model.seed=N} replays a run. The default is fixed
  * except in a campaign, because two checks are statistical.
  */
-@Tag("fast")
 class PlacementModelTest {
   private static final int STEPS = Volume.of(50_000, 1_000_000);
   private static final int STEPS_PER_CLUSTER = 2_000;

@@ -11,10 +11,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class PlacementRuleTest {
   private static final double IDLE = 10;
   private static final Limits LIMITS = new Limits(0.2, 4, IDLE, 30, 128);

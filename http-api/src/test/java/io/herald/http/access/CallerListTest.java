@@ -5,13 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import javax.security.auth.x500.X500Principal;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Parsing the callers file, and looking up callers by credential. */
-@Tag("fast")
 class CallerListTest {
   private static final String TOKEN = "herald_5eCret";
   private static final String HASH = BearerToken.hashText(TOKEN);

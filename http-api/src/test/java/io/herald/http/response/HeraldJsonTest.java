@@ -14,13 +14,11 @@ import io.herald.protocol.name.TopicName;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Records survive a JSON round trip. */
-@Tag("fast")
 class HeraldJsonTest {
   private static final TraceEvent FINISHED =
       new TraceEvent(1_795_702_432_200L, "finished", 2, "me", "10.0.0.7:1");

@@ -6,11 +6,9 @@ import io.herald.config.HeapBudget;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** HTTP connections share the connection budget with NSQ connections. */
-@Tag("fast")
 class ConnectionLimitTest {
   @Test
   void aConnectionWaitsForMemoryAndAllMemoryIsReturned() {

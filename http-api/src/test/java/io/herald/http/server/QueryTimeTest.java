@@ -6,11 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import akka.http.javadsl.model.HttpRequest;
 import io.herald.http.response.HttpError;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Only sustained slow work causes queries to be rejected. */
-@Tag("fast")
 class QueryTimeTest {
   private long now;
   private final QueryTime all = new QueryTime(Runnable::run, () -> now);

@@ -8,10 +8,8 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class RegistrationDiffTest {
   private static final int ALL = Integer.MAX_VALUE;
 

@@ -3,10 +3,8 @@ package io.herald.lookup.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Instant;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class DeltaBudgetTest {
   @Test
   void eachWindowHasTheSameByteBudget() {

@@ -11,10 +11,8 @@ import java.util.HexFormat;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class PartSerializerTest {
   private static final NodeId NODE = new NodeId("n", 5);
 

@@ -8,10 +8,8 @@ import io.herald.lookup.registry.PartitionMap.Partitions;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class PartitionMapTest {
   private static final ProducerInfo A = node("a");
   private static final ProducerInfo B = node("b");

@@ -7,11 +7,9 @@ import io.herald.cluster.node.NodeId;
 import java.lang.management.ManagementFactory;
 import java.time.Instant;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Deleted rows leave markers, so creating and deleting new names must have a limit too. */
-@Tag("fast")
 class RegistryChurnTest {
   private static final Instant NOW = Instant.ofEpochSecond(1_000_000);
 

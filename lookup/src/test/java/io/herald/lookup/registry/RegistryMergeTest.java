@@ -6,11 +6,9 @@ import io.herald.cluster.node.NodeId;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two registries that ran in isolation and are then merged. */
-@Tag("fast")
 class RegistryMergeTest {
   private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
 

@@ -11,12 +11,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares the registry with a simple model of nsqlookupd, using random commands. */
-@Tag("fast")
 class RegistryModelTest {
   private static final int STEPS = Volume.of(600, 10_000);
   private static final NodeId SELF = new NodeId("akka://herald@127.0.0.1:1", 7);

@@ -15,11 +15,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The rules for queries, including those for clusters. */
-@Tag("fast")
 class RegistryViewTest {
   private static final NodeId HERE = new NodeId("a", 1);
   private static final NodeId THERE = new NodeId("b", 2);

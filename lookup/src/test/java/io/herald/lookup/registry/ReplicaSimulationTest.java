@@ -11,7 +11,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -19,7 +18,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Several replicas whose deltas are lost, duplicated and delayed, with random full-state merges and
  * cleanup. In the end they converge, deleted entries stay deleted, and no garbage remains.
  */
-@Tag("fast")
 class ReplicaSimulationTest {
   private static final int REPLICAS = 3;
   private static final int STEPS = 3_000;

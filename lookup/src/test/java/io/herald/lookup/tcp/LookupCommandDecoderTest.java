@@ -7,10 +7,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class LookupCommandDecoderTest {
   private static final String BODY =
       "{\"Broadcast_Address\":\"b\",\"TCP_PORT\":1,\"http_port\":2,\"version\":\"1\",\"other\":[]}";

@@ -14,11 +14,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Fails when a new command, endpoint or setting is neither generated nor listed as irrelevant. */
-@Tag("fast")
 class GeneratorTest {
   private static final String OF_EVERY_CONSUMER = "Consumer sends it on every connection";
   private static final String DIAGNOSTICS = "changes only diagnostics";

@@ -3,11 +3,9 @@ package io.herald.persistence.cassandra;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Warnings about a keyspace's replication. Checks against a real server are in multi-jvm-tests. */
-@Tag("fast")
 class CassandraChecksTest {
   private static final String CLASS = "org.apache.cassandra.locator.NetworkTopologyStrategy";
 

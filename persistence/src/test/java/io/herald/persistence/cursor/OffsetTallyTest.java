@@ -3,10 +3,8 @@ package io.herald.persistence.cursor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class OffsetTallyTest {
   private static OffsetRanges single(long offset) {
     return OffsetRanges.of(offset, offset + 1);

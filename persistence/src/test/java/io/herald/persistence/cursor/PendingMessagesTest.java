@@ -4,10 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.persistence.cursor.CursorState.PendingMessages;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class PendingMessagesTest {
   /** Triples of offset, due, attempts. */
   static PendingMessages pending(long... triples) {

@@ -16,12 +16,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The commit log: one fsync shared by many logs, and recovery after a crash. */
-@Tag("fast")
 final class CommitLogTest {
   private static final int LOGS = 20;
 

@@ -19,7 +19,6 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -27,7 +26,6 @@ import org.junit.jupiter.api.Test;
  * events must be present, no others may be, and every loss must be reported. {@code
  * -Dherald.damage.seed=N -Dherald.damage.rounds=N} repeats or extends a run.
  */
-@Tag("fast")
 final class DamagedFileTest {
   private static final String PID = "damaged|1";
   private static final long SEED = Long.getLong("herald.damage.seed", System.nanoTime());

@@ -7,10 +7,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Random;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 final class EscapedNameTest {
   @Test
   void ordinaryNamesStayReadable() {

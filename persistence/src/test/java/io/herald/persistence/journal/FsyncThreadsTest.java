@@ -7,10 +7,8 @@ import io.herald.config.DaemonThread;
 import io.herald.testkit.Await;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class FsyncThreadsTest {
   private final AtomicInteger done = new AtomicInteger();
 

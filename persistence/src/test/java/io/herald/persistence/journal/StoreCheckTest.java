@@ -17,7 +17,6 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,7 +26,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * What the check reads and how it behaves. {@link DamagedFileTest} verifies that it finds all
  * damage.
  */
-@Tag("fast")
 class StoreCheckTest {
   private static final String PID = "segment|t|1|0|1";
 

@@ -11,10 +11,8 @@ import io.herald.protocol.message.MessageFrame;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class KeyLogTest {
   private static KeyLog log(int from, int to) {
     KeyLog log = KeyLog.EMPTY;

@@ -17,10 +17,8 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class ManifestStateTest {
   private static final ChannelName A = new ChannelName("a");
   private static final ChannelName B = new ChannelName("b");

@@ -15,11 +15,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The state is stored and read back after each entry, as if the node restarted. */
-@Tag("fast")
 class GroupStateTest {
   private static final String KEY = "partition|orders/0";
   private static final String SEGMENT = "segment|orders|1|0|1";

@@ -25,7 +25,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -38,7 +37,6 @@ import org.junit.jupiter.params.provider.CsvSource;
  * sequence, and in the end some node must be able to publish. A failure prints its seed; {@code
  * -Dseed=N} repeats it.
  */
-@Tag("fast")
 class OwnerSimulationTest {
   private static final long TROUBLED_MILLIS = 300_000;
   private static final int SEEDS = Volume.of(40, 5000);

@@ -3,10 +3,8 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class ReplicaLagTest {
   private static final long ENTRIES_PER_SECOND = 100_000;
 

@@ -10,10 +10,8 @@ import io.herald.protocol.command.ClientCommand.Touch;
 import io.herald.protocol.error.ProtocolException;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class BinaryIdTest {
   @Test
   void idsWithSpacesAndLineEndsAreDecodedHoweverTheInputIsSplit() throws ProtocolException {

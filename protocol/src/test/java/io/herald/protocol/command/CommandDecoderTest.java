@@ -20,7 +20,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -28,7 +27,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Each command's checks, in nsqd's order (NSQ protocol, commands). */
-@Tag("fast")
 class CommandDecoderTest {
   private static final String ID = "0003000000000abc";
   private static final String HELD = Long.toString(0x0003_0000_0000_0abcL);

@@ -10,13 +10,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Command streams that are split and corrupted at random. Every failure message includes the seed.
  */
-@Tag("fast")
 class CommandStreamTest {
   private static final long SEED = 4150;
   private static final int ROUNDS = 5_000;

@@ -10,10 +10,8 @@ import java.time.Instant;
 import java.util.HashSet;
 import java.util.Random;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class DeadLetterTest {
   private static final long ID = MessageId.of(3, 246_000_000_001L);
 

@@ -11,13 +11,11 @@ import io.herald.protocol.name.TopicName;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests how bodies, headers and keys become events. */
-@Tag("fast")
 class CloudEventsTest {
   private static final ObjectMapper STRICT =
       new ObjectMapper()

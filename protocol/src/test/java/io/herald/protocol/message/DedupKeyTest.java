@@ -2,10 +2,8 @@ package io.herald.protocol.message;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class DedupKeyTest {
   @Test
   void aKeyIsPrintableAndNeitherEmptyNorTooLong() {

@@ -4,10 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class MessageBatchTest {
   /** Three messages of 1, 2 and 3 bytes, at offsets 100 to 102 of partition 4. */
   private static MessageBatch batch() {

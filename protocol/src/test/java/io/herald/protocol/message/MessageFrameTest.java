@@ -8,10 +8,8 @@ import io.herald.protocol.frame.FrameType;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class MessageFrameTest {
   private static byte[] frame(String body) {
     byte[] frame = new byte[MessageFrame.HEADER_BYTES + body.length()];

@@ -21,12 +21,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("fast")
 class LogMessagesTest {
   private static final List<String> TEXTS =
       List.of("", "a", "a.b", "$bytes", "$$bytes", "$double", "$x", "é😀\0\n\"\\", "x".repeat(300));

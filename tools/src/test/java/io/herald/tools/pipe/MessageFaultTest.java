@@ -7,10 +7,8 @@ import java.nio.channels.UnresolvedAddressException;
 import java.nio.channels.UnsupportedAddressTypeException;
 import java.util.List;
 import java.util.concurrent.CompletionException;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class MessageFaultTest {
   @Test
   void networkFailuresDoNotRejectAMessageEvenIfTheyAreUnchecked() {

@@ -5,11 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What publishers send does not control the terminal of a user who watches a topic. */
-@Tag("fast")
 class OutsideTextTest {
   @Test
   void bodiesAreEscapedOnATerminalOnly() throws IOException {

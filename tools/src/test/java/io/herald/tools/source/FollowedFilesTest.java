@@ -37,7 +37,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -49,7 +48,6 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** What happens to real files, a scan and a read at a time. */
-@Tag("fast")
 class FollowedFilesTest {
   private static final int OPEN_MAX = 10;
 

@@ -35,7 +35,6 @@ import java.util.stream.Stream;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
@@ -46,7 +45,6 @@ import org.slf4j.LoggerFactory;
  * of a log may have the same header, and the writer may leave holes of NULs. {@code
  * -Dherald.rotation.seed=N} repeats a round.
  */
-@Tag("fast")
 class RotationTest {
   private static final int STEPS = 60;
 

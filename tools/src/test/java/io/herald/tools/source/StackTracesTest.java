@@ -6,13 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Which lines {@link RecordJoiner} joins. */
-@Tag("fast")
 class StackTracesTest {
   private static List<String> join(Predicate<String> first, int linesMax, String text) {
     List<String> records = new ArrayList<>();

@@ -6,10 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class SyslogFramesTest {
   private static List<String> read(String stream, int piece, int bytesMax) {
     List<String> messages = new ArrayList<>();

@@ -11,13 +11,11 @@ import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("fast")
 class SyslogMessageTest {
   private static final Instant NOW = Instant.parse("2026-01-02T00:00:00Z");
   private static final String SENDER = "10.0.0.7";

@@ -16,7 +16,6 @@ import io.herald.tools.step.FieldSteps.KeepStep;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -24,7 +23,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine.ParameterException;
 
 /** Each step as a user configures it. */
-@Tag("fast")
 class StepsTest {
   private static final String JSON =
       "{\"level\":\"error\",\"n\":1.10,\"http\":{\"status\":500,\"path\":\"/\"},\"a.b\":null}";

@@ -11,14 +11,12 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Shows each rule a history that breaks it, and a similar one that it must accept. */
-@Tag("fast")
 class CheckerTest {
   private static final ChannelKey CHANNEL = new ChannelKey("topic", "channel");
   private static final Duration MESSAGE_TIMEOUT = Duration.ofMinutes(1);

@@ -11,7 +11,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -27,7 +26,6 @@ class ClusterSimulationTest {
   private static final int DATA_GROUPS = Volume.of(96, 192);
 
   @Test
-  @Tag("fast")
   void smallClustersLoseNothingAndConvergeAfterRandomFaults() {
     Map<String, Integer> completed = new TreeMap<>();
     for (long seed = SEED; seed < SEED + CLUSTERS; seed++) {

@@ -7,13 +7,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Stored data depends on this mapping, so these expectations must never change. */
-@Tag("fast")
 class KeySpaceTest {
   private static int[] groups(KeySpace keys, int from, int to) {
     return IntStream.range(from, to).map(keys::groupOf).toArray();

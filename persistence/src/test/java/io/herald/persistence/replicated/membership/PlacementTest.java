@@ -12,12 +12,10 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("fast")
 class PlacementTest {
   private static final int CLUSTERS =
       Integer.getInteger("herald.placed-clusters", Volume.of(12, 1000));

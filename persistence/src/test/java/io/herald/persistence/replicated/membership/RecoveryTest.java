@@ -11,12 +11,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("fast")
 class RecoveryTest {
   /** Group 0 is on nodes 0 to 4, and any other on the node with its number and the next two. */
   private final SurveyedCluster cluster = new SurveyedCluster("-------");

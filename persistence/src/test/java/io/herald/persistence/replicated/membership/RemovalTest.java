@@ -7,10 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class RemovalTest {
   private static int remove(SurveyedCluster cluster, int number) {
     Removal removal = Removal.of(cluster.survey(), node(number));

@@ -5,10 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.persistence.journal.ByteThrottle;
 import java.util.List;
 import java.util.PriorityQueue;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class CatchUpThrottleTest {
   private static final long MIB = 1 << 20;
   private static final long SECOND = 1_000_000_000;

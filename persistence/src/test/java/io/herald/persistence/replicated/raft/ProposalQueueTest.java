@@ -6,10 +6,8 @@ import akka.Done;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class ProposalQueueTest {
   private static final long EXPIRED = ProposalQueue.EXPIRY.toNanos() + 1;
 

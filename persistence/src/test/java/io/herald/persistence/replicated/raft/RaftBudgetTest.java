@@ -2,10 +2,8 @@ package io.herald.persistence.replicated.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("fast")
 class RaftBudgetTest {
   private static final long HEAP = 256 << 20;
   private static final int REPLICAS_MAX = 13;

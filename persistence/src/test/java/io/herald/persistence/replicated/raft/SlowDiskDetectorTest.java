@@ -3,12 +3,10 @@ package io.herald.persistence.replicated.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("fast")
 class SlowDiskDetectorTest {
   private final SlowDiskDetector pace = new SlowDiskDetector();
   private long onDisk;
