@@ -13,11 +13,6 @@ public final class Volume {
     return PROFILE.equals("long");
   }
 
-  /** The number of steps in a model test. */
-  public static int steps() {
-    return of(50_000, 1_000_000);
-  }
-
   /** The count for the chosen profile. */
   public static int of(int inEachBuild, int inLongProfile) {
     return isLong() ? inLongProfile : inEachBuild;
