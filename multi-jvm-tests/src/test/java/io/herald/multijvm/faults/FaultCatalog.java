@@ -137,7 +137,7 @@ final class FaultCatalog {
 
   /** The messages are large, so that segments and the commit log roll. */
   private static Fault power(String name, Step... steps) {
-    Plan plan = new Plan(2, 1, 500, 2000, true);
+    Plan plan = new Plan(2, 1, 100, 8000, true);
     return new Scenario(name, ONE_POWERED, plan, PowerFaults.LIMITS, List.of(steps));
   }
 

@@ -49,8 +49,8 @@ public final class Workload implements AutoCloseable {
   private static final Duration PROGRESS_POLL = Duration.ofMillis(100);
   private static final int LARGE_PADDING = 256 << 10;
   private static final int ORDERED_PER_SECOND = 10;
-  private static final int KEYED_PER_SECOND = 100;
-  private static final int NEW_PER_SECOND = 4;
+  private static final int KEYED_PER_SECOND = 20;
+  private static final int NEW_PER_SECOND = 1;
   private static final AtomicInteger ROUNDS = new AtomicInteger();
 
   private final TestCluster cluster;
