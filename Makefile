@@ -1,9 +1,8 @@
 .PHONY: lint check run bench house path pictures site notice reference ratis
 
-# The format check and Error Prone, which only sees code as it is compiled, hence the clean build.
-# It runs long enough for the optimizing compiler to pay off.
+# The format check and Error Prone, which only sees code as it is compiled, hence the clean build
 lint:
-	MAVEN_OPTS=-XX:TieredStopAtLevel=4 ./mvnw -q -Plint clean test-compile
+	./mvnw -q -Plint clean test-compile
 
 check:
 	./mvnw --batch-mode verify
