@@ -42,11 +42,7 @@ final class FaultCatalog {
   /** The rounds of {@link FaultsTest}. */
   static final List<Fault> CLUSTERS =
       List.of(
-          round(
-              "nodes and network",
-              THREE_LOCAL_PARTED,
-              NetworkFaults::isolateAll,
-              NodeFaults::killOneByOne),
+          round("network", THREE_LOCAL_PARTED, NetworkFaults::isolateAll),
           replicaDisks(
               "disks",
               ReplicaDiskFaults::slowDown,
@@ -88,7 +84,10 @@ final class FaultCatalog {
           power("full disk", PowerFaults.FULL_DISK, PowerFaults.CRASH, PowerFaults.ANY_CHANGE),
           power("starting and stopping", PowerFaults.STARTING, PowerFaults.STOPPING),
           processes(
-              THREE_LOCAL_PARTED, NodeFaults::pauseUntilReplaced, ClientFaults::loseConsumers),
+              THREE_LOCAL_PARTED,
+              NodeFaults::killOneByOne,
+              NodeFaults::pauseUntilReplaced,
+              ClientFaults::loseConsumers),
           processes(THREE_REPLICATED_PARTED, NetworkFaults::loseOneWay, NetworkFaults::reset),
           replicaDisks(
               "random disk faults",

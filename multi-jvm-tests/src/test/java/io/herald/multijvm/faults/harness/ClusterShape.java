@@ -63,17 +63,6 @@ public record ClusterShape(
           List.of(
               "--segment-bytes=1MiB", "--retention-age=0s", "--retention-check-interval=200ms"));
 
-  /** Two nodes with the Cassandra store; a partition moves only when its node stops. */
-  public static final ClusterShape TWO_SHARDED =
-      new ClusterShape(
-          "two sharded nodes",
-          2,
-          true,
-          false,
-          true,
-          false,
-          List.of("--lease-duration=6s", "--rebalance-interval=1h"));
-
   /** Three independent nodes, each in a network namespace. */
   public static final ClusterShape THREE_LOCAL_PARTED =
       new ClusterShape("three local nodes, apart", 3, true, false, false, true, QUICK_DETECTION);
