@@ -3,6 +3,7 @@ package io.herald.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.herald.testkit.Await;
 import io.herald.testkit.JavaCommand;
 import java.io.File;
 import java.io.IOException;
@@ -68,8 +69,9 @@ public final class PreviousBuild {
   private static Path checkOut() throws IOException {
     Path home = WorkDirectory.target().resolve("previous-" + COMMIT);
     if (Files.notExists(home)) {
+      Process lookup = new ProcessBuilder("git", "-C", "..", "cat-file", "-e", COMMIT).start();
       assumeTrue(
-          Files.exists(Path.of("../.git")) && !Files.exists(Path.of("../.git/shallow")),
+          Await.exitCode(lookup, LIMIT) == 0,
           "needs a Git clone with its history, or -Dherald.previous=DIR");
       Path partial = WorkDirectory.create();
       Path tar = partial.resolve("sources.tar");
