@@ -82,7 +82,7 @@ class SegmentPlannerTest {
   void nothingUnfinishedIsLostAndEverythingElseCanBeFreed(Health health) {
     List<List<Shape>> logs = logs(3);
     int stride = Volume.of(Health.values().length, 1); // a build checks each log with one health
-    for (int n = health.ordinal() % stride; n < logs.size(); n += stride) {
+    for (int n = List.of(Health.values()).indexOf(health) % stride; n < logs.size(); n += stride) {
       List<Shape> sealed = logs.get(n);
       for (Progress open : List.of(Progress.FINISHED, Progress.ONE_LEFT, Progress.UNREAD)) {
         for (Setting setting : Setting.values()) {
