@@ -1,6 +1,5 @@
 package io.herald.multijvm;
 
-
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 import java.time.Duration;
