@@ -204,7 +204,7 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Reads the log of a group that is not running.
+   * Reads the log of a group that is not running, and repeats truncations that were undone.
    *
    * @param durable the index of the last entry known to have been fsynced
    * @param isFromCatchUp whether a catch-up reached that index, so that the log may end before it
