@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -102,7 +103,7 @@ class ClusterPortsTest {
     ca.issueExpired("node", KeyKind.EC_P256).writeTo(tls);
     ExecutorService threads = Executors.newCachedThreadPool();
     List<Future<NodeUnderTest>> starts = new ArrayList<>();
-    try (SeenLog log = new SeenLog()) {
+    try (CapturedLog log = CapturedLog.all()) {
       for (int port : ports) {
         String[] flags = flags(port, "--cluster-tls-path=" + tls, "--drain-timeout=1s");
         starts.add(

@@ -7,6 +7,7 @@ import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.node.Rejections;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -29,7 +30,7 @@ class ClusterSecretTest {
   private static final String DIFFERENT =
       "it has a different --cluster-secret or --cluster-name than this node";
 
-  private final SeenLog log = new SeenLog();
+  private final CapturedLog log = CapturedLog.all();
   private ClusterNode seed;
 
   @BeforeEach
@@ -48,7 +49,7 @@ class ClusterSecretTest {
   void aSlowHandshakeIsNotBlamedOnTheSecret() {
     String reason = "handshake timed out after 4711ms";
     ClusterKeys keys = ClusterKeys.of(Settings.ofFlags("--cluster-open").cluster());
-    try (SeenLog seen = new SeenLog()) {
+    try (CapturedLog seen = CapturedLog.all()) {
       Rejections rejections = new Rejections();
       keys.countIn(rejections);
       keys.refused(new IllegalStateException(reason));
@@ -131,7 +132,7 @@ class ClusterSecretTest {
   private void expectLine(String start) {
     Await.until(
         "the log says: " + start,
-        log::lines,
+        log::linesWithLevel,
         lines -> lines.stream().anyMatch(line -> line.startsWith(start)));
   }
 }

@@ -11,6 +11,7 @@ import akka.remote.artery.ArteryTransport;
 import akka.stream.stage.GraphStageLogic;
 import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.tls.KeyFormat;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -52,7 +53,7 @@ class ClusterTlsTest {
   private final TestCertificates ca = TestCertificates.create("cluster CA");
   private final TestIdentity seedIdentity = ca.issue("seed", KeyKind.RSA_2048); // takes seconds
   private final TestCertificates otherCa = TestCertificates.create("other CA");
-  private SeenLog log;
+  private CapturedLog log;
   private Path directory;
   private Path seedFiles;
   private ClusterNode seed;
@@ -60,7 +61,7 @@ class ClusterTlsTest {
   @BeforeEach
   void start(@TempDir Path temporary) throws IOException {
     directory = temporary;
-    log = new SeenLog();
+    log = CapturedLog.all();
     AkkaStartupLog.restore(); // nodes of other tests may have turned lines off
     seedFiles = files("seed", seedIdentity, KeyFormat.PKCS1);
     seed = ClusterNode.start(seedFiles).alone();
@@ -75,7 +76,7 @@ class ClusterTlsTest {
   @Test
   void nodesOfOneCaJoinWhateverTheirKeysAndNames() throws Exception {
     expectMember(files("joiner", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.SEC1));
-    assertThat(log.lines()).noneMatch(line -> line.contains("TLS"));
+    assertThat(log.linesWithLevel()).noneMatch(line -> line.contains("TLS"));
   }
 
   @Test
@@ -87,7 +88,7 @@ class ClusterTlsTest {
       expectLine(
           "WARN: Refused a connection to the cluster port that was meant for localhost, because"
               + " this node is 127.0.0.1");
-      assertThat(log.lines()).noneMatch(line -> line.startsWith(REFUSED));
+      assertThat(log.linesWithLevel()).noneMatch(line -> line.startsWith(REFUSED));
     }
   }
 
@@ -230,7 +231,7 @@ class ClusterTlsTest {
             + ": has no private key";
     Await.until(
         "the broken file is reported, and the certificate from before is still shown",
-        () -> shows(client, renewed.chain().get(0)) && log.lines().contains(complaint));
+        () -> shows(client, renewed.chain().get(0)) && log.linesWithLevel().contains(complaint));
   }
 
   private void expectMember(Path files) {
@@ -259,7 +260,7 @@ class ClusterTlsTest {
   private void expectLine(String start, String reason) {
     Await.until(
         "the log says: " + start + reason,
-        log::lines,
+        log::linesWithLevel,
         lines -> lines.stream().anyMatch(line -> line.startsWith(start) && line.contains(reason)));
   }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import io.herald.config.HeraldVersion;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.JavaCommand;
 import java.io.File;
@@ -37,7 +38,7 @@ class JoinRefusalTest {
 
   @TempDir private Path directory;
 
-  private final SeenLog log = new SeenLog();
+  private final CapturedLog log = CapturedLog.all();
 
   @BeforeAll
   static void startSeed() throws Exception {
@@ -123,7 +124,7 @@ class JoinRefusalTest {
   void aNodeWithAnIpv6AddressKnowsItselfAmongItsSeeds() throws Exception {
     String own = FreePort.address().replace("127.0.0.1", "[::1]");
     new NodeUnderTest(directory, "--cluster-address=" + own, "--cluster-seed=" + own).stop();
-    assertThat(log.lines()).noneMatch(line -> line.contains(own));
+    assertThat(log.linesWithLevel()).noneMatch(line -> line.contains(own));
   }
 
   /** No machine has 192.0.2.1. */
@@ -165,7 +166,7 @@ class JoinRefusalTest {
   private String awaitLine(String text) {
     return Await.until(
             "the log says: " + text,
-            () -> log.lines().stream().filter(line -> line.contains(text)).findFirst(),
+            () -> log.linesWithLevel().stream().filter(line -> line.contains(text)).findFirst(),
             Optional::isPresent)
         .orElseThrow();
   }

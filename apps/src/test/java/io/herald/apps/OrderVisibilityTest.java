@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.NsqConnection;
 import java.nio.file.Path;
 import java.util.List;
@@ -97,7 +98,7 @@ class OrderVisibilityTest {
     for (int n = 1; n <= 3; n++) {
       node.publish("cards", "{\"user\":\"ann\",\"n\":" + n + "}");
     }
-    try (SeenLog log = new SeenLog();
+    try (CapturedLog log = CapturedLog.all();
         NsqConnection consumer = node.consumer("cards", "c", 5)) {
       String id = next(consumer).id();
       consumer.send("REQ " + id + " 0 dead=declined\n");

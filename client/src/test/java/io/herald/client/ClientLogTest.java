@@ -4,9 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.FreePort;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -18,7 +16,6 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 /** Tests the log lines and exceptions for unavailable brokers and lookups. */
 @Isolated("reads or changes the log of the whole JVM")
@@ -28,15 +25,9 @@ class ClientLogTest {
   }
 
   private static List<String> logged(Class<?> by, Action action) throws Exception {
-    ListAppender<ILoggingEvent> lines = new ListAppender<>();
-    Logger logger = (Logger) LoggerFactory.getLogger(by);
-    lines.start();
-    logger.addAppender(lines);
-    try {
+    try (CapturedLog log = CapturedLog.of(by)) {
       action.run();
-      return lines.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
-    } finally {
-      logger.detachAppender(lines);
+      return log.lines();
     }
   }
 

@@ -6,12 +6,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -24,7 +22,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 @Isolated("reads or changes the log of the whole JVM")
 class DiscoveryTest {
@@ -135,10 +132,7 @@ class DiscoveryTest {
 
   @Test
   void anUnreachableLookupIsLoggedOnce() throws Exception {
-    Logger log = (Logger) LoggerFactory.getLogger(Discovery.class);
-    ListAppender<ILoggingEvent> seen = new ListAppender<>();
-    seen.start();
-    log.addAppender(seen);
+    CapturedLog log = CapturedLog.of(Discovery.class);
     AtomicInteger asked = new AtomicInteger();
     CompletableFuture<Set<String>> found = new CompletableFuture<>();
     Discovery discovery =
@@ -160,14 +154,13 @@ class DiscoveryTest {
       assertThat(found.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
           .containsExactly("broker:4150");
       Await.until("it is asked again", asked::get, count -> count > TRIES + 1);
-      assertThat(seen.list)
-          .extracting(ILoggingEvent::getFormattedMessage)
+      assertThat(log.lines())
           .containsExactly(
               "cannot get brokers from lookup http://127.0.0.1:1; retrying: it is away",
               "lookup http://127.0.0.1:1 is reachable again");
     } finally {
       discovery.stop();
-      log.detachAppender(seen);
+      log.close();
     }
   }
 }

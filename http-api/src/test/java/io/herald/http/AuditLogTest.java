@@ -3,17 +3,13 @@ package io.herald.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.config.LogLevel;
+import io.herald.testkit.CapturedLog;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 /** The audit log without authentication; {@link HttpAuthTest} covers the authenticated case. */
 @Isolated("reads or changes the log of the whole JVM")
@@ -21,17 +17,11 @@ class AuditLogTest {
   @RegisterExtension static final TestNode nsqd = TestNode.start();
   @RegisterExtension static final TestLookup nsqlookupd = TestLookup.start();
 
-  private final ListAppender<ILoggingEvent> audit = new ListAppender<>();
-
-  @BeforeEach
-  void listen() {
-    audit.start();
-    logger().addAppender(audit);
-  }
+  private final CapturedLog audit = CapturedLog.of("audit");
 
   @AfterEach
   void hearNoMore() {
-    logger().detachAppender(audit);
+    audit.close();
     LogLevels.start(LogLevel.INFO);
   }
 
@@ -41,7 +31,7 @@ class AuditLogTest {
       nsqd.probe().post("/topic/" + change + "?topic=t", "");
     }
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .containsExactly(
             "who=- what=\"POST /topic/create\" topic=t channel=- from=127.0.0.1 result=200",
             "who=- what=\"POST /topic/pause\" topic=t channel=- from=127.0.0.1 result=200",
@@ -53,12 +43,12 @@ class AuditLogTest {
   @Test
   void logsEveryChannelChange() {
     nsqd.probe().post("/topic/create?topic=t2", "");
-    audit.list.clear();
+    audit.clear();
     for (String change : List.of("create", "pause", "unpause", "empty", "delete")) {
       nsqd.probe().post("/channel/" + change + "?topic=t2&channel=c", "");
     }
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .containsExactly(
             "who=- what=\"POST /channel/create\" topic=t2 channel=c from=127.0.0.1 result=200",
             "who=- what=\"POST /channel/pause\" topic=t2 channel=c from=127.0.0.1 result=200",
@@ -73,7 +63,7 @@ class AuditLogTest {
     nsqlookupd.probe().post("/topic/tombstone?topic=t&node=b:1", "");
     nsqlookupd.probe().post("/cluster/drain", "");
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .containsExactly(
             "who=- what=\"POST /topic/create\" topic=t channel=- from=127.0.0.1 result=200",
             "who=- what=\"POST /topic/tombstone\" topic=t channel=- query=\"node=b:1\""
@@ -89,7 +79,7 @@ class AuditLogTest {
     nsqd.probe().post("/loglevel/set?loglevel=2", "");
     nsqd.probe().post("/topic/create?topic=many&partition_num=3", "");
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .containsExactly(
             "who=- what=\"PUT /config/log_level\" topic=- channel=-"
                 + " query=\"logger=a.b&cluster=false\" value=\"debug\" from=127.0.0.1 result=200",
@@ -108,7 +98,7 @@ class AuditLogTest {
   void spacesAreEscapedOnlyWhereTheyCouldForgeAField() {
     put("/config/log_level", "a b c=d result=200");
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .singleElement()
         .asString()
         .endsWith(" value=\"a b c=d\\u0020result=200\" from=127.0.0.1 result=400");
@@ -120,7 +110,7 @@ class AuditLogTest {
     nsqd.probe().post("/channel/empty?topic=!!&channel=c", "");
     nsqd.probe().post("/topic/create", "");
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .containsExactly(
             "who=- what=\"POST /topic/delete\" topic=none channel=- from=127.0.0.1 result=404",
             "who=- what=\"POST /channel/empty\" topic=!! channel=c from=127.0.0.1 result=400",
@@ -132,7 +122,7 @@ class AuditLogTest {
     nsqd.probe().post("/topic/delete?topic=a&topic=b", "");
     nsqd.probe().post("/topic/delete?topic=a&x=;", "");
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .satisfiesExactly(
             line -> assertThat(line).contains(" topic=a channel=- query=\"topic=b\" "),
             line -> assertThat(line).contains(" topic=- channel=- query=\"topic=a&...;\" "));
@@ -155,7 +145,9 @@ class AuditLogTest {
     queries.forEach(query -> nsqd.probe().post("/topic/delete?" + query, ""));
     put("/config/" + secret, secret);
 
-    assertThat(lines()).hasSize(queries.size() + 1).noneMatch(line -> line.contains("hunter2"));
+    assertThat(audit.lines())
+        .hasSize(queries.size() + 1)
+        .noneMatch(line -> line.contains("hunter2"));
     assertThat(nsqd.probe().get("/audit").text())
         .contains("access_token=...")
         .doesNotContain("hunter2");
@@ -169,7 +161,7 @@ class AuditLogTest {
     nsqd.probe().get("/nothing");
     nsqlookupd.probe().get("/cluster");
 
-    assertThat(lines()).isEmpty();
+    assertThat(audit.lines()).isEmpty();
   }
 
   /** Even at the log level that suppresses everything else. */
@@ -179,7 +171,7 @@ class AuditLogTest {
     put("/config/log_level?logger=audit", "fatal");
     nsqd.probe().post("/topic/delete?topic=none", "");
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .hasSize(3)
         .last()
         .isEqualTo(
@@ -188,13 +180,5 @@ class AuditLogTest {
 
   private static void put(String target, String body) {
     nsqd.probe().send("PUT", target, body.getBytes(UTF_8));
-  }
-
-  private List<String> lines() {
-    return audit.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
-  }
-
-  private static Logger logger() {
-    return (Logger) LoggerFactory.getLogger("audit");
   }
 }

@@ -3,10 +3,9 @@ package io.herald.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.Volume;
 import io.herald.testkit.tls.KeyKind;
 import java.io.IOException;
@@ -29,7 +28,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 /**
  * Random, truncated or corrupted handshakes are closed, leaving at most one log line per second.
@@ -46,13 +44,10 @@ class BrokenHandshakesTest {
 
   @Test
   void brokenHandshakesLeaveNothingBehind() throws Exception {
-    ListAppender<ILoggingEvent> log = new ListAppender<>();
-    Logger root = (Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
-    log.start();
-    root.addAppender(log);
     ExecutorService clients = Executors.newFixedThreadPool(CLIENTS);
     Tls tls = new Tls(directory, KeyKind.EC_P256);
-    try (TestNode node = TestNode.start(tls.flags("--first-command-timeout=500ms"))) {
+    try (CapturedLog log = CapturedLog.all();
+        TestNode node = TestNode.start(tls.flags("--first-command-timeout=500ms"))) {
       byte[] hello = clientHello(tls);
       List<Callable<Integer>> work = new ArrayList<>();
       for (int client = 0; client < CLIENTS; client++) {
@@ -67,7 +62,7 @@ class BrokenHandshakesTest {
           () -> node.broker.stats().connectionCounters().open(),
           open -> open == 0);
       Await.until("a good one is answered", tls.probe(node)::answersPing);
-      assertThat(log.list)
+      assertThat(log.events())
           .as("seed %d", SEED)
           .filteredOn(event -> event.getLevel().isGreaterOrEqual(Level.WARN))
           .allMatch(event -> event.getThrowableProxy() == null)
@@ -75,7 +70,6 @@ class BrokenHandshakesTest {
           .allMatch(line -> line.startsWith("client 127.0.0.1:"));
     } finally {
       clients.shutdownNow();
-      root.detachAppender(log);
     }
   }
 

@@ -5,9 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.MetricsHistory;
@@ -16,6 +13,7 @@ import io.herald.http.route.AuditLog;
 import io.herald.http.route.RouteTable;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,14 +24,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 /** Token authentication: rejections, audit log entries, and reloading the callers file. */
 @Isolated("reads the whole log")
 class HttpAuthTest {
   @TempDir private Path directory;
-  private final ListAppender<ILoggingEvent> audit = new ListAppender<>();
-  private final ListAppender<ILoggingEvent> all = new ListAppender<>();
+  private CapturedLog audit;
+  private CapturedLog all;
   private Callers callers;
   private TestNode node;
   private HttpProbe http;
@@ -47,17 +44,15 @@ class HttpAuthTest {
             .write();
     node = TestNode.configured("herald.http.auth-file-interval = 20ms", callers.flags());
     http = node.probe();
-    audit.start();
-    all.start();
-    logger("audit").addAppender(audit);
-    logger(org.slf4j.Logger.ROOT_LOGGER_NAME).addAppender(all);
+    audit = CapturedLog.of("audit");
+    all = CapturedLog.all();
   }
 
   @AfterEach
   void stop() {
     node.close();
-    logger("audit").detachAppender(audit);
-    logger(org.slf4j.Logger.ROOT_LOGGER_NAME).detachAppender(all);
+    audit.close();
+    all.close();
   }
 
   @Test
@@ -200,7 +195,7 @@ class HttpAuthTest {
     asOps("GET", "/stats");
     http.get("/ping");
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .containsExactly(
             "who=- what=\"POST /pub\" topic=t channel=- from=127.0.0.1 result=401",
             "who=orders what=\"POST /topic/delete\" topic=orders channel=- from=127.0.0.1"
@@ -218,7 +213,7 @@ class HttpAuthTest {
       http.get("/stats");
     }
 
-    assertThat(lines()).hasSizeBetween(101, 250);
+    assertThat(audit.lines()).hasSizeBetween(101, 250);
     assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
         .anySatisfy(entry -> assertThat(entry.topic()).isEqualTo("hidden"));
   }
@@ -227,7 +222,7 @@ class HttpAuthTest {
   void noLineCanBeForged() {
     http.get("/x%0d%0awho=ops%20y?topic=a%0aresult=200&channel=%22%5c" + "c".repeat(300));
 
-    assertThat(lines())
+    assertThat(audit.lines())
         .singleElement()
         .asString()
         .startsWith("who=- what=\"GET /x")
@@ -238,24 +233,19 @@ class HttpAuthTest {
 
   @Test
   void noTokenReachesAnyLog() {
-    Logger routes = logger(RouteTable.class.getName());
-    Level before = routes.getLevel();
-    routes.setLevel(Level.DEBUG);
-    try {
+    try (CapturedLog routes = CapturedLog.of(RouteTable.class).atLevel(Level.DEBUG)) {
       asOps("POST", "/topic/create?topic=t");
       asOps("GET", "/stats");
       asOps("GET", "/nothing");
       asOrders("POST", "/pub?topic=secret", "x");
       http.send("GET", "/stats", new byte[0], "Authorization: Bearer herald_unknown");
-    } finally {
-      routes.setLevel(before);
+      assertThat(routes.lines()).isNotEmpty();
     }
 
-    assertThat(all.list).hasSizeGreaterThan(3);
-    for (ILoggingEvent event : all.list) {
-      assertThat(event.getFormattedMessage()).doesNotContain("herald_unknown");
-      assertThat(callers.tokens())
-          .allSatisfy(token -> assertThat(event.getFormattedMessage()).doesNotContain(token));
+    assertThat(all.lines()).hasSizeGreaterThan(3);
+    for (String line : all.lines()) {
+      assertThat(line).doesNotContain("herald_unknown");
+      assertThat(callers.tokens()).allSatisfy(token -> assertThat(line).doesNotContain(token));
     }
   }
 
@@ -270,7 +260,7 @@ class HttpAuthTest {
     Files.writeString(callers.file(), "broken\n");
     Await.until(
         "the bad line is logged",
-        () -> all.list.stream().anyMatch(e -> e.getFormattedMessage().contains("line 1: ")));
+        () -> all.lines().stream().anyMatch(line -> line.contains("line 1: ")));
     assertThat(http.send("GET", "/stats", new byte[0], callers.header("late")).code())
         .isEqualTo(200);
 
@@ -307,13 +297,5 @@ class HttpAuthTest {
 
   private Reply asOrders(String method, String target, String body) {
     return http.send(method, target, body.getBytes(UTF_8), callers.header("orders"));
-  }
-
-  private List<String> lines() {
-    return audit.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
-  }
-
-  private static Logger logger(String name) {
-    return (Logger) LoggerFactory.getLogger(name);
   }
 }

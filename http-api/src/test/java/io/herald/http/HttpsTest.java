@@ -5,13 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
@@ -28,7 +26,6 @@ import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 /** HTTPS with real certificates, and how plain HTTP is handled. */
 @Isolated("reads or changes the log of the whole JVM")
@@ -163,22 +160,22 @@ class HttpsTest {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     TestCertificates weak = TestCertificates.create("Weak CA", KeyKind.RSA_MD5);
     weak.writeCa(directory.resolve("ca.pem"));
-    Logger logger = (Logger) LoggerFactory.getLogger(Rejections.class);
-    ListAppender<ILoggingEvent> log = new ListAppender<>();
-    log.start();
-    logger.addAppender(log);
-    logger.setLevel(Level.DEBUG); // otherwise it is limited to one line per second
-    try (TestNode node = TestNode.start(tls.mutualFlags())) {
+    // Only at debug level is every rejection logged.
+    try (CapturedLog log = CapturedLog.of(Rejections.class).atLevel(Level.DEBUG);
+        TestNode node = TestNode.start(tls.mutualFlags())) {
       for (TestIdentity client : List.of(weak.issue("app", KeyKind.EC_P256), tls.client("app"))) {
+        int before = log.lines().size();
         HttpProbe probe = tls.probe(node, client);
         assertThatThrownBy(() -> probe.get("/ping"))
             .isInstanceOfAny(UncheckedIOException.class, AssertionError.class);
+        // The client may fail before the server logs, and the order of the lines is checked.
+        Await.until("the refusal is logged", log::lines, lines -> lines.size() > before);
       }
       new HttpProbe(node.securePort()).raw("GET / HTTP/1.1\r\n\r\n".getBytes(UTF_8), false);
 
-      Await.until("the refusals are counted", () -> refused(node), count -> count == 3);
-      assertThat(log.list)
-          .extracting(ILoggingEvent::getFormattedMessage)
+      Await.until("the refusals are logged", log::lines, lines -> lines.size() >= 3);
+      assertThat(refused(node)).isEqualTo(3);
+      assertThat(log.lines())
           .allMatch(line -> line.startsWith("client 127.0.0.1:"))
           .map(line -> line.replaceFirst(".*?failed: ", ""))
           .satisfiesExactly(
@@ -188,9 +185,6 @@ class HttpsTest {
                       .contains("MD5withRSA"),
               line -> assertThat(line).contains("CA that is not in --tls-root-ca-file"),
               line -> assertThat(line).startsWith("the client does not speak TLS"));
-    } finally {
-      logger.setLevel(null);
-      logger.detachAppender(log);
     }
   }
 

@@ -4,10 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.cluster.node.Rejections;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,12 +32,9 @@ class MalformedRequestsTest {
 
   @Test
   void malformedRequestsGetAResponseOrAreClosed() throws Exception {
-    ListAppender<ILoggingEvent> log = new ListAppender<>();
-    Logger root = (Logger) org.slf4j.LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
-    log.start();
-    root.addAppender(log);
     ExecutorService clients = Executors.newFixedThreadPool(CLIENTS);
-    try (TestNode node = TestNode.start("--max-body-size=2000", "--max-msg-size=1000")) {
+    try (CapturedLog log = CapturedLog.all();
+        TestNode node = TestNode.start("--max-body-size=2000", "--max-msg-size=1000")) {
       node.broker.remembers = false;
       List<Callable<Integer>> work = new ArrayList<>();
       for (int client = 0; client < CLIENTS; client++) {
@@ -52,12 +47,11 @@ class MalformedRequestsTest {
       }
       assertThat(answered).isGreaterThan(CLIENTS * REQUESTS_EACH / 2);
       assertThat(node.probe().get("/ping").text()).isEqualTo("OK");
-      assertThat(log.list)
+      assertThat(log.events())
           .filteredOn(event -> event.getLevel().isGreaterOrEqual(Level.WARN))
           .allMatch(event -> event.getLoggerName().equals(Rejections.class.getName()));
     } finally {
       clients.shutdownNow();
-      root.detachAppender(log);
     }
   }
 

@@ -5,15 +5,14 @@ import static io.herald.client.ClientSettings.OPEN_TELEMETRY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.MessageHandler;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.opentelemetry.api.OpenTelemetry;
 import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.trace.Span;
@@ -38,7 +37,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 /**
  * Follows one OpenTelemetry trace from an application request through topics to the last handler.
@@ -165,20 +163,8 @@ class TracingTest {
   @Test
   void theLogOfAFailedMessageHasItsTraceAndTheException() throws Exception {
     String topic = BROKER.topic();
-    BlockingQueue<ILoggingEvent> log = new LinkedBlockingQueue<>();
-    AppenderBase<ILoggingEvent> lines =
-        new AppenderBase<>() {
-          @Override
-          protected void append(ILoggingEvent event) {
-            if (event.getFormattedMessage().startsWith(topic + "/c: the handler")) {
-              log.add(event);
-            }
-          }
-        };
-    lines.start();
-    Logger logger = (Logger) LoggerFactory.getLogger(Consumer.class);
-    logger.addAppender(lines);
-    try (Producer producer = producer(DEFAULTS);
+    try (CapturedLog log = CapturedLog.of(Consumer.class);
+        Producer producer = producer(DEFAULTS);
         Consumer consumer =
             consumer(topic, DEFAULTS)
                 .start(
@@ -187,12 +173,19 @@ class TracingTest {
                     })) {
       Publication order = Publication.of(topic, "order".getBytes(UTF_8));
       producer.send(order.withHeader("traceparent", REMOTE)).get();
-      ILoggingEvent line = log.take();
+      String start = topic + "/c: the handler";
+      ILoggingEvent line =
+          Await.until(
+                  "the failure is logged",
+                  () ->
+                      log.events().stream()
+                          .filter(event -> event.getFormattedMessage().startsWith(start))
+                          .findFirst(),
+                  Optional::isPresent)
+              .orElseThrow();
       assertThat(line.getFormattedMessage()).endsWith(" of trace " + REMOTE.split("-", -1)[1]);
       assertThat(line.getThrowableProxy().getMessage()).isEqualTo("no room");
       assertThat(consumer.stats().received()).isPositive();
-    } finally {
-      logger.detachAppender(lines);
     }
   }
 

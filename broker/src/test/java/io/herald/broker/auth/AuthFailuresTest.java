@@ -12,10 +12,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -34,7 +32,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 /** Auth servers that violate HTTP, and how their failures are reported. */
 @Timeout(60)
@@ -215,16 +212,11 @@ class AuthFailuresTest {
   @ValueSource(strings = {"get", "post"})
   @Tag("long")
   void aFailureLogsOneLineWithTheServerButNotTheSecret(String method) throws Exception {
-    Logger root = (Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
-    ListAppender<ILoggingEvent> log = new ListAppender<>();
-    log.start();
-    root.addAppender(log);
-    Level before = root.getLevel();
-    root.setLevel(Level.TRACE);
     CountDownLatch never = new CountDownLatch(1);
     List<String> reasons = new ArrayList<>();
     List<String> hosts = new ArrayList<>();
-    try {
+    CapturedLog log = CapturedLog.all().atLevel(Level.TRACE);
+    try (log) {
       for (Talk talk : waysToFail(never)) {
         try (RawServer server = RawServer.talking(talk)) {
           hosts.add(server.address());
@@ -235,17 +227,15 @@ class AuthFailuresTest {
       reasons.add(failureAt(hosts.get(hosts.size() - 1), method));
     } finally {
       never.countDown();
-      root.setLevel(before);
-      root.detachAppender(log);
     }
-    List<String> lines = log.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
+    List<String> lines = log.lines();
     assertThat(lines).hasSameSizeAs(hosts);
     for (int n = 0; n < lines.size(); n++) {
       assertThat(lines.get(n))
           .isEqualTo(
               "auth server %s failed for client 10.1.2.3: %s; rejecting the client"
                   .formatted(hosts.get(n), reasons.get(n)));
-      assertThat(log.list.get(n).getThrowableProxy()).isNull();
+      assertThat(log.events().get(n).getThrowableProxy()).isNull();
       for (String part : SEEN) {
         assertThat(lines.get(n)).doesNotContainIgnoringCase(part);
       }

@@ -8,9 +8,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpHandler;
@@ -21,6 +18,7 @@ import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.FreePort;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
@@ -39,7 +37,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 /** The requests sent to auth servers. Only a valid response admits a client. */
 @Timeout(60)
@@ -303,20 +300,16 @@ class AuthServersTest {
   /** Any client that can reach the port can send invalid secrets at any rate. */
   @Test
   void failuresDoNotFloodTheLog() throws Exception {
-    Logger log = (Logger) LoggerFactory.getLogger(AuthServers.class);
-    ListAppender<ILoggingEvent> seen = new ListAppender<>();
-    seen.start();
-    log.addAppender(seen);
+    CapturedLog log = CapturedLog.of(AuthServers.class);
     long start = System.nanoTime();
-    try (AuthServers servers = asking("--auth-http-request-method=get", closedAddress())) {
+    try (log;
+        AuthServers servers = asking("--auth-http-request-method=get", closedAddress())) {
       for (int n = 0; n < 200; n++) {
         assertThat(failure(servers.query(query("s")))).isEqualTo("cannot connect");
       }
-    } finally {
-      log.detachAppender(seen);
     }
     long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start);
-    assertThat(seen.list).hasSizeBetween(1, (int) seconds + 1);
+    assertThat(log.lines()).hasSizeBetween(1, (int) seconds + 1);
   }
 
   @Test

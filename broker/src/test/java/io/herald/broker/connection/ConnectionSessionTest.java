@@ -5,24 +5,20 @@ import static io.herald.broker.connection.SessionFixture.withBody;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.broker.api.ConnectionMessage.TopicExpanded;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.cluster.node.Rejections;
 import io.herald.config.HeapBudget;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.CapturedLog;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 /** Connection setup, which starts with the four-byte magic that identifies the protocol. */
 @Timeout(120)
@@ -142,35 +138,28 @@ class ConnectionSessionTest {
 
   @Test
   void aPublisherThatEndsWithClsIsNotLogged() {
-    Logger logger = (Logger) LoggerFactory.getLogger(Rejections.class);
-    ListAppender<ILoggingEvent> log = new ListAppender<>();
-    log.start();
-    logger.setLevel(Level.DEBUG); // each failure has its own line
-    logger.addAppender(log);
-    SessionFixture client = beginningWith("  V2");
-    client.send("CLS\n");
-    logger.detachAppender(log);
-    logger.setLevel(null);
-    assertThat(client.session.isClosing()).isTrue();
-    assertThat(log.list).noneMatch(line -> line.getFormattedMessage().contains("CLS"));
+    try (CapturedLog log = everyRejection()) {
+      SessionFixture client = beginningWith("  V2");
+      client.send("CLS\n");
+      assertThat(client.session.isClosing()).isTrue();
+      assertThat(log.lines()).noneMatch(line -> line.contains("CLS"));
+    }
   }
 
   @Test
   void aDisconnectLogsTheClientAndTheReasonInOneLine() {
-    Logger logger = (Logger) LoggerFactory.getLogger(Rejections.class);
-    logger.setLevel(Level.DEBUG); // each failure has its own line
-    SessionFixture client = beginningWith("  V2");
-    client.send(withBody("IDENTIFY", "{\"user_agent\":\"my\\nagent\"}"));
-    LoggingTestKit.empty()
-        .withLoggerName(Rejections.class.getName())
-        .withMessageContains(
-            "client 10.1.2.3:4 (my agent) rejected (port=tcp reason=invalid): E_INVALID invalid command PUBLISH")
-        .expect(
-            kit.system(),
-            () -> {
-              client.send("PUBLISH orders\n");
-              return null;
-            });
-    logger.setLevel(null);
+    try (CapturedLog log = everyRejection()) {
+      SessionFixture client = beginningWith("  V2");
+      client.send(withBody("IDENTIFY", "{\"user_agent\":\"my\\nagent\"}"));
+      client.send("PUBLISH orders\n");
+      String expected =
+          "client 10.1.2.3:4 (my agent) rejected (port=tcp reason=invalid): E_INVALID invalid command PUBLISH";
+      assertThat(log.lines()).filteredOn(line -> line.contains(expected)).hasSize(1);
+    }
+  }
+
+  /** At debug level, each rejection has its own line. */
+  private static CapturedLog everyRejection() {
+    return CapturedLog.of(Rejections.class).atLevel(Level.DEBUG);
   }
 }

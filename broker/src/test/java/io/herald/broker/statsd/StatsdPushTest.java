@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.config.StatsdSettings;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -20,13 +20,9 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 /** Pushing over real sockets: rounds, pacing, failures and shutdown. */
 class StatsdPushTest {
@@ -34,17 +30,7 @@ class StatsdPushTest {
   private static final int DEADLINE_MILLIS = 20_000;
 
   private final BrokerStats stats = new BrokerStats(Instant.now(), 10_000);
-  private final BlockingQueue<String> warnings = new LinkedBlockingQueue<>();
-  private final Logger logger = (Logger) LoggerFactory.getLogger(StatsdPush.class);
-  private final AppenderBase<ILoggingEvent> appender =
-      new AppenderBase<>() {
-        @Override
-        protected void append(ILoggingEvent event) {
-          if (event.getLevel().isGreaterOrEqual(Level.WARN)) {
-            warnings.add(event.getFormattedMessage());
-          }
-        }
-      };
+  private final CapturedLog log = CapturedLog.of(StatsdPush.class);
 
   private StatsdPush push;
 
@@ -53,8 +39,6 @@ class StatsdPushTest {
     for (String topic : List.of("a", "b", "c")) {
       stats.topic(new TopicName(topic)).partition(0).set(MESSAGES, 1);
     }
-    appender.start();
-    logger.addAppender(appender);
   }
 
   @AfterEach
@@ -62,7 +46,7 @@ class StatsdPushTest {
     if (push != null) {
       push.close();
     }
-    logger.detachAppender(appender);
+    log.close();
   }
 
   @Test
@@ -74,7 +58,7 @@ class StatsdPushTest {
           .startsWith("nsq.127_0_0_1_4151.topic.a.message_count:1|c\n")
           .endsWith("nsq.127_0_0_1_4151.topic.c.backend_depth:0|g\n");
       assertThat(receive(daemon)).contains("topic.a.message_count:0|c");
-      assertThat(warnings).isEmpty();
+      assertThat(warnings()).isEmpty();
     }
   }
 
@@ -103,10 +87,10 @@ class StatsdPushTest {
       port = free.getLocalPort();
     }
     push(port, SHORT, 1);
-    String warning = warning();
+    String warning = awaitWarning(0);
     assertThat(warning)
         .startsWith("statsd: cannot send to 127.0.0.1:" + port + ": connection refused; ");
-    assertThat(warning()).isEqualTo(warning);
+    assertThat(awaitWarning(1)).isEqualTo(warning);
     try (DatagramSocket daemon = bound(port)) {
       assertThat(receive(daemon)).contains(".topic.");
     }
@@ -118,7 +102,7 @@ class StatsdPushTest {
         new StatsdSettings("no-such-host.invalid:8125", "nsq.%s", SHORT, true, 508, false);
     push = StatsdPush.start(settings, "127.0.0.1", 4151, stats);
     for (int round = 0; round < 2; round++) {
-      assertThat(warning())
+      assertThat(awaitWarning(round))
           .startsWith("statsd: cannot send to no-such-host.invalid:8125: unknown host; retrying");
     }
   }
@@ -137,10 +121,15 @@ class StatsdPushTest {
     push = StatsdPush.start(settings, "127.0.0.1", 4151, stats);
   }
 
-  private String warning() throws InterruptedException {
-    String warning = warnings.poll(DEADLINE_MILLIS, TimeUnit.MILLISECONDS);
-    assertThat(warning).as("a warning").isNotNull();
-    return warning;
+  private List<String> warnings() {
+    return log.events().stream()
+        .filter(event -> event.getLevel().isGreaterOrEqual(Level.WARN))
+        .map(ILoggingEvent::getFormattedMessage)
+        .toList();
+  }
+
+  private String awaitWarning(int index) {
+    return Await.until("a warning is logged", this::warnings, all -> all.size() > index).get(index);
   }
 
   private static DatagramSocket bound(int port) throws IOException {

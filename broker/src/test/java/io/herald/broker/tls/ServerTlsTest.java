@@ -3,12 +3,11 @@ package io.herald.broker.tls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.broker.transport.TlsLayer;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
+import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
@@ -25,8 +24,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLContext;
@@ -37,7 +34,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 /** nsqd's TLS settings as a client sees them. The test generates its certificates. */
 class ServerTlsTest {
@@ -163,7 +159,9 @@ class ServerTlsTest {
       assertThat(shown(tls)).isEqualTo(node.chain().get(0));
 
       Path certificate = directory.resolve("cert.pem");
-      logged("cannot be used", () -> Files.writeString(certificate, "broken"));
+      logged(
+          "cannot be used, keeping the previous ones: " + directory,
+          () -> Files.writeString(certificate, "broken"));
       assertThat(shown(tls)).isEqualTo(node.chain().get(0));
 
       TestIdentity renewed = CA.issue("node", KeyKind.RSA_2048);
@@ -173,7 +171,8 @@ class ServerTlsTest {
             renewed.writeTo(directory);
             return null;
           });
-      assertThat(shown(tls)).isEqualTo(renewed.chain().get(0));
+      // That line names no file, so it may have come from another test.
+      Await.until("the new certificate is shown", () -> shown(tls), renewed.chain().get(0)::equals);
     }
   }
 
@@ -181,7 +180,7 @@ class ServerTlsTest {
   void anExpiredCertificateIsLogged() throws Exception {
     CA.issueExpired("node", KeyKind.EC_P256).writeTo(directory);
     AtomicReference<ServerTls> tls = new AtomicReference<>();
-    logged("cert.pem expired at ", () -> tls.getAndSet(start()));
+    logged(directory.resolve("cert.pem") + " expired at ", () -> tls.getAndSet(start()));
     tls.get().close();
   }
 
@@ -200,24 +199,13 @@ class ServerTlsTest {
    * Runs an action and waits for the reload to log this text. Half-written files may be seen first.
    */
   private static void logged(String text, Action action) throws Exception {
-    CountDownLatch seen = new CountDownLatch(1);
-    ListAppender<ILoggingEvent> lines =
-        new ListAppender<>() {
-          @Override
-          protected void append(ILoggingEvent event) {
-            if (event.getFormattedMessage().contains(text)) {
-              seen.countDown();
-            }
-          }
-        };
-    Logger logger = (Logger) LoggerFactory.getLogger(CertificateFiles.class);
-    lines.start();
-    logger.addAppender(lines);
-    try {
+    try (CapturedLog log = CapturedLog.of(CertificateFiles.class)) {
       action.run();
-      assertThat(seen.await(LIMIT.toSeconds(), TimeUnit.SECONDS)).as(text).isTrue();
-    } finally {
-      logger.detachAppender(lines);
+      Await.until(
+          "the log says: " + text,
+          LIMIT,
+          log::lines,
+          lines -> lines.stream().anyMatch(line -> line.contains(text)));
     }
   }
 

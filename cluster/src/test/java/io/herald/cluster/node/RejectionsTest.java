@@ -3,39 +3,26 @@ package io.herald.cluster.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.node.Rejections.Series;
+import io.herald.testkit.CapturedLog;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 @Isolated("reads the log of the whole JVM")
 class RejectionsTest {
   private final AtomicLong now = new AtomicLong();
   private final Rejections rejections =
       new Rejections(topic -> topic.value().startsWith("real"), now::get);
-  private final Logger logger = (Logger) LoggerFactory.getLogger(Rejections.class);
-  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
-
-  @BeforeEach
-  void readLog() {
-    log.start();
-    logger.setLevel(Level.WARN);
-    logger.addAppender(log);
-  }
+  private final CapturedLog log = CapturedLog.of(Rejections.class).atLevel(Level.WARN);
 
   @AfterEach
   void restoreLog() {
-    logger.detachAppender(log);
-    logger.setLevel(null);
+    log.close();
   }
 
   private void reject(String topic) {
@@ -68,16 +55,15 @@ class RejectionsTest {
   @Test
   void aFloodIsSampledAndHidesNoOtherReason() {
     IntStream.range(0, 100).forEach(n -> reject("real"));
-    assertThat(log.list).hasSize(1);
+    assertThat(log.events()).hasSize(1);
     IntStream.range(0, 100).forEach(n -> reject("real" + n));
-    assertThat(log.list).hasSize(Rejections.LINES_MAX);
+    assertThat(log.events()).hasSize(Rejections.LINES_MAX);
 
-    log.list.clear();
+    log.clear();
     rejections.record(Port.TCP, Reason.TOO_LARGE, "", "other", "big");
     now.addAndGet(Rejections.LOG_INTERVAL.toNanos());
     reject("real");
-    assertThat(log.list)
-        .map(ILoggingEvent::getFormattedMessage)
+    assertThat(log.lines())
         .containsExactly(
             "client other rejected (port=tcp reason=too_large): big",
             "client 10.0.0.7:1 rejected (port=http reason=invalid topic=real): why (99 similar failures suppressed)");
@@ -90,8 +76,7 @@ class RejectionsTest {
     rejections.record(
         Port.HTTP, Reason.INVALID, "a\"} 1\n", "c", "password=ssss\n" + "x".repeat(9000));
     assertThat(rejections.byTopic().keySet()).allMatch(series -> series.topic().isEmpty());
-    assertThat(log.list)
-        .map(ILoggingEvent::getFormattedMessage)
+    assertThat(log.lines())
         .hasSize(2)
         .allSatisfy(line -> assertThat(line).doesNotContain("ssss", "\n").hasSizeLessThan(600));
   }

@@ -3,10 +3,8 @@ package io.herald.http.access;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.herald.config.HttpSettings;
+import io.herald.testkit.CapturedLog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,26 +16,22 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 
 /** The callers file: validation at startup, and reloading. */
 @Isolated("reads or changes the log of the whole JVM")
 class CallerFileTest {
-  private final Logger logger = (Logger) LoggerFactory.getLogger(CallerFile.class);
-  private final ListAppender<ILoggingEvent> log = new ListAppender<>();
+  private final CapturedLog log = CapturedLog.of(CallerFile.class);
   @TempDir private Path directory;
   private Path path;
 
   @BeforeEach
-  void listen() {
+  void choosePath() {
     path = directory.resolve("callers");
-    log.start();
-    logger.addAppender(log);
   }
 
   @AfterEach
   void stopListening() {
-    logger.detachAppender(log);
+    log.close();
   }
 
   @Test
@@ -50,7 +44,7 @@ class CallerFileTest {
     file.reloadIfChanged();
     assertThat(file.callers().ofToken("first")).isEmpty();
     assertThat(file.callers().ofToken("second")).isPresent();
-    assertThat(messages()).containsExactly("reloaded the changed callers file " + path);
+    assertThat(log.lines()).containsExactly("reloaded the changed callers file " + path);
   }
 
   @Test
@@ -60,7 +54,7 @@ class CallerFileTest {
     Files.writeString(path, "a sha256:half");
     look(file, 5);
     assertThat(file.callers().ofToken("first")).isPresent();
-    assertThat(messages())
+    assertThat(log.lines())
         .containsExactly(
             "cannot use the changed callers file, keeping the previous callers: --http-auth-file "
                 + path
@@ -78,7 +72,7 @@ class CallerFileTest {
     Files.delete(path);
     look(file, 3);
     assertThat(file.callers().ofToken("first")).isPresent();
-    assertThat(messages())
+    assertThat(log.lines())
         .singleElement()
         .satisfies(line -> assertThat(line).endsWith("cannot be read (NoSuchFileException)"));
   }
@@ -94,7 +88,7 @@ class CallerFileTest {
     assertThat(file.callers().ofToken("first")).isEmpty();
     CallerFile afterRestart = CallerFile.read(path, HttpSettings.Auth.TOKEN);
     assertThat(afterRestart.callers().ofToken("first")).isEmpty();
-    assertThat(messages())
+    assertThat(log.lines())
         .filteredOn(line -> line.endsWith(path + " has no line with sha256:"))
         .hasSize(2);
   }
@@ -106,7 +100,7 @@ class CallerFileTest {
 
     look(file, 3);
     assertThat(file.callers()).isSameAs(before);
-    assertThat(messages()).isEmpty();
+    assertThat(log.lines()).isEmpty();
   }
 
   @Test
@@ -137,9 +131,5 @@ class CallerFileTest {
     for (int i = 0; i < times; i++) {
       file.reloadIfChanged();
     }
-  }
-
-  private List<String> messages() {
-    return log.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
   }
 }

@@ -4,12 +4,10 @@ import static io.herald.lookup.LookupNode.outcome;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import io.herald.cluster.node.Rejections;
 import io.herald.lookup.LookupNode;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.Volume;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -18,14 +16,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Queue;
 import java.util.Random;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
-import org.slf4j.LoggerFactory;
 
 /**
  * Random and mutated input from a seed: every connection gets a reply or is closed, without errors
@@ -53,17 +48,7 @@ class LookupMalformedInputTest {
           "IDENTIFY",
           "REGISTER t c d");
 
-  private static final Queue<ILoggingEvent> COMPLAINTS = new ConcurrentLinkedQueue<>();
-  private static final AppenderBase<ILoggingEvent> WATCH =
-      new AppenderBase<>() {
-        @Override
-        protected void append(ILoggingEvent event) {
-          if (event.getLevel().isGreaterOrEqual(Level.WARN)) {
-            COMPLAINTS.add(event);
-          }
-        }
-      };
-
+  private static CapturedLog log;
   private static LookupNode node;
   private static LookupListener.Bound listener;
 
@@ -80,13 +65,12 @@ class LookupMalformedInputTest {
                 new LookupListener.Identity("b", "h", 4161, "1.3.0"),
                 LookupListener.Limits.DEFAULT,
                 new Rejections()));
-    WATCH.start();
-    ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).addAppender(WATCH);
+    log = CapturedLog.all();
   }
 
   @AfterAll
   static void stop() {
-    ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).detachAppender(WATCH);
+    log.close();
     outcome(listener.close());
     node.close();
   }
@@ -110,7 +94,8 @@ class LookupMalformedInputTest {
     assertThat(okCount).as("and some of it is not").isGreaterThan(CONNECTIONS / 10);
     Await.until("no node is registered", () -> node.lookup().nodes(), Collection::isEmpty);
     assertThat(node.lookup().debug()).isEmpty();
-    assertThat(COMPLAINTS)
+    assertThat(log.events())
+        .filteredOn(line -> line.getLevel().isGreaterOrEqual(Level.WARN))
         .allMatch(line -> line.getLoggerName().equals(Rejections.class.getName()));
   }
 

@@ -3,9 +3,6 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.AppenderBase;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Leadership.Leader;
 import io.herald.cluster.leadership.Ownership;
@@ -17,6 +14,7 @@ import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -31,7 +29,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
@@ -44,7 +41,6 @@ import org.apache.ratis.server.raftlog.RaftLogBase;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 /** Data stored on one machine reaches all of them and survives the failure of any one. */
 @Order(1)
@@ -141,25 +137,13 @@ class ReplicasTest extends ThreeMachines {
     }
     delete(log(1).getParent().toString());
 
-    List<String> lines = new CopyOnWriteArrayList<>();
-    var journal = (Logger) LoggerFactory.getLogger(EmbeddedStore.class.getPackageName());
-    AppenderBase<ILoggingEvent> reader =
-        new AppenderBase<>() {
-          @Override
-          protected void append(ILoggingEvent line) {
-            lines.add(line.getFormattedMessage());
-          }
-        };
-    reader.start();
-    journal.addAppender(reader);
-    try {
+    try (var log = CapturedLog.of(EmbeddedStore.class.getPackageName())) {
       start(1);
-      Await.until("the loss is logged", () -> lines.stream().anyMatch(it -> it.contains(lost)));
+      Await.until(
+          "the loss is logged", () -> log.lines().stream().anyMatch(it -> it.contains(lost)));
       Await.until("all is repaired", () -> machines[1].store().damaged().isEmpty());
-    } finally {
-      journal.detachAppender(reader);
+      assertThat(log.lines()).noneMatch(line -> line.contains(deleted));
     }
-    assertThat(lines).noneMatch(line -> line.contains(deleted));
     assertThat(machines[1].store().repairReports())
         .extracting(RepairReport::persistenceId)
         .containsExactly(lost);

@@ -11,11 +11,9 @@ import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.testkit.CapturedLog;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.TopicPattern;
@@ -42,7 +40,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -597,26 +594,14 @@ class FollowedFilesTest {
 
   @Test
   void lostDataIsReportedOnce() throws IOException {
-    ListAppender<ILoggingEvent> warnings =
-        new ListAppender<>() {
-          @Override
-          protected void append(ILoggingEvent event) {
-            if (event.getFormattedMessage().contains(directory.toString())) { // not other tests
-              super.append(event);
-            }
-          }
-        };
-    Logger log = (Logger) LoggerFactory.getLogger(FollowedLog.class);
-    warnings.start();
-    log.addAppender(warnings);
-    try {
+    try (CapturedLog log = CapturedLog.of(FollowedLog.class)) {
       FollowedFiles files = follow("*.log", false);
       write("app.log", "1\n2\n");
       write("read.log", "all of it\n");
       lines(files);
       Files.delete(directory.resolve("read.log"));
       assertThat(lines(files)).isEmpty();
-      assertThat(warnings.list).isEmpty();
+      assertThat(ownLines(log)).isEmpty();
 
       files.close();
       Files.delete(directory.resolve("app.log"));
@@ -625,17 +610,19 @@ class FollowedFilesTest {
       files = restart(files, "*.log");
       assertThat(lines(files)).containsExactly("3");
       lines(restart(files, "*.log"));
-      assertThat(warnings.list)
-          .extracting(ILoggingEvent::getFormattedMessage)
+      assertThat(ownLines(log))
           // If the new file has the inode of the old one, this is said as well.
           .filteredOn(
               text -> !text.endsWith("truncated or replaced; reading it from its beginning"))
           .satisfiesExactly(
               text -> assertThat(text).contains("app.log.1.xz: .gz is the only supported"),
               text -> assertThat(text).contains("app.log was deleted").contains("to byte 4,"));
-    } finally {
-      log.detachAppender(warnings);
     }
+  }
+
+  /** Leaves out what other tests log at the same time. */
+  private List<String> ownLines(CapturedLog log) {
+    return log.lines().stream().filter(line -> line.contains(directory.toString())).toList();
   }
 
   @ParameterizedTest

@@ -7,9 +7,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.Volume;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
@@ -29,15 +27,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.slf4j.LoggerFactory;
 
 /**
  * Real files that are rotated at random moments, in every way that logrotate supports, while the
@@ -86,22 +81,11 @@ class RotationTest {
   private final Map<String, String> ids = new HashMap<>(); // by line
   private final Map<String, String> lines = new HashMap<>(); // by id
 
-  private final ListAppender<ILoggingEvent> warnings = new ListAppender<>();
-
-  @BeforeEach
-  void listen() {
-    warnings.list = new CopyOnWriteArrayList<>(); // other tests log at the same time
-    warnings.start();
-    log().addAppender(warnings);
-  }
+  private final CapturedLog log = CapturedLog.of(FollowedLog.class);
 
   @AfterEach
   void stopListening() {
-    log().detachAppender(warnings);
-  }
-
-  private static Logger log() {
-    return (Logger) LoggerFactory.getLogger(FollowedLog.class);
+    log.close();
   }
 
   @Test
@@ -170,7 +154,7 @@ class RotationTest {
       idle = received.size() > before ? 0 : idle + 1;
     }
     files.close();
-    assertThat(warnings.list)
+    assertThat(log.events())
         .filteredOn(event -> event.getLevel() == Level.WARN)
         .filteredOn(event -> event.getFormattedMessage().contains(round.toString()))
         .isEmpty();
