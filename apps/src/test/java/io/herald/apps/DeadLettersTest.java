@@ -130,6 +130,15 @@ class DeadLettersTest {
       consumer.rdy(1);
       next(consumer);
       awaitDead(1);
+    }
+    Await.until(
+        "the consumer has left",
+        () ->
+            node.get("/stats?format=json&topic=t&channel=c")
+                .at("/topics/0/channels/0/client_count")
+                .asInt(-1),
+        count -> count == 0);
+    try (NsqConnection consumer = node.consumer("t", "c", 1)) { // with the default timeout
       node.publish("t", "lonely");
       next(consumer);
     }

@@ -25,7 +25,6 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -447,7 +446,7 @@ class NsqadminApiTest {
   }
 
   private static void register(Socket nsqd, int httpPort, String topic) throws IOException {
-    nsqd.setSoTimeout((int) Duration.ofSeconds(10).toMillis());
+    nsqd.setSoTimeout(Await.limitMillis());
     byte[] identity =
         """
         {"broadcast_address": "127.0.0.1", "hostname": "silent", "tcp_port": 1, "http_port": %d,

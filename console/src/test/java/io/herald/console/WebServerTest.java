@@ -1,8 +1,9 @@
 package io.herald.console;
 
-import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.sun.net.httpserver.HttpServer;
+import io.herald.testkit.Await;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.http.HttpClient;
@@ -22,10 +23,12 @@ class WebServerTest {
     try {
       String url = "http://127.0.0.1:" + hanging.getAddress().getPort();
       WebServer server = new WebServer(HttpClient::newHttpClient, url, Duration.ofSeconds(2));
-      assertThat(server.get("/").toCompletableFuture())
-          .failsWithin(30, TimeUnit.SECONDS)
-          .withThrowableThat()
-          .withRootCauseInstanceOf(TimeoutException.class);
+      // If the headers are late, the JDK's own timeout fails the request with another exception.
+      Await.until(
+          "the body times out",
+          () ->
+              catchThrowable(() -> server.get("/").toCompletableFuture().get(30, TimeUnit.SECONDS)),
+          failure -> failure.getCause() instanceof TimeoutException);
     } finally {
       hanging.stop(0);
     }

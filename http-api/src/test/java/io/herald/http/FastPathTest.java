@@ -307,13 +307,12 @@ class FastPathTest {
   void aSlowBodyFallsBackToAkkaHttp() throws IOException {
     try (TestNode impatient =
             TestNode.start("--first-command-timeout=" + Await.shortTimeout().toMillis() + "ms");
-        Socket socket = connect(impatient.port())) {
-      send(socket, publish(PUB, "", "x"));
-      assertThat(answer(socket).text()).isEqualTo("OK");
+        Socket socket = impatient.probe().connectWith(publish(PUB, "", "x"))) {
+      Rejections rejections = impatient.broker.stats().rejections();
+      long before = rejections.total(Rejections.Reason.SLOW_REQUEST);
       send(socket, PUB + "Content-Length: 100\r\n\r\nabc");
       assertThat(socket.getInputStream().read()).as("closed").isEqualTo(-1);
-      assertThat(impatient.broker.stats().rejections().total(Rejections.Reason.SLOW_REQUEST))
-          .isEqualTo(1);
+      assertThat(rejections.total(Rejections.Reason.SLOW_REQUEST)).isEqualTo(before + 1);
     }
   }
 
@@ -322,9 +321,7 @@ class FastPathTest {
     try (TestNode hasty =
             TestNode.configured(
                 "herald.http.server.idle-timeout = " + Await.shortTimeout().toMillis() + "ms");
-        Socket socket = connect(hasty.port())) {
-      send(socket, publish(PUB, "", "x"));
-      assertThat(answer(socket).text()).isEqualTo("OK");
+        Socket socket = hasty.probe().connectWith(publish(PUB, "", "x"))) {
       assertThat(socket.getInputStream().read()).isEqualTo(-1);
     }
   }

@@ -10,6 +10,7 @@ import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /** Sends bytes to a server and reads one raw response from the socket. */
@@ -64,12 +65,7 @@ record HttpProbe(int port, Sockets sockets) {
    */
   byte[] raw(byte[] request, boolean headOnly) {
     try (Socket socket = connect()) {
-      try {
-        socket.getOutputStream().write(request);
-      } catch (IOException serverHasClosed) {
-        // anything that it sent earlier can still be read
-      }
-      return read(socket.getInputStream(), headOnly);
+      return exchange(socket, request, headOnly);
     } catch (IOException failure) {
       throw new UncheckedIOException(failure);
     }
@@ -88,6 +84,35 @@ record HttpProbe(int port, Sockets sockets) {
     Socket socket = sockets.open("127.0.0.1", port);
     socket.setSoTimeout(Await.limitMillis());
     return socket;
+  }
+
+  /**
+   * A connection on which {@code request} was answered with OK. A node with a short timeout closes
+   * connections while the machine stalls, so there may be several attempts, which the node counts.
+   */
+  Socket connectWith(String request) throws IOException {
+    return Await.until("a first request is answered", () -> attempt(request), Optional::isPresent)
+        .orElseThrow();
+  }
+
+  private Optional<Socket> attempt(String request) throws IOException {
+    Socket socket = connect();
+    byte[] answer = exchange(socket, request.getBytes(StandardCharsets.ISO_8859_1), false);
+    if (answer.length > 0 && parse(answer).text().equals("OK")) {
+      return Optional.of(socket);
+    }
+    socket.close();
+    return Optional.empty();
+  }
+
+  private static byte[] exchange(Socket socket, byte[] request, boolean headOnly)
+      throws IOException {
+    try {
+      socket.getOutputStream().write(request);
+    } catch (IOException serverHasClosed) {
+      // anything that it sent earlier can still be read
+    }
+    return read(socket.getInputStream(), headOnly);
   }
 
   static byte[] read(InputStream in, boolean headOnly) throws IOException {

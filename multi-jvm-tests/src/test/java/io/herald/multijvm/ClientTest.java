@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import akka.actor.ActorSystem;
 import akka.stream.javadsl.Source;
@@ -263,21 +264,38 @@ class ClientTest {
     try (FaultProxy proxy = new FaultProxy(broker.tcp());
         Producer producer =
             Producer.builder().brokers(text(proxy.address())).settings(settings).start()) {
-      proxy.rules(ProxyRules.SILENT); // or the callback might block this thread
+      // On a busy machine, the first two publishes may time out as well, and are repeated.
       CompletableFuture<Void> callback =
-          producer
-              .send(topic, body(1))
-              .thenRun(
-                  () -> {
-                    isBlocked.countDown();
-                    assertThatCode(isOver::await).doesNotThrowAnyException();
-                  });
-      proxy.heal();
-      assertThat(isBlocked.await(Await.limitMillis(), TimeUnit.MILLISECONDS)).isTrue();
-      producer.send(topic, body(2)).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+          Await.until(
+              "a callback blocks",
+              () -> {
+                proxy.rules(ProxyRules.SILENT); // or the callback might block this thread
+                CompletableFuture<Void> called =
+                    producer
+                        .send(topic, body(1))
+                        .thenRun(
+                            () -> {
+                              isBlocked.countDown();
+                              assertThatCode(isOver::await).doesNotThrowAnyException();
+                            });
+                proxy.heal();
+                Await.until("the publish ends", () -> isBlocked.getCount() == 0 || called.isDone());
+                return called;
+              },
+              called -> !called.isDone());
+      Await.until(
+          "another publish is confirmed",
+          () ->
+              producer
+                  .send(topic, body(2))
+                  .handle((result, failure) -> failure == null)
+                  .get(Await.limitMillis(), TimeUnit.MILLISECONDS));
       proxy.refuse();
       CompletableFuture<?> late = producer.send(topic, body(3));
-      Await.until("it waits", producer::stats, stats -> stats.longestWait().toMillis() > 500);
+      Await.until(
+          "it waits",
+          producer::stats,
+          stats -> stats.longestWait().toMillis() > 500 || late.isDone());
       assertThat(late)
           .failsWithin(Duration.ofSeconds(30))
           .withThrowableThat()
@@ -651,11 +669,16 @@ class ClientTest {
             .with(MAX_PENDING_BYTES, 1_000)
             .with(WAIT_WHEN_FULL, false);
     try (Producer producer = Producer.builder().brokers("127.0.0.1:1").settings(settings).start()) {
-      CompletableFuture<?> first = producer.send("nowhere", new byte[500]);
-      CompletableFuture<?> second = producer.send("nowhere", new byte[500]);
-      assertThatThrownBy(second::get).hasCauseInstanceOf(RejectedExecutionException.class);
-      assertThatThrownBy(() -> first.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
-          .hasMessageContaining("not confirmed by a broker within");
+      Await.until(
+          "the second is sent before the first times out, and is rejected",
+          () -> {
+            CompletableFuture<?> first = producer.send("nowhere", new byte[500]);
+            CompletableFuture<?> second = producer.send("nowhere", new byte[500]);
+            assertThatThrownBy(() -> first.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
+                .hasMessageContaining("not confirmed by a broker within");
+            return catchThrowable(second::get);
+          },
+          failure -> failure.getCause() instanceof RejectedExecutionException);
       assertThat(producer.stats().pendingBytes()).isZero();
     }
   }

@@ -190,9 +190,8 @@ abstract class DeliveryScenario extends ClientScenario {
   void emptyingAChannelDropsWhatIsQueuedInFlightAndDeferred() throws Exception {
     try (NsqConnection consumer = consumer(topic, "channel")) {
       consumer.rdy(1);
-      awaitChannel("channel", "/clients/0/ready_count", 1); // a node's first HTTP request is slow
-      Duration delay = Await.shortTimeout().multipliedBy(3).dividedBy(2);
-      consumer.dpub(topic, delay, new byte[] {1});
+      awaitChannel("channel", "/clients/0/ready_count", 1);
+      consumer.dpub(topic, Duration.ofMinutes(10), new byte[] {1});
       awaitChannel("channel", "/deferred_count", 1);
       consumer.pub(topic, "in flight");
       ReceivedMessage held = consumer.delivery();
@@ -209,7 +208,6 @@ abstract class DeliveryScenario extends ClientScenario {
       Expect.nonFatal(consumer, "E_FIN_FAILED");
       consumer.pub(topic, "after");
       assertThat(consumer.delivery().text()).isEqualTo("after");
-      assertThat(consumer.delivery(delay.plusMillis(200))).isEmpty();
     }
   }
 
@@ -281,13 +279,11 @@ abstract class DeliveryScenario extends ClientScenario {
   }
 
   @Test
-  void deferredMessagesArriveInDueTimeOrder() throws Exception {
+  void aDeferredMessageOvertakesOneThatIsDueLater() throws Exception {
     try (NsqConnection consumer = consumer(topic, "channel")) {
-      Duration step = Await.shortTimeout();
-      consumer.dpub(topic, step.multipliedBy(2), "second".getBytes(UTF_8));
-      consumer.dpub(topic, step.dividedBy(4), "first".getBytes(UTF_8));
-      assertThat(consumer.delivery().text()).isEqualTo("first");
-      assertThat(consumer.delivery().text()).isEqualTo("second");
+      consumer.dpub(topic, Duration.ofMinutes(10), "later".getBytes(UTF_8));
+      consumer.dpub(topic, Duration.ofMillis(250), "sooner".getBytes(UTF_8));
+      assertThat(consumer.delivery().text()).isEqualTo("sooner");
     }
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
+import io.herald.testkit.BrokerRejectedException;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
@@ -196,17 +197,28 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
 
   @Test
   void touchRenewsTheDeadline() throws Exception {
-    try (NsqConnection connection = subscribed(topic, shortTimeout)) {
+    // On a busy machine, the message may time out before the TOUCH arrives.
+    Await.until(
+        "a message is held for a whole timeout after its TOUCH",
+        this::millisHeldAfterTouch,
+        held -> held >= timeout.toMillis() - 10);
+  }
+
+  private long millisHeldAfterTouch() throws IOException {
+    String fresh = broker.topic();
+    try (NsqConnection connection = subscribed(fresh, shortTimeout)) {
       connection.rdy(1);
-      connection.pub(topic, "x");
+      connection.pub(fresh, "x");
       String id = connection.delivery().id();
       Await.pass(timeout.dividedBy(2));
       long touched = System.nanoTime();
       connection.touch(id);
-      ReceivedMessage second = connection.delivery();
-
-      assertThat(millisSince(touched)).isGreaterThanOrEqualTo(timeout.toMillis() - 10);
-      assertThat(second.attempt()).isEqualTo(2);
+      try {
+        assertThat(connection.delivery().attempt()).isEqualTo(2);
+      } catch (BrokerRejectedException notInFlight) {
+        return 0;
+      }
+      return millisSince(touched);
     }
   }
 

@@ -9,6 +9,7 @@ import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import java.io.EOFException;
 import java.io.IOException;
+import java.net.SocketException;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -24,51 +25,54 @@ class ProtocolV2HeartbeatTest {
 
   @Test
   void aProducerGetsAHeartbeatEachInterval() throws IOException {
-    try (NsqConnection connection = BROKER.connect()) {
-      long start = System.nanoTime();
-      connection.identify(withHeartbeats);
-      for (int beat = 1; beat <= 3; beat++) {
-        Frame frame = connection.read();
-        assertThat(frame.type()).isEqualTo(Frame.RESPONSE);
-        assertThat(frame.text()).isEqualTo("_heartbeat_");
-        assertThat(millisSince(start)).isGreaterThan(beat * interval - 100);
-        connection.nop();
-      }
-    }
+    untilInTime(
+        connection -> {
+          long start = System.nanoTime();
+          connection.identify(withHeartbeats);
+          for (int beat = 1; beat <= 3; beat++) {
+            Frame frame = connection.read();
+            assertThat(frame.type()).isEqualTo(Frame.RESPONSE);
+            assertThat(frame.text()).isEqualTo("_heartbeat_");
+            assertThat(millisSince(start)).isGreaterThan(beat * interval - 100);
+            connection.nop();
+          }
+        });
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aClientSilentForTwoIntervalsIsClosedWithoutAFrame(boolean subscribed) throws IOException {
-    try (NsqConnection connection = BROKER.connect()) {
-      long start = System.nanoTime();
-      connection.identify(withHeartbeats);
-      if (subscribed) {
-        connection.sub(BROKER.topic(), "channel");
-      }
+    untilInTime(
+        connection -> {
+          long start = System.nanoTime();
+          connection.identify(withHeartbeats);
+          if (subscribed) {
+            connection.sub(BROKER.topic(), "channel");
+          }
 
-      assertThatThrownBy(
-              () -> {
-                for (int beat = 0; beat < 10; beat++) { // two are expected
-                  assertThat(connection.read().text()).isEqualTo("_heartbeat_");
-                }
-              })
-          .isInstanceOf(EOFException.class);
-      assertThat(millisSince(start)).isGreaterThan(2 * interval - 100);
-    }
+          assertThatThrownBy(
+                  () -> {
+                    for (int beat = 0; beat < 10; beat++) { // two are expected
+                      assertThat(connection.read().text()).isEqualTo("_heartbeat_");
+                    }
+                  })
+              .isInstanceOf(EOFException.class);
+          assertThat(millisSince(start)).isGreaterThan(2 * interval - 100);
+        });
   }
 
   @Test
   void anyCommandCountsAsAHeartbeatReply() throws IOException {
     String topic = BROKER.topic();
-    try (NsqConnection connection = BROKER.connect()) {
-      connection.identify(withHeartbeats);
-      for (int beat = 0; beat < 3; beat++) {
-        assertThat(connection.read().isHeartbeat()).isTrue();
-        connection.send(CommandBytes.pub(topic, new byte[] {1}));
-        assertThat(connection.reply().text()).isEqualTo("OK");
-      }
-    }
+    untilInTime(
+        connection -> {
+          connection.identify(withHeartbeats);
+          for (int beat = 0; beat < 3; beat++) {
+            assertThat(connection.read().isHeartbeat()).isTrue();
+            connection.send(CommandBytes.pub(topic, new byte[] {1}));
+            assertThat(connection.reply().text()).isEqualTo("OK");
+          }
+        });
   }
 
   @Test
@@ -79,6 +83,24 @@ class ProtocolV2HeartbeatTest {
       connection.send(CommandBytes.sub(BROKER.topic(), "channel"));
       Expect.fatal(connection, "E_INVALID");
     }
+  }
+
+  private interface Dialog {
+    void on(NsqConnection connection) throws IOException;
+  }
+
+  /** Repeats a dialog if the node hangs up, as it must when this JVM stalls for two intervals. */
+  private static void untilInTime(Dialog dialog) throws IOException {
+    Await.until(
+        "the node keeps the connection open for long enough",
+        () -> {
+          try (NsqConnection connection = BROKER.connect()) {
+            dialog.on(connection);
+            return true;
+          } catch (EOFException | SocketException closed) {
+            return false;
+          }
+        });
   }
 
   private static long millisSince(long start) {

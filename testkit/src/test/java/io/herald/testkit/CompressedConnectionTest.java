@@ -59,7 +59,7 @@ class CompressedConnectionTest {
   @BeforeEach
   void connect() throws IOException {
     broker = new FakeBroker();
-    connection = NsqConnection.open(broker.address()).readTimeout(Duration.ofSeconds(5));
+    connection = NsqConnection.open(broker.address()).readTimeout(Duration.ofSeconds(30));
     socket = broker.accept();
   }
 

@@ -28,7 +28,7 @@ class NsqConnectionTest {
     listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
     connection =
         NsqConnection.open((InetSocketAddress) listener.getLocalSocketAddress())
-            .readTimeout(Duration.ofSeconds(5));
+            .readTimeout(Duration.ofSeconds(30));
     broker = listener.accept();
     broker.setSoTimeout(Await.limitMillis());
     assertThat(received(4)).isEqualTo("  V2");

@@ -143,7 +143,7 @@ class TlsConnectionTest {
   }
 
   private NsqConnection connect() throws IOException {
-    return NsqConnection.open(broker.address()).readTimeout(Duration.ofSeconds(5));
+    return NsqConnection.open(broker.address()).readTimeout(Duration.ofSeconds(30));
   }
 
   /** Upgrades, echoes this many commands, and returns the protocol and the client's identity. */

@@ -76,7 +76,10 @@ class AuthOverTlsTest {
   @Test
   void aServerWithoutTlsIsAFailure() {
     try (TestAuthServer plain = TestAuthServer.answering(ANYTHING);
-        AuthServers servers = asking(trustingOurs, "https://" + plain.address() + "/auth")) {
+        AuthServers servers =
+            asking(
+                trustingOurs + " --http-client-connect-timeout=2s",
+                "https://" + plain.address() + "/auth")) {
       assertThat(failure(servers.query(query("s")))).isNotEmpty(); // it may simply not respond
       assertThat(plain.requests()).isEmpty();
     }

@@ -44,10 +44,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 class AuthServersTest {
   private static final long TIMEOUT_SECONDS = 30;
 
-  /** Flags are separated by spaces. */
+  /** Flags are separated by spaces. A timeout that they do not set outlasts a stalled machine. */
   static AuthServers asking(String flag, String... addresses) {
     Stream<String> servers = Stream.of(addresses).map(each -> "--auth-http-address=" + each);
-    Stream<String> others = Stream.of(flag.split(" ", -1));
+    Stream<String> others =
+        Stream.concat(
+            Stream.of(flag.split(" ", -1)),
+            Stream.of("--http-client-connect-timeout", "--http-client-request-timeout")
+                .filter(name -> !flag.contains(name))
+                .map(name -> name + "=20s"));
     String[] flags = Stream.concat(servers, others).toArray(String[]::new);
     Settings settings = Settings.ofFlags(flags);
     try {
@@ -282,8 +287,13 @@ class AuthServersTest {
     CountDownLatch ended = new CountDownLatch(1);
     try (TestAuthServer server = new TestAuthServer(endless(20, ended));
         AuthServers servers = asking("--http-client-request-timeout=300ms", server.address())) {
-      assertThat(failure(servers.query(query("s")))).isEqualTo("no response within 300 ms");
-      assertThat(ended.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("connection closed").isTrue();
+      // A query may time out before it reaches the server.
+      Await.until(
+          "the server sees its connection closed",
+          () -> {
+            assertThat(failure(servers.query(query("s")))).isEqualTo("no response within 300 ms");
+            return ended.await(1, TimeUnit.SECONDS);
+          });
     }
   }
 

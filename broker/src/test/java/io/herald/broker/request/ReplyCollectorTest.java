@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.BehaviorTestKit;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.StatusReply;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply.Answered;
@@ -131,11 +132,15 @@ class ReplyCollectorTest {
     ActorTestKit kit = ActorTestKit.create();
     try {
       TestProbe<StatusReply<PartitionResults>> late = kit.createTestProbe();
-      ActorRef<PartitionReply> collector =
-          kit.spawn(ReplyCollector.create(false, Duration.ofSeconds(1), late.ref()));
-      collector.tell(new Expected(List.of(0, 1, 2, 3), false));
-      collector.tell(answered(2));
-      collector.tell(refused(0, Reason.NOT_STORED));
+      kit.spawn(
+          Behaviors.<PartitionReply>setup(
+              context -> {
+                // The replies are in the mailbox before the timer starts.
+                context.getSelf().tell(new Expected(List.of(0, 1, 2, 3), false));
+                context.getSelf().tell(answered(2));
+                context.getSelf().tell(refused(0, Reason.NOT_STORED));
+                return ReplyCollector.create(false, Duration.ofSeconds(1), late.ref());
+              }));
       Throwable error = late.receiveMessage(Duration.ofSeconds(20)).getError();
       assertThat(error).hasMessage("partition 1, 3 did not respond within 1 s");
       kit.spawn(ReplyCollector.create(false, Duration.ofSeconds(1), late.ref()));

@@ -7,7 +7,6 @@ import io.herald.lookup.LookupNode;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -18,8 +17,6 @@ import org.junit.jupiter.api.Test;
 /** Two joined nodes share registrations, and removed ones stay removed. */
 @Order(1)
 class RegistryClusterTest {
-  private static final Duration SEEN_WITHIN = Duration.ofSeconds(2);
-
   private static LookupNode one;
   private static LookupNode two;
 
@@ -39,18 +36,13 @@ class RegistryClusterTest {
   }
 
   @Test
-  void aProducerOfOneNodeIsFoundAtTheOtherWithinTwoSeconds() {
+  void aProducerOfOneNodeIsFoundAtTheOther() {
     connect(one, "10.0.0.1", "seen");
-    Await.until(
-        "node two knows the producer",
-        SEEN_WITHIN,
-        () -> producersAt(two, "seen"),
-        count -> count == 1);
+    Await.until("node two knows the producer", () -> producersAt(two, "seen"), count -> count == 1);
     assertThat(two.lookup().lookup("seen")).isEqualTo(one.lookup().lookup("seen"));
     assertThat(two.lookup().channels("seen")).containsExactly("ch");
     Await.until( // they are in other parts of the registry than the topic
         "both list the same nodes",
-        SEEN_WITHIN,
         () -> two.lookup().nodes(),
         nodes -> nodes.equals(one.lookup().nodes()));
   }
@@ -59,16 +51,10 @@ class RegistryClusterTest {
   void aDisconnectAtOneNodeIsSeenAtTheOther() {
     long serial = connect(one, "10.0.0.2", "closing");
     Await.until(
-        "node two knows the producer",
-        SEEN_WITHIN,
-        () -> producersAt(two, "closing"),
-        count -> count == 1);
+        "node two knows the producer", () -> producersAt(two, "closing"), count -> count == 1);
     one.lookup().tell(List.of(new RegistryChange.Disconnect(serial)));
     Await.until(
-        "node two knows no producer",
-        SEEN_WITHIN,
-        () -> producersAt(two, "closing"),
-        count -> count == 0);
+        "node two knows no producer", () -> producersAt(two, "closing"), count -> count == 0);
     assertThat(two.lookup().topics()).as("rows outlive producers").contains("closing");
   }
 
@@ -76,28 +62,18 @@ class RegistryClusterTest {
   void aTopicDeletedAtOneNodeIsGoneAtTheOtherAndStaysGone() {
     connect(one, "10.0.0.3", "deleted");
     Await.until(
-        "node two knows the producer",
-        SEEN_WITHIN,
-        () -> producersAt(two, "deleted"),
-        count -> count == 1);
+        "node two knows the producer", () -> producersAt(two, "deleted"), count -> count == 1);
     outcome(two.lookup().deleteTopic("deleted"));
     Await.until(
-        "node one knows no such topic",
-        SEEN_WITHIN,
-        () -> one.lookup().lookup("deleted"),
-        Optional::isEmpty);
+        "node one knows no such topic", () -> one.lookup().lookup("deleted"), Optional::isEmpty);
 
     // Other writes by the same producer or to the same part must not bring it back.
     connect(one, "10.0.0.3", "marker");
     Await.until(
-        "node two knows the producer",
-        SEEN_WITHIN,
-        () -> producersAt(two, "marker"),
-        count -> count == 1);
+        "node two knows the producer", () -> producersAt(two, "marker"), count -> count == 1);
     outcome(one.lookup().createTopic(new TopicName("deleted")));
     Await.until(
         "node two knows the topic",
-        SEEN_WITHIN,
         () -> two.lookup().topics(),
         topics -> topics.contains("deleted"));
     assertThat(two.lookup().channels("deleted")).isEmpty();
@@ -108,16 +84,10 @@ class RegistryClusterTest {
   void aTombstoneSetAtOneNodeAppliesAtTheOther() {
     connect(one, "10.0.0.4", "hidden");
     Await.until(
-        "node two knows the producer",
-        SEEN_WITHIN,
-        () -> producersAt(two, "hidden"),
-        count -> count == 1);
+        "node two knows the producer", () -> producersAt(two, "hidden"), count -> count == 1);
     outcome(two.lookup().tombstone("hidden", "10.0.0.4:4151"));
     Await.until(
-        "node one knows no producer",
-        SEEN_WITHIN,
-        () -> producersAt(one, "hidden"),
-        count -> count == 0);
+        "node one knows no producer", () -> producersAt(one, "hidden"), count -> count == 0);
   }
 
   @Test

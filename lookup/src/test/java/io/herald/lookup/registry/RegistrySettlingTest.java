@@ -52,7 +52,12 @@ class RegistrySettlingTest {
                 new RegistryChange.Connect(serial, producer),
                 new RegistryChange.Register(serial, new Registration("quiet", ""))));
     Await.until(
-        "node two knows the producer", () -> producersAt(two, "quiet"), count -> count == 1);
+        "node two knows the producer",
+        () -> {
+          one.lookup().heard(serial); // or it may be inactive before it is seen
+          return producersAt(two, "quiet");
+        },
+        count -> count == 1);
     Await.until(
         "no node knows a producer",
         () -> producersAt(two, "quiet") + producersAt(one, "quiet"),
@@ -109,7 +114,7 @@ class RegistrySettlingTest {
             AskPattern.ask(
                 DistributedData.get(node.system()).replicator(),
                 replyTo -> new Replicator.Get<>(key, Replicator.readLocal(), replyTo),
-                Duration.ofSeconds(5),
+                Duration.ofMillis(Await.limitMillis()),
                 node.system().scheduler()));
     return response instanceof Replicator.GetSuccess<ReplicatedPart> success
         && success.get(key).part().topics().containsKey(topic);

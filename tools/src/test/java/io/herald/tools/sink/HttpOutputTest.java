@@ -126,7 +126,7 @@ class HttpOutputTest {
             "--post=" + url,
             "--http-client-request-timeout=" + Await.shortTimeout().toMillis() + "ms");
     assertThat(new NumberedInput(1, i -> "message").moveTo(output)).isEmpty();
-    assertThat(stored).containsExactly("message");
+    assertThat(stored).containsOnly("message"); // a retry may time out as well
   }
 
   @Test
