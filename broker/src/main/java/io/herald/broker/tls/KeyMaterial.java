@@ -151,7 +151,8 @@ public final class KeyMaterial {
 
   private static KeyStore emptyStore() throws GeneralSecurityException {
     try {
-      KeyStore store = KeyStore.getInstance("PKCS12");
+      // The store never leaves memory, so the slow key derivation of PKCS12 would protect nothing.
+      KeyStore store = KeyStore.getInstance("JKS");
       store.load(null, null);
       return store;
     } catch (IOException impossible) {
