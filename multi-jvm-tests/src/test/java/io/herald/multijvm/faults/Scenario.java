@@ -35,6 +35,8 @@ record Scenario(String name, ClusterShape shape, Plan plan, Limits limits, List<
       new Availability(stage).expectThrough(stage.cluster().nodes(), "before the faults");
     }
     stage.awaitProgress();
+    int durable = (int) limits.settle().plusSeconds(1).toMillis();
+    stage.go(durable, durable + 500); // so that there are FINs that no fault may undo
     for (Step step : order) {
       step.strike(stage);
       stage.awaitProgress();

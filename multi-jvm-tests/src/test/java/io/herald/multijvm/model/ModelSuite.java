@@ -50,10 +50,12 @@ abstract class ModelSuite {
       /channel/config a/c max-attempts=2
       /channel/create b/c
       /channel/config b/c order-by=key
+      /channel/create b/d
       MPUB a batches=10 count=2 pipelined=true
       SUB a/c rdy=4 others=hold
       SUB a/c
       MPUB b batches=5 count=2 pipelined=true key=k1 poison=true
+      SUB b/d
       SUB b/c poison=hold
       probe b/c timeout=true
       MPUB b count=3 once=true key=k2
