@@ -646,9 +646,10 @@
             <trimStackTrace>false</trimStackTrace>
             <excludedGroups>${tests.left.out}</excludedGroups>
             <!-- Most test code runs too briefly to benefit from C2, which took half the CPU time.
-                 Without C2, Java reserves only 48 MB for compiled code, which is too little here. -->
+                 Without C2, Java reserves only 48 MB for compiled code, which is too little here.
+                 For the other options, see JavaCommand.SHORT_LIVED in the test kit. -->
             <!-- Akka's test kits would wait 3 s for a reply, which a busy machine can exceed. -->
-            <argLine>-XX:ActiveProcessorCount=${herald.cores} -Xmx2g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -Dakka.test.single-expect-default=60s -Dakka.actor.testkit.typed.single-expect-default=60s -Dakka.actor.testkit.typed.default-timeout=60s -Dakka.actor.testkit.typed.filter-leeway=60s --add-opens java.base/java.nio=ALL-UNNAMED</argLine>
+            <argLine>-XX:ActiveProcessorCount=${herald.cores} -Xms768m -Xmx2g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:MetaspaceSize=256m -XX:+IgnoreUnrecognizedVMOptions -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:+UseTransparentHugePages -Dakka.test.single-expect-default=60s -Dakka.actor.testkit.typed.single-expect-default=60s -Dakka.actor.testkit.typed.default-timeout=60s -Dakka.actor.testkit.typed.filter-leeway=60s --add-opens java.base/java.nio=ALL-UNNAMED</argLine>
             <!-- Test classes run in parallel, because most of them wait for something; the tests within
                  a class run sequentially. Each additional JVM would need half a minute of CPU time to
                  warm up. Slow classes start first (@Order), and those that need the whole JVM run alone

@@ -44,6 +44,7 @@ import scala.jdk.javaapi.FutureConverters;
 /** Which nodes can join each other, with real actor systems and generated certificates. */
 @Isolated("reads the whole log")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("long")
 class ClusterTlsTest {
   private static final String REFUSED = "WARN: Refused a connection to the cluster port: ";
 
@@ -103,7 +104,6 @@ class ClusterTlsTest {
 
   /** A firewall may reset only the other end of a connection, and this end then hears nothing. */
   @Test
-  @Tag("long")
   void aHandshakeWithoutAResponseIsAbandoned() throws Exception {
     try (var silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       ClusterTls.reconnectUnless(seed.system(), Set::of);
@@ -155,7 +155,6 @@ class ClusterTlsTest {
   }
 
   @Test
-  @Tag("long")
   void aNodeWithASelfSignedCertificateIsRefused() throws Exception {
     Path files = Files.createDirectories(directory.resolve("selfmade"));
     ca.writeCa(files.resolve("ca.pem"));
@@ -166,7 +165,6 @@ class ClusterTlsTest {
   }
 
   @Test
-  @Tag("long")
   void aNodeWithoutCertificatesIsRefusedAndLogsWhy() {
     try (ClusterNode node = ClusterNode.start()) {
       expectRefusal(node, "the other side does not accept this node's key");
@@ -178,7 +176,6 @@ class ClusterTlsTest {
   }
 
   @Test
-  @Tag("long")
   void aNodeDoesNotTrustASeedOfAnotherCa() throws Exception {
     Path files = files("other", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.PKCS8);
     otherCa.writeCa(files.resolve("ca.pem"));
@@ -212,7 +209,6 @@ class ClusterTlsTest {
   }
 
   @Test
-  @Tag("long")
   void changedFilesAreUsedForNewConnectionsAndBrokenOnesAreNot() throws Exception {
     TestIdentity renewed = otherCa.issue("renewed", KeyKind.EC_P256);
     renewed.writeTo(seedFiles);

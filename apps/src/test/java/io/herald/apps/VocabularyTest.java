@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Documents, comments, messages and names use none of the words in {@code banned-words.tsv}. */
@@ -51,6 +52,7 @@ class VocabularyTest {
   }
 
   @Test
+  @Tag("long")
   void noFileUsesABannedWord() throws IOException {
     List<Path> files = files();
     List<String> found = new ArrayList<>();

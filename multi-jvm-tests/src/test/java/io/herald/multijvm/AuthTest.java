@@ -24,10 +24,12 @@ import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests publish and subscribe permissions against a real auth server (nsq-facts 1.2 and 7). */
+@Tag("long")
 class AuthTest {
   private static final String PRODUCER = "producer's+secret&%";
   private static final String CONSUMER = "consumer's secret";

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * gets an error, is closed, and is counted.
  */
 @HeraldOnly("takes as many connections as there are file descriptors")
+@Tag("long")
 class ConnectionLimitsTest {
   private static final String PUB = "  V2PUB t#ephemeral\n\0\0\0\1x";
 

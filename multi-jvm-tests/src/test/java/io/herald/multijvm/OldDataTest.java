@@ -37,6 +37,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 @HeraldOnly("has other files")
 @StartsCluster
+@Tag("long")
 class OldDataTest {
   private static final String WRITES = "herald.data";
   private static final Duration LIMIT = Duration.ofMinutes(3);
@@ -110,7 +111,6 @@ class OldDataTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  @Tag("long")
   void anEmbeddedStoreIsReadAfterAShutdown(Path release) throws Exception {
     StoredData data = unpack(release, "embedded");
     HeraldTool.run("verify", "--data-path=" + dataPath(0));
@@ -119,7 +119,6 @@ class OldDataTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  @Tag("long")
   void aBackupIsRestored(Path release) throws Exception {
     StoredData data = unpack(release, "backup");
     HeraldTool.run("restore", directory.resolve("backup").toString(), "--data-path=" + dataPath(0));
@@ -128,7 +127,6 @@ class OldDataTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  @Tag("long")
   void aReplicaIsReadByItself(Path release) throws Exception {
     StoredData data = unpack(release, "replicated");
     HeraldTool.run("cluster", "recover", "--standalone", "--data-path=" + dataPath(0));
@@ -137,7 +135,6 @@ class OldDataTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  @Tag("long")
   void aClusterIsRead(Path release) throws Exception {
     StoredData data = unpack(release, "replicated");
     verify(data.atItsTime(replica(0)), data.atItsTime(replica(1)), data.atItsTime(replica(2)));
@@ -147,7 +144,6 @@ class OldDataTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  @Tag("long")
   void aKeyspaceIsRead(Path release) throws Exception {
     StoredData data = unpack(release, "cassandra");
     String keyspace = SharedCassandra.newKeyspace();
@@ -170,7 +166,6 @@ class OldDataTest {
 
   /** Development versions stored a channel's pause in its cursors. */
   @Test
-  @Tag("long")
   void aPauseInACursorIsKeptUntilItEnds() throws Exception {
     Path archive = StoredData.RESOURCES.resolve("paused-in-cursor.zip");
     LaunchOptions node = StoredData.unpack(archive, dataPath(0)).atItsTime(embedded());
@@ -200,7 +195,6 @@ class OldDataTest {
   }
 
   @Test
-  @Tag("long")
   @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeEmbedded() throws Exception {
@@ -223,7 +217,6 @@ class OldDataTest {
 
   /** A fourth node makes the groups split, and is then removed. */
   @Test
-  @Tag("long")
   @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeCluster() throws Exception {
@@ -242,7 +235,6 @@ class OldDataTest {
   }
 
   @Test
-  @Tag("long")
   @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeKeyspace() throws Exception {

@@ -12,10 +12,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The limits of the protocol follow the flags of the same names (nsq-facts 7). */
+@Tag("long")
 class ProtocolV2LimitsTest {
   private static final ObjectMapper MAPPER = new ObjectMapper();
 

@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -35,6 +36,7 @@ import org.junit.jupiter.api.Timeout;
 @HeraldOnly("cannot read again")
 @Timeout(900)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("long")
 class ReplayTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final int BATCH = 100;

@@ -2,9 +2,11 @@ package io.herald.multijvm;
 
 import io.herald.testkit.LiveFiles;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 
 /** Retention per topic over the embedded store: files shrink. */
 @HeraldOnly("keeps nothing that is finished")
+@Tag("long")
 class RetentionTest extends RetentionScenario {
   @Override
   LaunchOptions store() {

@@ -174,6 +174,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
+  @Tag("long")
   void aFullMachineFailsOverOnlyIfAllOthersHaveSpace() throws Exception {
     store(1, "one");
     lead(0);
@@ -339,6 +340,7 @@ class ReplicasTest extends ThreeMachines {
 
   /** A node that was offline can simply copy the store. */
   @Test
+  @Tag("long")
   void aStoreThatHasBecomeSmallNeedsNoLongLog() throws Exception {
     String consumed = "segment|orders|1|0|2";
     stop(1);
@@ -449,6 +451,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
+  @Tag("long")
   void aReplicaThatMakesNoProgressIsReportedUntilItHasCaughtUp() {
     store(1, "one");
     int leader = home(ID);

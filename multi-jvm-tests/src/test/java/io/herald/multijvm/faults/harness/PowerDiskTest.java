@@ -16,9 +16,11 @@ import java.nio.file.Path;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The disk loses what a real one may lose, and nothing else. */
+@Tag("long")
 class PowerDiskTest {
   private PowerDisk disk;
   private Path file;
