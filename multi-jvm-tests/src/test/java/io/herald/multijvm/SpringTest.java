@@ -344,10 +344,19 @@ class SpringTest {
             .load(
                 FailureAnalyzer.class,
                 (type, name, others) -> {}); // some need a fuller application context
-    assertThat(analyzers.stream().map(each -> each.analyze(failure)).filter(Objects::nonNull))
+    assertThat(analyzers.stream().map(each -> analysis(each, failure)).filter(Objects::nonNull))
         .singleElement()
         .extracting(FailureAnalysis::getDescription, STRING)
         .startsWith("nsq.settings: max_in_flight=many: must be a number");
+  }
+
+  /** Like Spring Boot, this passes over the analyzer of a library that is absent. */
+  private static FailureAnalysis analysis(FailureAnalyzer analyzer, Throwable failure) {
+    try {
+      return analyzer.analyze(failure);
+    } catch (NoClassDefFoundError absent) {
+      return null;
+    }
   }
 
   /** A bean that publishes before the application has started. */
