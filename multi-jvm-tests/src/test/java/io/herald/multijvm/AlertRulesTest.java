@@ -147,6 +147,7 @@ class AlertRulesTest {
 
   @Test
   @Tag("long")
+  @Tag("prometheus")
   void eachFailureRaisesItsAlertInTimeAndNothingElseRaisesAny(@TempDir Path directory)
       throws Exception {
     Optional<Path> promtool = Programs.find("promtool");

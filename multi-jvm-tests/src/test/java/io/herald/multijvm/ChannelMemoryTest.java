@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
+import io.herald.testkit.Volume;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,7 +20,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 class ChannelMemoryTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final int CHANNELS = 30;
+  private static final int CHANNELS = Volume.of(10, 30);
   private static final int MESSAGES = 80_000;
   private static final int REQUESTS = 14; // more than a million messages
   private static final String BODY = "x\n".repeat(MESSAGES);
