@@ -50,13 +50,10 @@ public final class TestReport {
     for (int i = 0; i < skipped.getLength(); i++) {
       Element skip = (Element) skipped.item(i);
       Element test = (Element) skip.getParentNode();
-      String reason = (skip.getAttribute("message") + skip.getTextContent()).strip();
+      String text = skip.getAttribute("message") + skip.getTextContent();
+      String reason = text.split("\n\\s*at ", 2)[0].strip().replaceAll("\\s+", " "); // one line
       skips.add(
-          "%s#%s: %s"
-              .formatted(
-                  test.getAttribute("classname"),
-                  test.getAttribute("name"),
-                  reason.lines().findFirst().orElse("")));
+          "%s#%s: %s".formatted(test.getAttribute("classname"), test.getAttribute("name"), reason));
     }
   }
 
