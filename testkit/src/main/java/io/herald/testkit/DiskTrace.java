@@ -54,7 +54,7 @@ public final class DiskTrace implements AutoCloseable {
           all.stream().filter(e -> is(e, MARK)).mapToLong(DiskTrace::end).max().orElseThrow();
       return new Completed(
           all.stream()
-              .filter(event -> end(event) <= now && event.getThread() != null)
+              .filter(event -> end(event) <= now)
               .sorted(Comparator.comparingLong(DiskTrace::end))
               .toList());
     } finally {
@@ -93,13 +93,19 @@ public final class DiskTrace implements AutoCloseable {
           .map(Path::of)
           .filter(path -> path.startsWith(directory))
           .map(path -> verb + directory.relativize(path))
-          .map(text -> new Operation(event.getThread().getJavaThreadId(), text));
+          .map(text -> new Operation(thread(event), text));
+    }
+
+    /** Flight Recorder sometimes does not know an event's thread; the result is then -1. */
+    private static long thread(RecordedEvent event) {
+      return event.getThread() == null ? -1 : event.getThread().getJavaThreadId();
     }
 
     /** The timeouts that some threads asked for when they waited, not how long they waited. */
     public List<Duration> timeoutsOf(String threadPrefix) {
       return events.stream()
           .filter(event -> is(event, WAIT) && event.getLong("timeout") > 0)
+          .filter(event -> event.getThread() != null)
           .filter(
               event -> Objects.toString(event.getThread().getJavaName()).startsWith(threadPrefix))
           .map(event -> event.getDuration("timeout"))
