@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.testkit.Await;
 import io.herald.testkit.DiskTrace;
 import io.herald.testkit.DiskTrace.Operations;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -40,7 +40,6 @@ class ReplicaDurabilityTest extends ThreeMachines {
               disk -> disk.hasInOneThread("fsync /membership.json.tmp", "fsync /"), "identity");
     }
     awaitEvents(machines[0], "one", "two");
-    machines[0].store().syncAll(); // so that its next fsync is for the next event
     try (var trace = new DiskTrace()) {
       store(3, "three");
       // An fsync by another thread might only have been faster than the acknowledgment.
@@ -59,17 +58,23 @@ class ReplicaDurabilityTest extends ThreeMachines {
         .matches(all -> all.hasInOneThread("fsync /current", "fsync " + SEGMENT), "segment name");
   }
 
-  /** The Raft log is purged up to the mark, so the store must be durable first. */
-  private void awaitMarkAfterStore(DiskTrace trace, Path replica) throws IOException {
+  /**
+   * The Raft log is purged up to the mark, so the store must be durable first. The store's timer
+   * may fsync an event sooner, which proves nothing, so each attempt writes another one.
+   */
+  private void awaitMarkAfterStore(DiskTrace trace, Path replica) throws Exception {
     String log = "/journal/.*\\.log";
     String marks = "fsync .*/" + replica.getFileName() + "/sm";
-    awaitEvents(machines[0], "one", "two", "three");
+    List<String> events = new ArrayList<>(List.of("one", "two", "three"));
     Await.until(
         "the store is fsynced, and then its mark",
         () -> {
+          events.add("more");
+          store(events.size(), "more");
+          awaitEvents(machines[0], events.toArray(String[]::new));
           machines[0].replicas().makeDurable();
           return trace.completed().in(directory.resolve("node0"));
         },
-        disk -> disk.has("fsync " + log, marks + "/applied.tmp", marks));
+        disk -> disk.hasInOneThread("fsync " + log, marks + "/applied.tmp", marks));
   }
 }
