@@ -214,13 +214,14 @@ groups:
 
       - alert: HeraldUnderReplicated
         expr: |-
-          min by (cluster, namespace, service, job) (herald_in_sync_replicas{job="herald"}) < 3
+          count by (cluster, namespace, service, job) (
+            min by (cluster, namespace, service, job, group) (herald_raft_group_failures_tolerated{job="herald"}) < 1)
           unless on (cluster, namespace, service) (time() - process_start_time_seconds{job="herald"} < 180
             and changes(process_start_time_seconds{job="herald"}[1h]) < 4)
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Some messages have only {{ $value }} of 3 replicas in sync"
+          summary: "{{ $value }} Raft groups would not survive another failure"
           description: "See the repair, or what blocks it, with: herald cluster status"
 
       - alert: HeraldReplicaStalled

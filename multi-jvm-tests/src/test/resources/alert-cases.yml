@@ -14,7 +14,7 @@ healthy:
   abcx herald_disk_free_bytes: 69e9
   abcx herald_disk_min_free_bytes: 1073741824
   abcx herald_cluster_unreachable_members: 0
-  abcx herald_in_sync_replicas: 3
+  abcx herald_raft_group_failures_tolerated{group="1"}: 1
   abcx herald_raft_term{group="1"}: 7
   x herald_disk_reclaimable_bytes{group="1"}: 900e9
 
@@ -53,7 +53,7 @@ cases:
     minutes: 45
     series:
       a process_start_time_seconds: {0: 900, 10: 1500, 20: 2100, 30: 2700, 40: 3300}
-      abc herald_in_sync_replicas: {0: 2}
+      abc herald_raft_group_failures_tolerated{group="1"}: {0: 0}
 
   - failures:
       - "Other failures: All targets of one cluster disappear from service discovery"
@@ -136,7 +136,7 @@ cases:
   - failures:
       - "Other failures: A replica stays out of sync"
     series:
-      abc herald_in_sync_replicas: {0: 2}
+      abc herald_raft_group_failures_tolerated{group="1"}: {0: 0}
 
   - failures:
       - "Other failures: A replica makes no progress, as with a blocked Raft port"
@@ -413,7 +413,7 @@ cases:
       c herald_raft_elections_total{group="1"}: {before: 40, 8.5: 41, 11: 1, 12: 2}
       c herald_rejected_requests_total{port="http",reason="unavailable",topic="logs"}: {8: 1 9/s, 11: 1 9/s, 12: 541}
       c herald_rejected_requests_total{port="http",reason="too_large",topic="logs"}: {before: 5, 11: gone}
-      abc herald_in_sync_replicas: {1: 2, 13: 3}
+      abc herald_raft_group_failures_tolerated{group="1"}: {1: 0, 13: 1}
       abc herald_cluster_unreachable_members: {1: 1, 11: 0}
       abc herald_disk_free_bytes: 2e9
       a herald_disk_reclaimable_bytes{group="1"}: {before: 60e9, 1: gone, 5.5: 0, 6.5: 60e9}
@@ -444,7 +444,7 @@ cases:
       c herald_raft_elections_total{group="1"}: {before: 40, 8.5: 41, 11: 1, 12: 2}
       c herald_rejected_requests_total{port="http",reason="unavailable",topic="logs"}: {8: 1 9/s, 11: 1 9/s, 12: 541}
       c herald_rejected_requests_total{port="http",reason="too_large",topic="logs"}: {before: 5, 11: gone}
-      abc herald_in_sync_replicas: {1: 2, 13: 3}
+      abc herald_raft_group_failures_tolerated{group="1"}: {1: 0, 13: 1}
       abc herald_cluster_unreachable_members: {1: 1, 11: 0}
       abc herald_disk_free_bytes: 2e9
       a herald_disk_reclaimable_bytes{group="1"}: {before: 60e9, 1: gone, 5.5: 0, 6.5: 60e9}

@@ -11,6 +11,7 @@ import io.herald.broker.LocalBroker;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ClusterAgreement;
 import io.herald.config.CassandraSettings;
+import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.persistence.cassandra.CassandraChecks;
@@ -26,6 +27,7 @@ import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
+import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
@@ -153,6 +155,21 @@ final class CassandraNodeStore implements NodeStore {
   @Override
   public CompletionStage<Done> recover() {
     return CompletableFuture.completedFuture(Done.getInstance());
+  }
+
+  @Override
+  public Set<Endpoint> members() {
+    return leases.nodes();
+  }
+
+  @Override
+  public Optional<DataSettings> agreedSettings() throws IOException {
+    return Optional.of(new CassandraLeaseTable(connection).settings());
+  }
+
+  @Override
+  public void agree(DataSettings settings) throws IOException {
+    new CassandraLeaseTable(connection).store(settings);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.herald.apps;
 
+import akka.Done;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import io.herald.cluster.membership.ClusterLayout;
@@ -14,6 +15,7 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import io.herald.persistence.replicated.Replicas;
+import io.herald.persistence.replicated.membership.RaftMember;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -23,8 +25,11 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,6 +45,7 @@ final class ClusterAdmin {
 
   private final ClusterView view;
   private final Optional<Replicas> replicas;
+  private final Supplier<List<String>> settingWarnings;
   private final IntFunction<List<String>> topicsInShard;
 
   /** The topics of each unavailable group. Collecting them for each request would be too slow. */
@@ -49,7 +55,11 @@ final class ClusterAdmin {
 
   /** Creates the instance; {@code replicas} is empty unless the store is replicated. */
   ClusterAdmin(
-      ClusterView view, Optional<Replicas> replicas, IntFunction<List<String>> topicsInShard) {
+      ClusterView view,
+      Optional<Replicas> replicas,
+      Supplier<List<String>> settingWarnings,
+      IntFunction<List<String>> topicsInShard) {
+    this.settingWarnings = settingWarnings;
     this.view = view;
     this.replicas = replicas;
     this.topicsInShard = topicsInShard;
@@ -101,7 +111,9 @@ final class ClusterAdmin {
         all.stream().filter(MemberResponse::reachable).findFirst().orElseThrow().address();
     return new ClusterResponse(
             view.name(), view.self().endpoint(), view.isStoreShared() ? first : "", all)
-        .with(layout(), group -> unavailableTopics.computeIfAbsent(group, topicsInShard::apply));
+        .with(layout(), group -> unavailableTopics.computeIfAbsent(group, topicsInShard::apply))
+        .withWarnings(
+            Stream.concat(view.warnings().stream(), settingWarnings.get().stream()).toList());
   }
 
   private static MemberResponse response(ClusterView.Member node) {
@@ -128,16 +140,41 @@ final class ClusterAdmin {
     if (replicas.isEmpty()) {
       return forget(node);
     }
-    Endpoint address = addressOf(node);
-    return replicas.get().remove(address).thenApply(left -> progress(address.toString(), left));
+    return replicas.get().remove(addressOf(node)).thenApply(ClusterAdmin::progress);
   }
 
-  private RemovalProgress progress(String address, int left) {
-    ClusterResponse cluster = describe();
+  /** See {@link NodeStatus#removal}. */
+  CompletionStage<RemovalProgress> removal(String disk) {
+    RaftMember member;
+    try {
+      member = RaftMember.parse(disk);
+    } catch (IllegalArgumentException | IndexOutOfBoundsException malformed) {
+      throw HttpError.invalid("disk: must be the value that POST /cluster/remove has returned");
+    }
+    return ifReplicated(store -> store.removal(member).thenApply(ClusterAdmin::progress));
+  }
+
+  /** See {@link NodeStatus#cancelRemoval}. */
+  CompletionStage<Done> cancelRemoval(String node) {
+    return ifReplicated(
+        store -> store.cancelRemoval(addressOf(node)).thenApply(disk -> Done.getInstance()));
+  }
+
+  private <T> CompletionStage<T> ifReplicated(Function<Replicas, CompletionStage<T>> request) {
+    return replicas
+        .map(request)
+        .orElseGet(
+            () ->
+                CompletableFuture.failedFuture(
+                    new IllegalStateException("only --store=replicated has removals in progress")));
+  }
+
+  private static RemovalProgress progress(ClusterLayout.Removal removal) {
     return new RemovalProgress(
-        left,
-        cluster.member(address).filter(MemberResponse::reachable).isPresent(),
-        left == 0 ? List.of() : cluster.removalObstacles(address));
+        removal.remainingReplicas(),
+        removal.running(),
+        removal.obstacles().stream().map(ClusterResponse::sentence).toList(),
+        Optional.of(removal.disk()));
   }
 
   private CompletionStage<RemovalProgress> forget(String node) {
@@ -146,7 +183,7 @@ final class ClusterAdmin {
         .thenApply(
             result -> {
               if (result == RemovalResult.DONE) {
-                return new RemovalProgress(0, false, List.of());
+                return new RemovalProgress(0, false, List.of(), Optional.empty());
               }
               throw meant.isEmpty()
                   ? notFound(node)

@@ -1,7 +1,9 @@
 package io.herald.apps;
 
+import akka.Done;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.node.NodeActors;
+import io.herald.config.Settings;
 import io.herald.http.NodeStatus;
 import io.herald.http.NodeStatus.HealthResult;
 import io.herald.http.response.ClusterResponse;
@@ -33,7 +35,8 @@ record LocalNodeStatus(
     ClusterAdmin admin,
     Runnable end,
     Runnable endWhenEmpty,
-    Function<Set<String>, InputStream> backups)
+    Function<Set<String>, InputStream> backups,
+    Supplier<Settings> inEffect)
     implements NodeStatus {
 
   @Override
@@ -70,6 +73,21 @@ record LocalNodeStatus(
   @Override
   public CompletionStage<RemovalProgress> remove(String node) {
     return admin.remove(node);
+  }
+
+  @Override
+  public CompletionStage<RemovalProgress> removal(String disk) {
+    return admin.removal(disk);
+  }
+
+  @Override
+  public CompletionStage<Done> cancelRemoval(String node) {
+    return admin.cancelRemoval(node);
+  }
+
+  @Override
+  public Optional<Settings> settingsInEffect() {
+    return Optional.of(inEffect.get());
   }
 
   @Override

@@ -25,6 +25,7 @@ import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
+import io.herald.cluster.membership.SharedState;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.routing.RemoteWatch;
@@ -47,10 +48,12 @@ import io.herald.lookup.registry.RegistryChange;
 import io.herald.lookup.registry.TopicLayout;
 import io.herald.lookup.tcp.LookupListener;
 import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.replicated.Replicas;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.GoDuration;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -132,6 +135,7 @@ final class Node {
   private final Nsqlookupds lookupds;
   private final NodeShutdown shutdown;
   private final LookupRegistry lookup;
+  private final Optional<NodeAgreement> agreement; // with a shared store
   private final ClusterView cluster;
   private final Backlog backlog;
   private volatile boolean isReady;
@@ -162,11 +166,15 @@ final class Node {
       store.beforeJoining(system);
       http = new HttpEndpoints(system, settings, tls, callers);
       lookup = LookupRegistry.start(system, settings);
-      cluster = ClusterView.join(system, settings, lookup, ClusterTls.gossipSystems(system));
-      ClusterTls.reconnectUnless(system, cluster::reachable);
       boolean isShared = settings.store().store().isShared();
-      if (isShared) { // a node whose settings differ must not lead a shard
+      agreement = isShared ? Optional.of(newAgreement(loaded)) : Optional.empty();
+      SharedState shared = agreement.isPresent() ? agreement.get() : SharedState.NONE;
+      cluster =
+          ClusterView.join(system, settings, lookup, shared, ClusterTls.gossipSystems(system));
+      ClusterTls.reconnectUnless(system, cluster::reachable);
+      if (isShared) { // a node whose settings differ must neither join Raft nor lead a shard
         awaitOthers("contacting the other nodes", cluster.checkSettings(), START_DEADLINE);
+        store.replication().ifPresent(Replicas::allowJoining);
       }
       var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
       lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
@@ -227,6 +235,18 @@ final class Node {
         : Optional.of(ClusterKeys.of(settings.cluster()));
   }
 
+  private NodeAgreement newAgreement(LoadedSettings loaded) throws IOException {
+    return new NodeAgreement(
+        loaded,
+        store,
+        Endpoint.parse(NodeActors.endpoint(system.address())),
+        system.dispatchers().lookup(DispatcherSelector.blocking()));
+  }
+
+  private Settings settingsInEffect() {
+    return agreement.isPresent() ? agreement.get().inEffect() : settings;
+  }
+
   private LocalBroker newBroker(LookupRegistry lookup) throws Exception {
     BrokerStore opened = store.open(system);
     boolean isShared = settings.store().store().isShared();
@@ -236,7 +256,14 @@ final class Node {
     }
     var announcer = new TopicAnnouncer(lookup, isShared ? Optional.empty() : Optional.of(lookupds));
     LocalBroker started =
-        new LocalBroker(system, loops, settings, opened, announcer, new ChannelsElsewhere());
+        new LocalBroker(
+            system,
+            loops,
+            settings,
+            this::settingsInEffect,
+            opened,
+            announcer,
+            new ChannelsElsewhere());
     lookup.describeWith(topic -> partitions(started, topic));
     return started;
   }
@@ -496,7 +523,12 @@ final class Node {
             broker::writeFailureReason,
             "drain",
             () -> shutdown.drainingBecause().or(backlog::awaitedBecause));
-    var admin = new ClusterAdmin(cluster, store.replication(), lookup::topicsOf);
+    var admin =
+        new ClusterAdmin(
+            cluster,
+            store.replication(),
+            () -> agreement.map(NodeAgreement::warnings).orElse(List.of()),
+            lookup::topicsOf);
     admin.start(system);
     return new LocalNodeStatus(
         NodeActors.of(system),
@@ -505,7 +537,8 @@ final class Node {
         admin,
         shutdown::request,
         backlog::await,
-        store::backup);
+        store::backup,
+        this::settingsInEffect);
   }
 
   private ClusterView.NodeProfile profile() {

@@ -131,6 +131,11 @@ final class NodeLeases implements AutoCloseable {
                 + " cluster, use another --cassandra-keyspace");
   }
 
+  /** The nodes that have a session; empty until this one has joined them. */
+  Set<Endpoint> nodes() {
+    return joined.isDone() ? Set.copyOf(leadership.nodes()) : Set.of();
+  }
+
   /** Why this node cannot serve although it reaches Cassandra; empty if it can. */
   Optional<String> unhealthyBecause() {
     if (!joined.isDone()) {

@@ -9,6 +9,7 @@ import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.DataDirectory;
@@ -83,6 +84,19 @@ interface NodeStore extends AutoCloseable {
 
   /** See {@link io.herald.http.NodeStatus#backup}. */
   InputStream backup(Set<String> topics);
+
+  /** The nodes whose settings count; see {@link DataSettings}. Empty while they are unknown. */
+  default Set<Endpoint> members() {
+    return Set.of();
+  }
+
+  /** The cluster's settings, if the store keeps them for nodes that have no data of their own. */
+  default Optional<DataSettings> agreedSettings() throws IOException {
+    return Optional.empty();
+  }
+
+  /** Merges a node's state into {@link #agreedSettings}. Blocks. */
+  default void agree(DataSettings settings) throws IOException {}
 
   /** Empty unless the store is replicated. */
   default Optional<Replicas> replication() {

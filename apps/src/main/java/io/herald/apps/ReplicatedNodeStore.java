@@ -74,7 +74,7 @@ final class ReplicatedNodeStore implements NodeStore {
       throw new IllegalStateException(
           "herald cluster recover --standalone was interrupted after modifying "
               + directory.path()
-              + ". Run it again, or move the directory away, before you start this node");
+              + ". Run it again before you start this node");
     }
     // The startup banner would be too late for a node that is killed while catching up.
     HeapSize.warning(true).ifPresent(LOG::warn);
@@ -211,6 +211,11 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public Optional<String> laggingBecause() {
     return replicas.lagReason().or(replicas::cutOffReason);
+  }
+
+  @Override
+  public Set<Endpoint> members() {
+    return replicas.activeNodes();
   }
 
   @Override

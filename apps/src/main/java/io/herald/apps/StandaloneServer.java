@@ -8,6 +8,7 @@ import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.tls.ClientTls;
 import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.membership.ClusterView;
+import io.herald.cluster.membership.SharedState;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.Rejections;
 import io.herald.config.Endpoint;
@@ -58,7 +59,9 @@ final class StandaloneServer {
     system = Node.actorSystem(settings, loops, ActorSystemSetup.empty(), ConfigFactory.empty());
     shutdown = new NodeShutdown(system);
     lookup = LookupRegistry.start(system, settings);
-    cluster = ClusterView.join(system, settings, lookup, ClusterTls.gossipSystems(system));
+    cluster =
+        ClusterView.join(
+            system, settings, lookup, SharedState.NONE, ClusterTls.gossipSystems(system));
     screen.add(HeraldCommand.versionLine(program));
   }
 
@@ -121,12 +124,13 @@ final class StandaloneServer {
         NodeActors.of(system),
         Map.of("drain", shutdown::drainingBecause),
         Map.of(),
-        new ClusterAdmin(cluster, Optional.empty(), shard -> List.of()),
+        new ClusterAdmin(cluster, Optional.empty(), List::of, shard -> List.of()),
         shutdown::request,
         shutdown::request,
         topics -> {
           throw new IllegalStateException("this node stores nothing");
-        });
+        },
+        () -> settings);
   }
 
   private HttpListener listen(Endpoint address, Function<HttpRuntime, HttpSite> site)

@@ -25,6 +25,7 @@ import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.membership.RemovalResult;
+import io.herald.cluster.membership.SharedState;
 import io.herald.cluster.node.NodeActors;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -335,7 +336,7 @@ class GossipTest {
               ClusterTls.setup(keys).and(BootstrapSetup.create(config)));
       started.add(this);
       lookup = LookupRegistry.start(system, settings);
-      view = ClusterView.join(system, settings, lookup, this::startGossip);
+      view = ClusterView.join(system, settings, lookup, SharedState.NONE, this::startGossip);
       ClusterTls.reconnectUnless(system, view::reachable);
       view.syncRegistry().toCompletableFuture().join();
       lookup.announce(new ProducerInfo(address, "h", address, 1, 2, "1.3.0", "", ""));

@@ -203,6 +203,8 @@ class OpenApiTest {
       }
       port.call(400, "POST /cluster/drain?until=never", "");
       port.call(404, "POST /cluster/remove?node=none", "");
+      port.call(409, "GET /cluster/removal?disk=1f@a:1", "");
+      port.call(409, "POST /cluster/removal/cancel?node=none", "");
       port.call(409, "POST /cluster/recover?lost=none&execute=true", "");
     }
     for (String route : lookup.operations.keySet()) {
@@ -243,7 +245,9 @@ class OpenApiTest {
     var difference = new ReplicaReport.Difference("a:1", "t", 0, "log", 1, 2, 3, 4, "missing");
     nsqd.checkRecord("ReplicaReport", new ReplicaReport(true, List.of("b:1"), List.of(difference)));
     lookup.checkRecord("Replica", new ReplicaSummary(0, "leader", 1, "a:1", 2, 0, 1, true, 0));
-    lookup.checkRecord("RemovalProgress", new RemovalProgress(1, true, List.of("no space")));
+    lookup.checkRecord(
+        "RemovalProgress",
+        new RemovalProgress(1, true, List.of("no space"), Optional.of("1f@a:1")));
     var replica = new ClusterLayout.Replica("a:1", ClusterLayout.ReplicaState.ADDING, true, 5);
     var group =
         new ClusterLayout.Group(
@@ -253,7 +257,15 @@ class OpenApiTest {
         "StoreNode",
         new ClusterLayout.Node("a:1", "", ClusterLayout.NodeState.ACTIVE, true, 0, 1, 2));
     var recovered =
-        new RecoveryReport.Group(1, true, "a:1", RecoveryReport.Source.NONE, List.of("t"));
+        new RecoveryReport.Group(
+            1,
+            true,
+            "a:1",
+            RecoveryReport.Source.NONE,
+            List.of("t"),
+            Optional.of(
+                List.of(
+                    new RecoveryReport.Replica("a:1", RecoveryReport.Source.COMPLETE, 9, 1, 2))));
     lookup.checkRecord("RecoveryReport", new RecoveryReport(List.of(recovered), 1));
   }
 

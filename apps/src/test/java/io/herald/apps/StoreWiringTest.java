@@ -148,6 +148,7 @@ class StoreWiringTest {
                 system,
                 loops,
                 settings,
+                () -> settings,
                 store,
                 new TopicListener() {},
                 topic -> new CompletableFuture<>());

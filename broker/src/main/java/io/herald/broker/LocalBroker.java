@@ -152,6 +152,7 @@ public final class LocalBroker implements Broker {
   /**
    * Starts the broker's actors. Call {@link #findStoredTopics} and {@link #listen} next.
    *
+   * @param inEffect the settings with the values that the cluster has agreed on
    * @param listener is notified of new and deleted topics and channels
    * @param knownChannels the channels that a new topic starts with
    * @throws TlsFileException if the CA file for HTTPS auth servers cannot be used
@@ -161,6 +162,7 @@ public final class LocalBroker implements Broker {
       ActorSystem<?> system,
       EventLoops loops,
       Settings settings,
+      Supplier<Settings> inEffect,
       BrokerStore store,
       TopicListener listener,
       KnownChannels knownChannels)
@@ -182,7 +184,7 @@ public final class LocalBroker implements Broker {
             settings.store().minFreeSpace());
     store.parts().map(RaftGroups::peerDisks).ifPresent(stats.disk()::replicatedTo);
     store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
-    shared = topicContext(listener, knownChannels);
+    shared = topicContext(inEffect, listener, knownChannels);
     startDiskKeeper();
     this.shards = new Shards(system, shared, store.leadership(), store.trouble());
     if (shards.isShared()) {
@@ -219,10 +221,10 @@ public final class LocalBroker implements Broker {
     }
   }
 
-  private TopicContext topicContext(TopicListener listener, KnownChannels knownChannels) {
+  private TopicContext topicContext(
+      Supplier<Settings> inEffect, TopicListener listener, KnownChannels knownChannels) {
     return new TopicContext(
-        settings.broker(),
-        settings.store(),
+        inEffect,
         store.plugins(),
         store.eventWriter(),
         store.purge(),

@@ -61,7 +61,7 @@ record Changes(
 
   /** Cluster or registry changes, which any node can apply for all. */
   private static final Set<String> OF_CLUSTER =
-      Set.of("cluster/remove", "cluster/recover", "topic/tombstone");
+      Set.of("cluster/remove", "cluster/removal/cancel", "cluster/recover", "topic/tombstone");
 
   private static final int NOT_FOUND = 404;
 

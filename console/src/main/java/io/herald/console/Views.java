@@ -238,12 +238,14 @@ final class Views {
     }
   }
 
+  /** The overview page; {@code silent} are the members for which no statistics have arrived. */
   private record Overview(
       String cluster,
       Totals totals,
       List<Alert> concerns,
       List<TopicRow> busiest,
       List<NodeRow> nodes,
+      List<MemberResponse> silent,
       MetricsSeries history,
       List<Problem> problems) {}
 
@@ -262,8 +264,17 @@ final class Views {
                                 health.alerts(snapshot, members, user),
                                 busiest(snapshot.topics()),
                                 snapshot.nodes(),
+                                silent(members, snapshot.nodes()),
                                 history,
                                 snapshot.problems())));
+  }
+
+  private static List<MemberResponse> silent(ClusterResponse cluster, List<NodeRow> responding) {
+    return cluster.members().stream()
+        .filter(
+            member -> responding.stream().noneMatch(row -> row.node().equals(member.httpAddress())))
+        .filter(member -> !member.reachable())
+        .toList();
   }
 
   private static List<TopicRow> busiest(List<TopicRow> topics) {

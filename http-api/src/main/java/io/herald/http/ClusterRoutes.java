@@ -80,6 +80,12 @@ final class ClusterRoutes {
         .addOwn("GET", "/cluster", READ_NODE, any -> completedFuture(node.cluster()))
         .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
         .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node))
+        .addOwn("GET", "/cluster/removal", ADMIN_NODE, exchange -> removal(exchange, node))
+        .addOwn(
+            "POST",
+            "/cluster/removal/cancel",
+            ADMIN_NODE,
+            exchange -> cancelRemoval(exchange, node))
         .addOwn("POST", "/cluster/recover", ADMIN_NODE, exchange -> recover(exchange, node));
   }
 
@@ -100,12 +106,19 @@ final class ClusterRoutes {
     return completedFuture(Done.getInstance());
   }
 
-  /**
-   * Starts moving a node's replicas to other nodes; repeating the request reports how many remain.
-   */
   private static CompletionStage<RemovalProgress> remove(Exchange exchange, NodeStatus node) {
     String name = exchange.query().require("node", "MISSING_ARG_NODE");
     return explained(node.remove(name), "CANNOT_LEAVE", false);
+  }
+
+  private static CompletionStage<RemovalProgress> removal(Exchange exchange, NodeStatus node) {
+    String disk = exchange.query().require("disk", "MISSING_ARG_DISK");
+    return explained(node.removal(disk), "CANNOT_LEAVE", true);
+  }
+
+  private static CompletionStage<Done> cancelRemoval(Exchange exchange, NodeStatus node) {
+    String name = exchange.query().require("node", "MISSING_ARG_NODE");
+    return explained(node.cancelRemoval(name), "CANNOT_CANCEL", false);
   }
 
   private static CompletionStage<RecoveryReport> recover(Exchange exchange, NodeStatus node) {

@@ -38,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -53,10 +54,10 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
   static void addTo(
       RouteTable routes,
       Function<Exchange, Broker> brokers,
-      StoreSettings node,
+      Supplier<StoreSettings> node,
       BooleanSupplier hasIndependentNodes) {
     Function<Exchange, ConfigureRoutes> of =
-        it -> new ConfigureRoutes(brokers.apply(it), node, hasIndependentNodes);
+        it -> new ConfigureRoutes(brokers.apply(it), node.get(), hasIndependentNodes);
     routes
         .addOwn("GET", "/topic/config", READ_TOPIC, it -> of.apply(it).show(it, TOPIC))
         .addOwn("POST", "/topic/config", ADMIN_TOPIC, it -> of.apply(it).change(it, TOPIC))

@@ -1,11 +1,14 @@
 package io.herald.http;
 
+import akka.Done;
 import io.herald.cluster.membership.RecoveryReport;
+import io.herald.config.Settings;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
@@ -34,6 +37,23 @@ public interface NodeStatus {
    *     refuses, or with an IOException if a retry may help
    */
   CompletionStage<RemovalProgress> remove(String node);
+
+  /**
+   * Reports the progress of a removal, without changing anything. Fails like {@link #remove}.
+   *
+   * @param disk from the result of that method
+   */
+  CompletionStage<RemovalProgress> removal(String disk);
+
+  /** Lets a node that is being removed stay. Fails like {@link #remove}. */
+  CompletionStage<Done> cancelRemoval(String node);
+
+  /**
+   * The node's settings with the values that its cluster has agreed on; empty if it has no store.
+   */
+  default Optional<Settings> settingsInEffect() {
+    return Optional.empty();
+  }
 
   /**
    * Restarts the Raft groups that have lost their quorum. Fails like {@link #remove}.

@@ -29,6 +29,7 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
 import io.herald.config.NodeClock;
+import io.herald.config.StoreSettings;
 import io.herald.http.access.Caller;
 import io.herald.http.metrics.NodeMetrics;
 import io.herald.http.response.HeraldJson;
@@ -179,7 +180,9 @@ public final class NsqdRoutes implements HttpSite {
     boolean isShared = settings.settings().store().store().isShared();
     ConsumeRoutes.addTo(routes, brokers, topic -> !isShared && isOnSeveralNodes(topic));
     BooleanSupplier hasIndependentNodes = () -> !isShared && hasPeers(status, lookupds);
-    ConfigureRoutes.addTo(routes, brokers, settings.settings().store(), hasIndependentNodes);
+    Supplier<StoreSettings> store =
+        () -> status.settingsInEffect().orElse(settings.settings()).store();
+    ConfigureRoutes.addTo(routes, brokers, store, hasIndependentNodes);
     InspectRoutes.addTo(routes, brokers, hasIndependentNodes);
     ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyReason);
     DebugRoutes.addTo(routes, "/debug/pprof/", runtime);

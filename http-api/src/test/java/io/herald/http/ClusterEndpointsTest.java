@@ -76,7 +76,11 @@ class ClusterEndpointsTest {
   @Test
   void removeReportsRemainingReplicasOrWhyItIsImpossible() {
     assertThat(nsqlookupd.probe().post("/cluster/remove?node=h1:1", "").text())
-        .isEqualTo("{\"remaining_replicas\":2,\"reachable\":true,\"warnings\":[]}");
+        .isEqualTo(
+            "{\"remaining_replicas\":2,\"reachable\":true,\"warnings\":[],\"disk\":\"1f@h1:1\"}");
+    assertThat(nsqlookupd.probe().get("/cluster/removal?disk=1f@h1:1").text()).contains(":2,");
+    assertThat(nsqlookupd.probe().post("/cluster/removal/cancel?node=h2:1", "").text())
+        .contains("CANNOT_CANCEL");
     assertThat(nsqlookupd.probe().post("/cluster/remove?node=h2:1", "").text())
         .contains("CANNOT_LEAVE", "there would be 2");
   }

@@ -2,6 +2,7 @@ package io.herald.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import akka.Done;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
@@ -12,6 +13,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -61,14 +63,27 @@ final class FixedStatus implements NodeStatus {
   @Override
   public CompletionStage<RemovalProgress> remove(String node) {
     return node.equals("h1:1")
-        ? CompletableFuture.completedFuture(new RemovalProgress(2, true, List.of()))
+        ? CompletableFuture.completedFuture(
+            new RemovalProgress(2, true, List.of(), Optional.of("1f@h1:1")))
         : CompletableFuture.failedFuture(new IllegalStateException("there would be 2"));
+  }
+
+  @Override
+  public CompletionStage<RemovalProgress> removal(String disk) {
+    return remove(disk.substring(disk.indexOf('@') + 1));
+  }
+
+  @Override
+  public CompletionStage<Done> cancelRemoval(String node) {
+    return remove(node).thenApply(progress -> Done.getInstance());
   }
 
   /** Reports the lost nodes as topics in a dry run, and fails otherwise. */
   @Override
   public CompletionStage<RecoveryReport> recover(List<String> lost, boolean isDryRun) {
-    var group = new RecoveryReport.Group(1, true, "h1:1", RecoveryReport.Source.COMPLETE, lost);
+    var group =
+        new RecoveryReport.Group(
+            1, true, "h1:1", RecoveryReport.Source.COMPLETE, lost, Optional.empty());
     return isDryRun
         ? CompletableFuture.completedFuture(new RecoveryReport(List.of(group), 1))
         : CompletableFuture.failedFuture(new IOException("h1:1 did not respond"));

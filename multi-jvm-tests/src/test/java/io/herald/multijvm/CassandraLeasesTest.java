@@ -11,6 +11,7 @@ import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.LeaseLeadership;
 import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
 import io.herald.cluster.lease.LeaseThread;
+import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.persistence.cassandra.CassandraConnection;
 import io.herald.persistence.cassandra.CassandraContact;
@@ -75,6 +76,11 @@ class CassandraLeasesTest {
       assertThat(new CassandraLeaseTable(first.connection).sessions())
           .succeedsWithin(LIMIT)
           .isEqualTo(Map.of());
+
+      var table = new CassandraLeaseTable(first.connection);
+      table.store(new DataSettings(2, Map.of("retention-age", "720h"), Map.of()));
+      table.store(new DataSettings(1, Map.of("retention-age", "1h"), Map.of()));
+      assertThat(table.settings().inEffect()).containsEntry("retention-age", "720h");
     }
   }
 

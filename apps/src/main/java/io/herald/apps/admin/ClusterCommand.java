@@ -54,6 +54,8 @@ public final class ClusterCommand extends CommandGroup {
       })
   void remove(
       @Mixin HttpOptions server,
+      @Option(names = "--cancel", description = "Let nodes that are being removed stay.")
+          boolean cancels,
       @Parameters(
               paramLabel = "NODE",
               arity = "1..*",
@@ -61,6 +63,13 @@ public final class ClusterCommand extends CommandGroup {
           List<String> nodes)
       throws NodeException {
     NodeClient client = server.client();
+    if (cancels) {
+      for (String node : nodes) {
+        var unused = client.change(RequestTarget.of("/cluster/removal/cancel").with("node", node));
+        out.println(node + " stays in the cluster.");
+      }
+      return;
+    }
     // All are marked first, so that no replica moves to a node that leaves next.
     Map<String, RemovalProgress> all = new LinkedHashMap<>();
     for (String node : nodes) {
@@ -68,10 +77,17 @@ public final class ClusterCommand extends CommandGroup {
         all.put(node, requestRemoval(client, node));
       } catch (NodeException failure) {
         all.keySet()
-            .forEach(earlier -> out.println("The removal of " + earlier + " remains in effect."));
+            .forEach(
+                earlier ->
+                    out.println("The removal of " + earlier + " remains in effect; see --cancel."));
         throw failure;
       }
     }
+    await(client, all);
+  }
+
+  private void await(NodeClient client, Map<String, RemovalProgress> all) throws NodeException {
+    List<String> nodes = List.copyOf(all.keySet());
     Map<String, String> shown = new HashMap<>();
     int blockedPolls = 0;
     while (all.values().stream().anyMatch(each -> each.remainingReplicas() > 0)) {
@@ -92,7 +108,7 @@ public final class ClusterCommand extends CommandGroup {
           });
       LockSupport.parkNanos(POLL_NANOS);
       for (String node : nodes) {
-        all.put(node, poll(client, node, all.get(node)));
+        all.put(node, poll(client, all.get(node)));
       }
     }
     all.forEach(
@@ -113,24 +129,28 @@ public final class ClusterCommand extends CommandGroup {
   private static String describe(String node, RemovalProgress progress) {
     String replicas = TextTable.count(progress.remainingReplicas(), "replica");
     if (!progress.warnings().isEmpty()) {
-      return "Cannot move %s of %s right now; waiting.".formatted(replicas, node);
+      return "Cannot move %s of %s right now. %s"
+          .formatted(replicas, node, progress.warnings().get(0));
     }
     return progress.reachable()
         ? "Moving %s from %s to other nodes. Do not shut it down yet.".formatted(replicas, node)
         : "%s is unreachable. Rebuilding %s from other nodes.".formatted(node, replicas);
   }
 
-  private static RemovalProgress poll(NodeClient client, String node, RemovalProgress last)
+  /** Only reads, so that it neither undoes a cancellation nor removes a node's successor. */
+  private static RemovalProgress poll(NodeClient client, RemovalProgress last)
       throws NodeException {
+    if (last.remainingReplicas() == 0) {
+      return last;
+    }
     try {
-      return requestRemoval(client, node);
+      RequestTarget target =
+          RequestTarget.of("/cluster/removal").with("disk", last.disk().orElse(""));
+      return client.read(client.get(target), RemovalProgress.class);
     } catch (NodeException failure) {
-      if (failure.isUnknownNode()) { // a stopped node is listed only while it has replicas
-        return new RemovalProgress(0, false, List.of());
-      }
       if (failure.isUnavailable() || failure.isOutcomeUnknown()) {
         return new RemovalProgress(
-            last.remainingReplicas(), last.reachable(), List.of(failure.getMessage()));
+            last.remainingReplicas(), last.reachable(), List.of(failure.getMessage()), last.disk());
       }
       throw failure;
     }

@@ -82,6 +82,9 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
     for (RecoveryReport.Group group : report.groups()) {
       print(outcome(group));
       group.topics().forEach(topic -> out.println("  " + topic));
+      if (group.holdsMessages()) {
+        group.replicas().orElse(List.of()).forEach(replica -> print(describe(replica)));
+      }
     }
     if (report.groups().stream().anyMatch(RecoveryReport.Group::holdsMessages)) {
       print("Topics that were created just before the failure may be lost without being listed.");
@@ -110,17 +113,29 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
     return restart + loss + (group.topics().isEmpty() ? ", but no topics are known." : ":");
   }
 
+  private static String describe(RecoveryReport.Replica replica) {
+    return "The replica on %s is %s, with %s. %s."
+        .formatted(
+            replica.address(),
+            replica.source() == RecoveryReport.Source.COMPLETE ? "complete" : "incomplete",
+            Human.size(replica.bytes()),
+            replica.lastIndex() < 0
+                ? "It has no readable Raft log"
+                : "Its newest entry is %d, of term %d"
+                    .formatted(replica.lastIndex(), replica.lastTerm()));
+  }
+
   private void printNextSteps(int remainingNodes) {
     if (executes) {
       print("The recovery has started; herald cluster status shows its progress.");
     } else {
       print(
           "This was a dry run, and nothing has changed. If a lost node can be started with its"
-              + " data, do that instead. Otherwise, repeat this command with --execute.");
+              + " data, do that instead. Otherwise, repeat this command with --execute, which overwrites all but the first replica of each group.");
     }
     if (!lost.isEmpty()) {
       print(
-          "After the recovery, %s can only rejoin with an empty data directory."
+          "After the recovery, %s can only rejoin with a new data directory. Keep any old one, which may have the lost messages."
               .formatted(String.join(" and ", lost)));
     }
     if (remainingNodes < REPLICATION_FACTOR) {

@@ -29,7 +29,12 @@ record ClusterText(ClusterResponse cluster) {
   private record NodeRow(@JsonUnwrapped MemberResponse member, boolean inSync) {}
 
   private record GroupRow(
-      int group, String leader, String size, Optional<Long> term, String replicas) {}
+      int group,
+      String leader,
+      String size,
+      Optional<Long> term,
+      int failuresTolerated,
+      String replicas) {}
 
   private record ReplicaRow(int group, String replica, String state) {}
 
@@ -102,6 +107,7 @@ record ClusterText(ClusterResponse cluster) {
             .leader()
             .flatMap(leader -> cluster.replica(leader, group.number()))
             .map(ReplicaSummary::term),
+        group.failuresTolerated(),
         group.voters().stream()
             .map(each -> cluster.nameOf(each.address()) + (each.online() ? "" : " (offline)"))
             .collect(Collectors.joining(", ")));

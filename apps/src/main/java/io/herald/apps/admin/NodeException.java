@@ -61,11 +61,6 @@ public final class NodeException extends Exception {
     return code.matches("(TOPIC|CHANNEL)_NOT_FOUND");
   }
 
-  /** Whether the request names a node that is not in the cluster. */
-  boolean isUnknownNode() {
-    return code.equals("NODE_NOT_FOUND");
-  }
-
   /** Whether the node rejected the request for a reason that waiting will not fix. */
   boolean isPermanent() {
     return status / 100 == 4 && !code.endsWith("_NOT_FOUND");

@@ -10,6 +10,7 @@ import io.herald.cluster.membership.ClusterLayout.Replica;
 import io.herald.cluster.membership.ClusterLayout.ReplicaState;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MemberResponse;
 import java.util.ArrayList;
@@ -31,6 +32,18 @@ class ClusterTextTest {
   }
 
   @Test
+  void theFailuresThatAGroupToleratesDependOnItsNumberOfVoters() {
+    ClusterResponse cluster =
+        cluster("abcdE", List.of(), group(0, "abcdE"), group(1, "abcE"), group(2, "abcd"));
+
+    assertThat(cluster.groups())
+        .extracting(GroupResponse::failuresTolerated)
+        .containsExactly(1, 0, 1);
+    assertThat(cluster.inSyncReplicas()).hasValue(2);
+    assertThat(text(cluster)).contains("FAILURES TOLERATED", "Raft group 1 is under-replicated");
+  }
+
+  @Test
   void onlyRegisteredNodesAreListed() {
     assertThat(cluster("", List.of(), group(1, "abc")).members()).hasSize(4);
     assertThat(cluster("abC", List.of(), group(1, "abC")).members())
@@ -47,12 +60,11 @@ class ClusterTextTest {
     assertThat(cluster.groups().get(2).topics()).hasSize(1000);
     assertThat(text(cluster))
         .contains(
-            "2 NO QUORUM 9 B - a, D:1 (offline), E:1 (offline)",
+            "2 NO QUORUM 9 B - 0 a, D:1 (offline), E:1 (offline)",
             "Unavailable topics: t0, t1,",
             "t9 and 1990 more. No quorum.",
             "Raft group 0 is under-replicated");
-    assertThat(cluster.removalObstacles("D:1")).hasSize(1);
-    assertThat(cluster.removalObstacles("b:1")).isEmpty();
+
     assertThat(HeraldJson.text(cluster.withoutTopics())).doesNotContain("t0");
   }
 
@@ -65,9 +77,8 @@ class ClusterTextTest {
 
     assertThat(text(moving)).contains("1 d adding, 40% copied", "group 1 is under-replicated");
     assertThat(moving.inSyncReplicas()).hasValue(2);
-    assertThat(moving.removalObstacles("C:1")).isEmpty();
+
     assertThat(text(blocked)).contains("No space.");
-    assertThat(blocked.removalObstacles("C:1")).containsExactly("No space.");
   }
 
   private static String text(ClusterResponse cluster) {

@@ -173,7 +173,7 @@ final class ArchiveMonitor {
   }
 
   private void exchangeProofs() {
-    Map<Endpoint, String> proofs = peers.exchange(access.proof());
+    Map<Endpoint, String> proofs = peers.exchange(access.proof(), lastId);
     others.entrySet().removeIf(each -> !each.getValue().proof.equals(proofs.get(each.getKey())));
     proofs.forEach(
         (node, proof) -> {

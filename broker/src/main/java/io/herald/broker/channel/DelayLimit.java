@@ -12,12 +12,12 @@ final class DelayLimit {
   private static final long CHECK_INTERVAL_MILLIS = 60_000;
 
   private final ChannelLedger ledger;
-  private final long maxMillis;
-  private boolean isApplied;
+  private final ChannelServices shared;
+  private long limitMillis = Long.MAX_VALUE; // as applied
 
   DelayLimit(ChannelContext context, ChannelLedger ledger) {
     this.ledger = ledger;
-    this.maxMillis = context.shared().broker().plausibleDelayMillis();
+    this.shared = context.shared();
     update(NodeClock.millis());
   }
 
@@ -26,14 +26,17 @@ final class DelayLimit {
    * a clock step.
    */
   void update(long nowMillis) {
-    if (isApplied != NodeClock.isTrusted()) {
-      isApplied = !isApplied;
-      ledger.limitDelays(isApplied ? maxMillis : Long.MAX_VALUE, nowMillis);
+    long wanted = NodeClock.isTrusted() ? shared.broker().plausibleDelayMillis() : Long.MAX_VALUE;
+    if (wanted != limitMillis) {
+      limitMillis = wanted;
+      ledger.limitDelays(wanted, nowMillis);
     }
   }
 
   /** Time of the next {@link #update}, in epoch milliseconds; Long.MAX_VALUE = never. */
   long nextMillis() {
-    return isApplied ? Long.MAX_VALUE : NodeClock.millis() + CHECK_INTERVAL_MILLIS;
+    return limitMillis < Long.MAX_VALUE
+        ? Long.MAX_VALUE
+        : NodeClock.millis() + CHECK_INTERVAL_MILLIS;
   }
 }

@@ -4,7 +4,9 @@ import io.herald.protocol.message.DedupKey;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.IntSupplier;
 import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
 
 /**
  * A partition's deduplication keys, each with the offset of its first message. Keys expire after a
@@ -19,9 +21,8 @@ public final class DedupWindow {
   /** How long the keys of redriven messages are retained if those of clients are ignored. */
   private static final long REDRIVE_WINDOW_MILLIS = 600_000;
 
-  private final boolean isOn;
-  private final long windowMillis; // how long keys are retained
-  private final int keysMax; // at least 1
+  private final LongSupplier configuredMillis;
+  private final IntSupplier keysMax; // at least 1
   private final LongPredicate mayExpire;
   private Map<DedupKey, First> firsts = new LinkedHashMap<>(); // oldest first
   private int peakSize; // peak size of the map, whose table never shrinks
@@ -30,24 +31,29 @@ public final class DedupWindow {
 
   /** Creates a window that expires keys only while {@code mayExpire} accepts their age. */
   public DedupWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
-    this.mayExpire = mayExpire;
-    this.isOn = windowMillis > 0;
-    this.windowMillis = isOn ? windowMillis : REDRIVE_WINDOW_MILLIS;
+    this(() -> windowMillis, () -> keysMax, mayExpire);
+  }
+
+  /** Creates a window whose limits may change. */
+  public DedupWindow(LongSupplier windowMillis, IntSupplier keysMax, LongPredicate mayExpire) {
+    this.configuredMillis = windowMillis;
     this.keysMax = keysMax;
+    this.mayExpire = mayExpire;
   }
 
   /** Whether the keys of clients count. Those of redriven messages always do. */
   public boolean isOn() {
-    return isOn;
+    return configuredMillis.getAsLong() > 0;
   }
 
   /** Keys older than this time have expired as of {@code nowMillis}. */
   public long fromMillis(long nowMillis) {
+    long windowMillis = isOn() ? configuredMillis.getAsLong() : REDRIVE_WINDOW_MILLIS;
     return mayExpire.test(windowMillis) ? nowMillis - windowMillis : 0;
   }
 
   public int keysMax() {
-    return keysMax;
+    return keysMax.getAsInt();
   }
 
   /** The offset of the first message with this key, or {@link #NONE}. */
@@ -62,7 +68,7 @@ public final class DedupWindow {
     firsts.remove(key); // an expired entry may still exist; the new one must be the newest
     firsts.put(key, new First(offset, millis));
     peakSize = Math.max(peakSize, firsts.size());
-    if (firsts.size() > keysMax) {
+    while (firsts.size() > keysMax()) {
       removeOldest();
     }
   }

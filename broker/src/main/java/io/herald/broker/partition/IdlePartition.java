@@ -1,6 +1,7 @@
 package io.herald.broker.partition;
 
 import io.herald.config.NodeClock;
+import io.herald.config.StoreSettings;
 
 /**
  * What remains in memory of a passivated partition, besides its statistics. It is valid until the
@@ -8,6 +9,7 @@ import io.herald.config.NodeClock;
  *
  * @param dueMillis when it next has work, in epoch milliseconds; Long.MAX_VALUE = never
  * @param clockSteps {@link NodeClock#steps} when that time was computed
+ * @param settings those in effect at that moment
  * @param canFreeSpace whether it would react to {@link DiskPressure}
  * @param channelsStartedMillis since when consumers could have returned; see {@link UnusedChannel}
  */
@@ -16,6 +18,7 @@ record IdlePartition(
     long epoch,
     long dueMillis,
     int clockSteps,
+    StoreSettings settings,
     boolean canFreeSpace,
     long channelsStartedMillis,
     Writes writes,
@@ -36,12 +39,14 @@ record IdlePartition(
   record Sweeps(long nextMillis, int archiveId, long readTo) {}
 
   /**
-   * Whether it must start. A clock step invalidates due times, and another archive needs a sweep.
+   * Whether it must start. A clock step or a change of retention invalidates due times, and another
+   * archive needs a sweep.
    */
-  boolean isDue(long nowMillis, int steps, int archiveId, boolean needsSpace) {
+  boolean isDue(long nowMillis, int steps, StoreSettings now, int archiveId, boolean needsSpace) {
     return nowMillis >= dueMillis
         || (needsSpace && canFreeSpace)
         || (steps != clockSteps && dueMillis != Long.MAX_VALUE)
+        || !now.equals(settings)
         || (archiveId != 0 && sweeps.archiveId() != 0 && archiveId != sweeps.archiveId());
   }
 }

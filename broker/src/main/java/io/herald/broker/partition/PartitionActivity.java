@@ -2,6 +2,7 @@ package io.herald.broker.partition;
 
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.NodeClock;
+import io.herald.config.StoreSettings;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,7 +21,7 @@ public final class PartitionActivity {
   private record Unused(String topic, long millis) {}
 
   /** The inputs of {@link IdlePartition#isDue} that rarely change. */
-  private record Conditions(int clockSteps, int archiveId) {}
+  private record Conditions(int clockSteps, StoreSettings settings, int archiveId) {}
 
   private final Map<Passivation, TopicOrPartition> running = new ConcurrentHashMap<>();
   private final Map<TopicOrPartition, IdlePartition> idle = new ConcurrentHashMap<>();
@@ -98,9 +99,9 @@ public final class PartitionActivity {
    * @param needsSpace selects those on a disk that has been low; empty if there is no such disk
    */
   public List<TopicOrPartition> due(
-      int archiveId, Optional<Predicate<TopicOrPartition>> needsSpace) {
+      StoreSettings settings, int archiveId, Optional<Predicate<TopicOrPartition>> needsSpace) {
     long now = NodeClock.millis();
-    var conditions = new Conditions(NodeClock.steps(), archiveId);
+    var conditions = new Conditions(NodeClock.steps(), settings, archiveId);
     List<TopicOrPartition> due = new ArrayList<>();
     if (now >= earliestDueMillis.get()
         || !conditions.equals(scanned)
@@ -110,7 +111,8 @@ public final class PartitionActivity {
       idle.forEach(
           (key, partition) -> {
             boolean isLow = needsSpace.filter(test -> test.test(key)).isPresent();
-            boolean isDue = partition.isDue(now, conditions.clockSteps(), archiveId, isLow);
+            boolean isDue =
+                partition.isDue(now, conditions.clockSteps(), settings, archiveId, isLow);
             if (isDue) {
               due.add(key);
             }

@@ -122,6 +122,8 @@ final class PartitionLog {
 
   // Recomputed when the settings or the manifest change, because every batch needs these values.
   private SegmentPlanner.Rules rules;
+  private TopicSettings topicSettings; // with nodeSettings, the source of the rules
+  private StoreSettings nodeSettings;
   private long sealAtBytes;
   private long sealedBytes;
   private long sealedCount;
@@ -203,21 +205,28 @@ final class PartitionLog {
 
   /** Applies the topic's settings; unset values fall back to the node's. */
   void configure(TopicSettings topic) {
-    Retention retention = Retention.of(shared.store(), topic, id.priority());
-    StoreSettings node = shared.store();
-    rules =
-        new SegmentPlanner.Rules(
-            retention,
-            Math.min(node.segmentBytes(), reserve.segmentBytesMax()),
-            topic.archive(),
-            topic.localRetentionAge().orElse(node.localRetentionAge()).toMillis(),
-            topic.localRetentionBytes().orElse(node.localRetentionBytes()));
-    sealAtBytes = rules.sealAtBytes(sealedBytes);
+    topicSettings = topic;
+    updateRules();
     isUncompressed = topic.compression() == TopicSettings.Codec.NONE;
     tiering.proceed();
   }
 
+  private void updateRules() {
+    nodeSettings = shared.store();
+    rules =
+        new SegmentPlanner.Rules(
+            Retention.of(nodeSettings, topicSettings, id.priority()),
+            Math.min(nodeSettings.segmentBytes(), reserve.segmentBytesMax()),
+            topicSettings.archive(),
+            topicSettings.localRetentionAge().orElse(nodeSettings.localRetentionAge()).toMillis(),
+            topicSettings.localRetentionBytes().orElse(nodeSettings.localRetentionBytes()));
+    sealAtBytes = rules.sealAtBytes(sealedBytes);
+  }
+
   SegmentPlanner.Rules rules() {
+    if (!nodeSettings.equals(shared.store())) {
+      updateRules();
+    }
     return rules;
   }
 

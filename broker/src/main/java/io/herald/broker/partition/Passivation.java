@@ -173,6 +173,7 @@ final class Passivation {
             log.ownership.epoch(),
             dueMillis,
             NodeClock.steps(),
+            log.shared.store(),
             lifecycle.canFreeSpace(),
             channels.startedMillis(),
             log.writes(),

@@ -9,7 +9,9 @@ import io.herald.broker.channel.ChannelServices;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.config.BrokerSettings;
+import io.herald.config.DataSettings;
 import io.herald.config.HeapBudget;
+import io.herald.config.Settings;
 import io.herald.config.StoreSettings;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.EventWriter;
@@ -17,10 +19,12 @@ import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * Shared by all topics of a node.
  *
+ * @param settings those in effect, which a cluster may change; see {@link DataSettings}
  * @param plugins plugins for everything that is stored
  * @param eventWriter writes messages without an actor; empty if the store does not support that
  * @param purge deletes all data of a persistence ID
@@ -35,8 +39,7 @@ import java.util.function.LongSupplier;
  *     never
  */
 public record TopicContext(
-    BrokerSettings broker,
-    StoreSettings store,
+    Supplier<Settings> settings,
     PersistencePlugins plugins,
     Optional<EventWriter> eventWriter,
     PersistenceIdPurge purge,
@@ -55,6 +58,16 @@ public record TopicContext(
     implements ChannelServices {
   /** The multiplier of Fibonacci hashing. */
   private static final int GOLDEN_RATIO = 0x9E3779B9;
+
+  @Override
+  public BrokerSettings broker() {
+    return settings.get().broker();
+  }
+
+  @Override
+  public StoreSettings store() {
+    return settings.get().store();
+  }
 
   /** Selects the event loop of a topic or its gateway. */
   public Props propsOf(TopicName topic) {

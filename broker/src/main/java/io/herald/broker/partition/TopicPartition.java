@@ -222,8 +222,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     this.times = shared.stats().times();
     DedupWindow keys =
         new DedupWindow(
-            shared.broker().dedupWindow().toMillis(),
-            shared.broker().dedupKeysMax(),
+            () -> shared.broker().dedupWindow().toMillis(),
+            () -> shared.broker().dedupKeysMax(),
             NodeClock::mayExpire);
     this.appends = new AppendQueue(id.index(), shared.store().batchBytesMax(), keys);
     Consumer<EventKeeper.Reply<ManifestState>> manifestReplies =

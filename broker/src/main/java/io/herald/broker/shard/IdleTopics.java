@@ -84,7 +84,7 @@ final class IdleTopics implements TopicLoader.Activity {
   @Override
   public List<TopicOrPartition> due() {
     int archiveId = shared.archive().isConfigured() ? shared.archive().id() : 0;
-    return shared.activity().due(archiveId, needsSpace());
+    return shared.activity().due(shared.store(), archiveId, needsSpace());
   }
 
   private boolean mayFreeSpaceSoon() {

@@ -31,6 +31,7 @@ import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.SoleLeader;
+import io.herald.config.DataSettings;
 import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
 import io.herald.config.Settings;
@@ -121,6 +122,13 @@ public final class PartitionWorld implements AutoCloseable {
     }
   }
 
+  private volatile Settings inEffect;
+
+  /** Changes the node's settings while the partition runs, as a cluster does. */
+  void agreeOn(Map<String, String> values) {
+    inEffect = DataSettings.apply(values, inEffect);
+  }
+
   /** A node with the embedded store in this directory. */
   public static PartitionWorld embedded(
       Path directory, String topic, Limits limits, String... flags) {
@@ -165,13 +173,27 @@ public final class PartitionWorld implements AutoCloseable {
       String topicName,
       Limits limits,
       String... flags) {
-    Settings settings = Settings.ofFlags(flags);
+    Settings given = Settings.ofFlags(flags);
+    this.inEffect =
+        new Settings(
+            given.node(),
+            given.broker(),
+            given.tls(),
+            given.auth(),
+            given.statsd(),
+            limits.store(given.store()),
+            given.archive(),
+            given.cassandra(),
+            given.http(),
+            given.console(),
+            given.lookup(),
+            given.cluster(),
+            given.upstream());
     this.kit = kit;
     this.id = new PartitionId(new TopicName(topicName), INCARNATION, 0);
     this.shared =
         new TopicContext(
-            settings.broker(),
-            limits.store(settings.store()),
+            () -> inEffect,
             plugins,
             writer.map(FailingOnce::new),
             log -> purgesFrom.thenCompose(go -> purge.purge(log)),
@@ -246,8 +268,7 @@ public final class PartitionWorld implements AutoCloseable {
       TopicHeap heap, DiskReserve reserve, NodeArchive archive, LongSupplier restoredMillis) {
     shared =
         new TopicContext(
-            shared.broker(),
-            shared.store(),
+            shared.settings(),
             shared.plugins(),
             shared.eventWriter(),
             shared.purge(),

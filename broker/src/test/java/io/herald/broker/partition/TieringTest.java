@@ -488,7 +488,7 @@ class TieringTest {
     peers =
         new PeerArchives() {
           @Override
-          public Map<Endpoint, String> exchange(String ownProof) {
+          public Map<Endpoint, String> exchange(String ownProof, int archiveId) {
             return Map.of(replica, proof.get());
           }
 

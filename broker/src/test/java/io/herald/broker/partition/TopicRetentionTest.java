@@ -155,6 +155,16 @@ class TopicRetentionTest {
     assertThat(late.consume(1)).first().asString().startsWith("200");
   }
 
+  @Test
+  void aRunningPartitionFollowsTheRetentionThatItsClusterAgreesOn() {
+    world.open("c");
+    publish(0, 200);
+    world.subscribe("c", LONG).ready(200).consume(200);
+    long before = storedBytes();
+    world.agreeOn(Map.of("retention-age", "1ms"));
+    Await.until("old segments are gone", () -> storedBytes(), seen -> seen < before / 4);
+  }
+
   /**
    * One in fifty messages is unfinished, which would pin their 17-message segments and all later
    * ones.

@@ -154,8 +154,7 @@ class ShardedTopicsTest {
     Settings settings = Settings.defaults();
     shared =
         new TopicContext(
-            settings.broker(),
-            settings.store(),
+            () -> settings,
             plugins,
             Optional.empty(),
             EmbeddedStore.of(kit.system()),

@@ -490,8 +490,7 @@ class TopicsModelTest {
   private TopicContext context() {
     Settings settings = Settings.ofFlags();
     return new TopicContext(
-        settings.broker(),
-        settings.store(),
+        () -> settings,
         null,
         Optional.empty(),
         null,

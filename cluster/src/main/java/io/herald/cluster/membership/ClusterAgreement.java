@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -36,6 +37,9 @@ public final class ClusterAgreement {
    * each have a keyspace with the same name.
    */
   private static final String SCHEMA_ID = "cassandra-schema-id";
+
+  /** The key of {@link SharedState#clusterId}, which a node may learn while it runs. */
+  private static final String CLUSTER_ID = "cluster-id";
 
   private ClusterAgreement() {}
 
@@ -88,6 +92,27 @@ public final class ClusterAgreement {
   static String differences(Map<String, String> theirs, Map<String, String> own) {
     String differences = differences(POINTS, theirs, own);
     return differences.isEmpty() ? differences(List.of(SCHEMA_ID), theirs, own) : differences;
+  }
+
+  /** A node's {@link #values} with the ID of its cluster. */
+  static Map<String, String> with(Map<String, String> values, Optional<String> clusterId) {
+    Map<String, String> all = new LinkedHashMap<>(values);
+    clusterId.ifPresent(id -> all.put(CLUSTER_ID, id));
+    return all;
+  }
+
+  /** Whether a node is known to have a cluster, or its store has no cluster IDs. */
+  static boolean hasCluster(Map<String, String> values) {
+    return !"".equals(values.get(CLUSTER_ID));
+  }
+
+  /** Describes two nodes that belong to different clusters; empty otherwise. */
+  static Optional<String> otherCluster(Map<String, String> theirs, Map<String, String> own) {
+    String there = theirs.getOrDefault(CLUSTER_ID, "");
+    String here = own.getOrDefault(CLUSTER_ID, "");
+    return there.isEmpty() || here.isEmpty() || there.equals(here)
+        ? Optional.empty()
+        : Optional.of("belongs to another cluster (%s instead of %s)".formatted(there, here));
   }
 
   /** Major and minor version. */

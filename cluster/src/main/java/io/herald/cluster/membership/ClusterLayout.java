@@ -73,4 +73,15 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
       List<Replica> replicas,
       long bytes,
       Optional<String> problem) {}
+
+  /**
+   * The progress of a node's removal.
+   *
+   * @param disk identifies the node's data directory, and so the removal
+   * @param remainingReplicas the groups that have not confirmed that they no longer need the node
+   * @param running whether the node responds with that disk
+   * @param obstacles why those groups are not moving; empty if they are
+   */
+  public record Removal(
+      String disk, int remainingReplicas, boolean running, List<String> obstacles) {}
 }

@@ -59,10 +59,15 @@ public final class ClusterView {
   private volatile Optional<PublishUsage.Exchange> usage = Optional.empty();
   private volatile Supplier<Set<Endpoint>> registered = Set::of;
   private volatile List<Member> others = List.of();
+  private volatile List<String> warnings = List.of();
   private volatile Set<Endpoint> reachable = Set.of();
 
   private ClusterView(
-      ActorSystem<?> system, Settings settings, ReplicatedRegistry lookup, LookupGossip gossip) {
+      ActorSystem<?> system,
+      Settings settings,
+      ReplicatedRegistry lookup,
+      SharedState shared,
+      LookupGossip gossip) {
     this.system = system;
     this.settings = settings;
     this.isStoreShared = settings.store().store().isShared();
@@ -83,7 +88,9 @@ public final class ClusterView {
                     this::update,
                     () -> damper.isSettled(),
                     areOthersSettled,
-                    () -> registered.get())),
+                    () -> registered.get(),
+                    shared,
+                    found -> warnings = List.copyOf(found))),
             Peers.NAME,
             Props.empty().withDispatcherFromConfig("herald.heartbeat-dispatcher"));
   }
@@ -98,6 +105,7 @@ public final class ClusterView {
       ActorSystem<?> system,
       Settings settings,
       ReplicatedRegistry lookup,
+      SharedState shared,
       Function<Config, akka.actor.ActorSystem> gossipSystems) {
     AkkaStartupLog.restoreErrors();
     var gossip =
@@ -107,7 +115,7 @@ public final class ClusterView {
             lookup,
             gossipSystems);
     system.classicSystem().registerOnTermination((Runnable) gossip::close);
-    ClusterView view = new ClusterView(system, settings, lookup, gossip);
+    ClusterView view = new ClusterView(system, settings, lookup, shared, gossip);
     Peers.first(settings).forEach(view::probe);
     CoordinatedShutdown.get(system)
         .addTask(CoordinatedShutdown.PhaseBeforeClusterShutdown(), "herald-leave", view::leave);
@@ -224,6 +232,11 @@ public final class ClusterView {
   /** Whether another node is reachable that could take over partitions. */
   public boolean hasSuccessor() {
     return isStoreShared && !reachable.isEmpty();
+  }
+
+  /** A sentence for the operator about each node of another cluster that contacts this one. */
+  public List<String> warnings() {
+    return warnings;
   }
 
   /** The value of {@code --cluster-name}. */

@@ -198,6 +198,11 @@ final class Peer {
     return isNews;
   }
 
+  /** Whether the peer's last greeting was rejected. */
+  boolean isRefused() {
+    return isRefused;
+  }
+
   /** Records a graceful shutdown. */
   void leave() {
     unlist();

@@ -13,6 +13,7 @@ import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeId;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.config.ClusterSettings;
+import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
@@ -99,6 +100,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param checksums those of the sender's registry; empty unless the receiver is syncing
    * @param usage what the sender uses of publish limits; empty unless the store is shared
    * @param isUnsettled whether the sender asks all nodes to postpone balancing
+   * @param settings empty unless the store is shared
    */
   record Greeting(
       NodeId from,
@@ -111,7 +113,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       boolean isSyncing,
       List<Long> checksums,
       List<PublishUsage> usage,
-      boolean isUnsettled)
+      boolean isUnsettled,
+      Optional<DataSettings> settings)
       implements Command, NodeMessage {}
 
   /** Travels with the data, to open that connection early and to reveal if it alone is stuck. */
@@ -149,6 +152,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param isSettled whether this node allows balancing
    * @param areOthersSettled set to whether all nodes that this one hears allow it
    * @param registered see {@link ClusterView#follow}
+   * @param warnings receives those of {@link ClusterView#warnings}, periodically
    */
   record Setup(
       NodeId self,
@@ -162,11 +166,13 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       Consumer<List<Member>> publish,
       BooleanSupplier isSettled,
       AtomicBoolean areOthersSettled,
-      Supplier<Set<Endpoint>> registered) {}
+      Supplier<Set<Endpoint>> registered,
+      SharedState shared,
+      Consumer<List<String>> warnings) {}
 
   private final Setup setup;
   private final TimerScheduler<Command> timers;
-  private final Map<String, String> agreement;
+  private final Map<String, String> configured;
   private final Duration failureAfter;
   private final Duration listedFor;
   private final Duration greetingInterval;
@@ -191,7 +197,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     super(context);
     this.setup = setup;
     this.timers = timers;
-    this.agreement = ClusterAgreement.values(context.getSystem().settings().config());
+    this.configured = ClusterAgreement.values(context.getSystem().settings().config());
     this.failureAfter = setup.settings().cluster().clusterFailureAfter();
     this.listedFor = setup.settings().lookup().inactiveProducerTimeout();
     this.greetingInterval =
@@ -281,9 +287,15 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     boolean wasKnown = peer.isListed();
     boolean wasHeard = isHeard(peer);
     boolean wasReachable = isReachable(peer);
-    String differences = ClusterAgreement.differences(greeting.agreement(), agreement);
+    String differences = ClusterAgreement.differences(greeting.agreement(), configured);
     if (!differences.isEmpty()) {
       refuse(peer, greeting, differences);
+    } else if (otherCluster(greeting).isPresent()) { // neither cluster is the wrong one
+      awaited.remove(greeting.from().address());
+      if (peer.refused(greeting, now)) {
+        LOG.error("{}", otherCluster(greeting).orElseThrow());
+        publish();
+      }
     } else {
       if (!wasHeard
           || greeting.isSyncing()
@@ -315,6 +327,27 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       greet(peer);
     }
     advanceStartup();
+  }
+
+  private Map<String, String> agreement() {
+    return ClusterAgreement.with(configured, setup.shared().clusterId());
+  }
+
+  private Optional<String> otherCluster(Greeting greeting) {
+    return ClusterAgreement.otherCluster(greeting.agreement(), agreement())
+        .map(
+            fact ->
+                ("%s %s. The two share no messages and no lookups, and cannot be merged. Stop one of"
+                        + " them, and keep its data directories until its messages are consumed")
+                    .formatted(describe(greeting), fact));
+  }
+
+  /** A node that has no cluster yet would carry one cluster's registry into another. */
+  private boolean isInSameCluster(Peer peer) {
+    return isReachable(peer)
+        && ClusterAgreement.hasCluster(agreement())
+        && ClusterAgreement.hasCluster(peer.greeting().agreement())
+        && otherCluster(peer.greeting()).isEmpty();
   }
 
   /** A selection is addressed to the node's root actor, so it takes the connection for data. */
@@ -355,7 +388,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     List<String> behind = new ArrayList<>();
     for (Peer peer : peers.values()) {
       // Contact is often interrupted while the machine is busy with the startup.
-      boolean isAwaited = now < START_TIMEOUT.toNanos() ? peer.isListed() : isReachable(peer);
+      boolean isAwaited =
+          now < START_TIMEOUT.toNanos()
+              ? peer.isListed() && ClusterAgreement.hasCluster(peer.greeting().agreement())
+              : isInSameCluster(peer);
       if (isAwaited && !peer.compareRegistry(uid, checksums)) {
         behind.add(ClusterView.endpoint(peer.greeting().from().address()));
       }
@@ -450,6 +486,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (hasChanged || now - greetedAt >= greetingInterval.minus(tick.dividedBy(2)).toNanos()) {
       dropSilent();
       followStore();
+      compareSettings();
       greetAll();
       leaveFormerAddress();
       publish();
@@ -471,12 +508,28 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     Map<String, GossipRules.Status> contacts = new HashMap<>();
     peers.forEach(
         (address, peer) -> {
-          if (isReachable(peer)) {
+          if (isInSameCluster(peer)) {
             contacts.put(ClusterView.endpoint(address), peer.greeting().gossip());
           }
         });
     setup.gossip().step(contacts, now);
     return !setup.gossip().status().hasSameMembers(before);
+  }
+
+  private void compareSettings() {
+    Map<Endpoint, DataSettings> others = new HashMap<>();
+    List<String> warnings = new ArrayList<>();
+    peers.forEach(
+        (address, peer) -> {
+          if (isInSameCluster(peer)) {
+            Endpoint node = Endpoint.parse(ClusterView.endpoint(address));
+            peer.greeting().settings().ifPresent(its -> others.put(node, its));
+          } else if (peer.isRefused() && !peer.isSilentFor(failureAfter, now)) {
+            otherCluster(peer.greeting()).ifPresent(warnings::add);
+          }
+        });
+    setup.shared().received(others);
+    setup.warnings().accept(warnings);
   }
 
   /** Contacts the nodes that the store has registered, and forgets the others once they stop. */
@@ -537,7 +590,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
             new Greeting(
                 setup.self(),
                 HeraldVersion.HERALD_VERSION,
-                agreement,
+                agreement(),
                 setup.profile().get(),
                 hears,
                 peer.seenRun(),
@@ -547,7 +600,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                     ? setup.lookup().checksums()
                     : List.of(),
                 setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of()),
-                !setup.isSettled().getAsBoolean()));
+                !setup.isSettled().getAsBoolean(),
+                setup.shared().settings()));
   }
 
   /** The latest greetings of the nodes that this one hears. */

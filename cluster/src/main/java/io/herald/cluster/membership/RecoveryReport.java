@@ -1,7 +1,9 @@
 package io.herald.cluster.membership;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.IntFunction;
@@ -27,7 +29,8 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
               group.holdsMessages(),
               group.address(),
               group.source(),
-              List.copyOf(topics)));
+              List.copyOf(topics),
+              group.replicas()));
     }
     return new RecoveryReport(merged, remainingNodes);
   }
@@ -48,7 +51,23 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
    * @param holdsMessages false for the metadata group
    * @param address the node on which the group restarts
    * @param topics those of which that node has data in this group, sorted
+   * @param replicas the surviving replicas, best first; empty if an older node has responded
    */
+  @JsonInclude(JsonInclude.Include.NON_ABSENT)
   public record Group(
-      int number, boolean holdsMessages, String address, Source source, List<String> topics) {}
+      int number,
+      boolean holdsMessages,
+      String address,
+      Source source,
+      List<String> topics,
+      Optional<List<Replica>> replicas) {}
+
+  /**
+   * A surviving replica. All but the best are overwritten.
+   *
+   * @param bytes the size of its data before compression
+   * @param lastTerm with {@code lastIndex}, its newest Raft log entry; that index is −1 if it has
+   *     none or its log is damaged
+   */
+  public record Replica(String address, Source source, long bytes, long lastTerm, long lastIndex) {}
 }

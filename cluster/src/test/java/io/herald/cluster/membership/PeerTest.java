@@ -6,6 +6,7 @@ import io.herald.cluster.node.NodeId;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** When a node counts as reachable, with a timeout of three seconds. */
@@ -96,8 +97,18 @@ class PeerTest {
     var profile = ClusterView.NodeProfile.UNKNOWN;
     var gossip = new GossipRules.Status(6, "other:1", Map.of(6L, 1L, GOSSIP_UID, 1L));
     return new Peers.Greeting(
-        OTHER, "1.0.0", Map.of(), profile, hears, seenRun, gossip, false, checksums, List.of(),
-        false);
+        OTHER,
+        "1.0.0",
+        Map.of(),
+        profile,
+        hears,
+        seenRun,
+        gossip,
+        false,
+        checksums,
+        List.of(),
+        false,
+        Optional.empty());
   }
 
   private static long seconds(int count) {

@@ -32,6 +32,17 @@ class PeersTest {
   private static final NodeId OTHER = new NodeId("akka://herald@127.0.0.1:2", 2);
 
   private final UnchangingRegistry registry = new UnchangingRegistry();
+  private final AtomicReference<List<String>> warnings = new AtomicReference<>(List.of());
+  private final AtomicReference<Optional<String>> ownCluster =
+      new AtomicReference<>(Optional.empty());
+  private Optional<String> otherCluster = Optional.empty();
+  private final SharedState shared =
+      new SharedState() {
+        @Override
+        public Optional<String> clusterId() {
+          return ownCluster.get();
+        }
+      };
   private final ActorTestKit kit =
       ActorTestKit.create(ConfigFactory.parseMap(ClusterAgreement.config(Settings.ofFlags())));
 
@@ -74,6 +85,26 @@ class PeersTest {
     left.receiveMessage(Duration.ofMillis(Await.limitMillis()));
   }
 
+  @Test
+  void aNodeOfAnotherClusterLeavesLookupsAndIsReportedWithoutStoppingThisOne(
+      @TempDir Path directory) throws Exception {
+    ownCluster.set(Optional.of("herald/1"));
+    otherCluster = Optional.of("");
+    var setup = setup(directory, members -> {}, Set::of);
+    ActorRef<Peers.Command> peers = kit.spawn(Peers.create(setup));
+    greetUntil(peers, () -> registry.listed.contains(OTHER));
+
+    otherCluster = Optional.of("herald/2");
+    greetUntil(peers, () -> !registry.listed.contains(OTHER) && !warnings.get().isEmpty());
+    assertThat(warnings.get().toString())
+        .contains("another cluster (herald/2 instead of herald/1)");
+    assertThat(setup.agreed()).isCompleted();
+
+    var left = kit.<Done>createTestProbe();
+    peers.tell(new Peers.Leave(left.ref()));
+    left.receiveMessage(Duration.ofMillis(Await.limitMillis()));
+  }
+
   private void greetUntil(ActorRef<Peers.Command> peers, BooleanSupplier condition)
       throws Exception {
     Await.until(
@@ -103,14 +134,17 @@ class PeersTest {
         members,
         () -> true,
         new AtomicBoolean(),
-        registered);
+        registered,
+        shared,
+        warnings::set);
   }
 
   private Peers.Greeting greeting(List<String> hears) {
     return new Peers.Greeting(
         OTHER,
         "1.0.0",
-        ClusterAgreement.values(kit.system().settings().config()),
+        ClusterAgreement.with(
+            ClusterAgreement.values(kit.system().settings().config()), otherCluster),
         NodeProfile.UNKNOWN,
         hears,
         SELF.incarnation(),
@@ -118,7 +152,8 @@ class PeersTest {
         false,
         List.of(),
         List.of(),
-        false);
+        false,
+        Optional.empty());
   }
 
   private static final class UnchangingRegistry implements ReplicatedRegistry {

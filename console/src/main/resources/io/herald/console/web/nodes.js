@@ -32,7 +32,7 @@ export function draw(page, data) {
       <tbody>${rows(data).map(row => html`<tr>
         <td class="name">${row.node ? nodeLink(row.node.node) : nameOf(data, row.member.address)}
           <div class="soft">${[row.member?.address, row.stored?.zone].filter(Boolean).join(', ')}</div></td>
-        <td class=${row.node && row.member?.reachable !== false ? '' : 'urgent'}>${status(row)}</td>
+        <td class=${row.node && row.member?.reachable !== false ? '' : 'urgent'}>${status(data, row)}</td>
         ${isReplicated ? html`<td>${row.groups.map(group => badge(group, row.member.address, group.number))}</td>` : nothing}
         ${counters(row)}
         <td class="n">${mayChange ? actions(page, data, row) : nothing}</td></tr>`)}</tbody></table></div>
@@ -54,12 +54,13 @@ const memberAt = (data, address) => data.members.find(member => member.address =
 
 const nameOf = (data, address) => memberAt(data, address)?.name || address;
 
-function status({member, node, stored, groups}) {
+function status(data, {member, node, stored, groups}) {
   const isUp = !member || member.reachable;
   const contact = isUp ? (node ? 'up' : 'up, no statistics') : {lost: 'crashed or cut off', away: 'stopped'}[member.status] ?? 'unreachable';
   const silence = !isUp && stored?.silent_seconds ? ` for ${duration(stored.silent_seconds * 1000)}` : '';
   const plan = {leaving: 'removed', replaced: 'replaced'}[stored?.state];
-  return `${contact}${silence}${plan ? `, ${groups.length ? 'being ' : ''}${plan}` : ''}`;
+  const isDone = !groups.length && data.groups.every(group => group.leader); // a silent group may still need it
+  return `${contact}${silence}${plan ? `, ${isDone ? '' : 'being '}${plan}` : ''}`;
 }
 
 const known = value => value >= 0 ? count(value) : '–';
@@ -79,11 +80,12 @@ function actions(page, data, {member, node, stored, groups}) {
   if (!member) return nothing;
   const isBlocked = data.groups.some(group => group.problem && (!group.holds_messages || groups.includes(group)));
   if (isBlocked && stored && !stored.responsive) return recoverButton(page, data);
-  const isSpare = data.store_nodes.filter(other => other !== stored && other.state !== 'leaving').length >= REPLICATION_FACTOR;
+  const isSpare = data.store_nodes.filter(other => other !== stored && other.responsive && other.state !== 'leaving').length >= REPLICATION_FACTOR;
   if (stored && !isSpare && !member.reachable) return html`<span class="soft">Restart it, or add a node</span>`;
   const mayRemove = stored ? isSpare && !isBlocked && stored.state !== 'leaving' : !member.reachable;
   return html`${node ? html`<button class="do" @click=${() => drain(page, node.node)}>Drain</button>` : nothing}
-    ${mayRemove ? html`<button class="do danger" @click=${() => remove(page, member, stored)}>Remove</button>` : nothing}`;
+    ${mayRemove ? html`<button class="do danger" @click=${() => remove(page, member, stored)}>Remove</button>` : nothing}
+    ${stored?.state === 'leaving' ? html`<button class="do" @click=${() => keep(page, member)}>Cancel removal</button>` : nothing}`;
 }
 
 /** A group that has just been recovered is also unavailable, but only waits for its second replica. */
@@ -111,11 +113,12 @@ function activity(data, group, replica) {
 }
 
 const groupTable = data => html`<h2>Raft groups</h2><div class="scroll"><table aria-label="Raft groups">
-  <thead><tr><th>Group</th><th>Leader</th><th>Replicas</th><th class="n">Size</th><th class="n wide">Term</th></tr></thead>
+  <thead><tr><th>Group</th><th>Leader</th><th>Replicas</th><th class="n">Failures tolerated</th><th class="n">Size</th><th class="n wide">Term</th></tr></thead>
   <tbody>${data.groups.map(group => html`<tr>
     <td>${group.number}${group.holds_messages ? nothing : html` <span class="soft">metadata</span>`}</td>
     <td class=${group.leader ? '' : 'urgent'}>${group.problem ? 'no quorum' : group.leader ? nameOf(data, group.leader) : 'electing'}</td>
     <td>${group.replicas.map(replica => badge(group, replica.address, [nameOf(data, replica.address), ...activity(data, group, replica)].join(', ')))}</td>
+    <td class="n ${group.failures_tolerated ? '' : 'urgent'}">${group.failures_tolerated}</td>
     <td class="n">${group.holds_messages ? bytes(group.bytes) : '–'}</td>
     <td class="n wide">${report(data, group, group.leader)?.term ?? '–'}</td></tr>`)}</tbody></table></div>`;
 
@@ -132,6 +135,8 @@ async function remove(page, member, stored) {
   if (sure) page.run(() => change('cluster/remove', {node: member.address || name}));
 }
 
+const keep = (page, member) => page.run(() => change('cluster/removal/cancel', {node: member.address}));
+
 /** Shows the result of a dry run, and recovers only if the user confirms it. */
 async function recover(page, data) {
   const silent = data.store_nodes.filter(node => !node.responsive).map(node => node.address);
@@ -143,9 +148,11 @@ async function recover(page, data) {
   const sure = await ask({
     title: `Recover ${plural(plan.groups.length, 'Raft group')}`,
     text: `Nothing has changed yet. ${lost && `If you can start ${silent.map(address => nameOf(data, address)).join(' or ')
-    } with its data, do that instead. After the recovery, a lost node can only rejoin with an empty data directory.`}`,
+    } with its data, do that instead. After the recovery, a lost node can only rejoin with a new data directory.`}`,
     fields: html`<div class="plan">${plan.groups.map(group => html`<p><b>Group ${group.number}</b> restarts on ${nameOf(data, group.address)}. ${
-      group.holds_messages ? `${LOSSES[group.source]}: ${group.topics.join(', ') || 'none are known'}.` : 'It holds no messages.'}</p>`)}</div>
+      group.holds_messages ? `${LOSSES[group.source]}: ${group.topics.join(', ') || 'none are known'}.` : 'It holds no messages.'}
+      ${group.holds_messages ? (group.replicas ?? []).map(replica => `The replica on ${nameOf(data, replica.address)} is ${replica.source}, with ${
+        bytes(replica.bytes)}${replica.last_index < 0 ? '' : ` and entries up to ${replica.last_index} of term ${replica.last_term}`}. `) : nothing}</p>`)}</div>
       <p>Topics that were created just before the failure may be lost without being listed.
         ${missing > 0 ? `You also need to start ${plural(missing, 'new node')}. A recovered group serves requests once it has two replicas.` : nothing}</p>`,
     action: 'Recover',

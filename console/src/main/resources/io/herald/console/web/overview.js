@@ -41,13 +41,13 @@ export function draw(page, data) {
       </section>
       <section>
         <h2>Nodes</h2>
-        ${nodeTable(nodes)}
+        ${nodeTable(nodes, data.silent)}
       </section>
     </div>`;
 }
 
-/** The nodes, with their load statistics. */
-const nodeTable = nodes => html`<table>
+/** The nodes with their load statistics, and the members that do not respond. */
+const nodeTable = (nodes, silent) => html`<table>
   <thead><tr><th>Node</th><th class="n">Published</th><th class="n">Waiting</th><th class="n wide">Connections</th><th class="n">Disk free</th><th class="n wide">Uptime</th></tr></thead>
   <tbody>${nodes.map(node => html`<tr>
     <td class="name">${nodeLink(node.node)}${node.herald ? nothing : html`<span class="soft"> nsqd ${node.version}</span>`}</td>
@@ -55,7 +55,10 @@ const nodeTable = nodes => html`<table>
     <td class="n">${count(node.waiting)}</td>
     <td class="n wide">${node.herald ? count(node.connections) : '–'}</td>
     <td class="n ${node.disk.free_bytes < 2 * node.disk.min_free_bytes ? 'urgent' : ''}">${node.disk.free_bytes ? bytes(node.disk.free_bytes) : '–'}</td>
-    <td class="n wide">${duration(Date.now() - node.start_time * 1000)}</td></tr>`)}</tbody></table>`;
+    <td class="n wide">${duration(Date.now() - node.start_time * 1000)}</td></tr>`)}
+    ${silent.map(member => html`<tr>
+    <td class="name">${member.name || member.address}</td>
+    <td class="urgent" colspan="5">${member.status === 'away' ? 'stopped' : 'unreachable'}</td></tr>`)}</tbody></table>`;
 
 /** A new node shows how to publish the first message. */
 function empty(page) {

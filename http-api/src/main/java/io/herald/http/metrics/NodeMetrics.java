@@ -283,7 +283,7 @@ public final class NodeMetrics {
                   gauge(
                       "herald_in_sync_replicas",
                       "Minimum number of in-sync replicas of any message on reachable nodes."
-                          + " Below 3, messages are under-replicated.",
+                          + " Below 3, another failure would make some unavailable.",
                       copies));
     }
 

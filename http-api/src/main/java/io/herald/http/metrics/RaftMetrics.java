@@ -26,8 +26,24 @@ record RaftMetrics(List<ReplicaSummary> replicas) {
         .ifPresent(own -> metrics.addAll(new RaftMetrics(own).all()));
     if (!cluster.groups().isEmpty()) {
       metrics.add(unavailable(cluster));
+      metrics.add(failuresTolerated(cluster));
     }
     return metrics;
+  }
+
+  private static MetricSnapshot failuresTolerated(ClusterResponse cluster) {
+    GaugeSnapshot.Builder gauge =
+        GaugeSnapshot.builder()
+            .name("herald_raft_group_failures_tolerated")
+            .help("How many more of the group's voters can fail before it loses its quorum.");
+    for (GroupResponse group : cluster.groups()) {
+      gauge.dataPoint(
+          GaugeDataPointSnapshot.builder()
+              .labels(Labels.of("group", Integer.toString(group.number())))
+              .value(group.failuresTolerated())
+              .build());
+    }
+    return gauge.build();
   }
 
   /** The labels give an alert what the operator needs. */

@@ -1,7 +1,6 @@
 package io.herald.http.response;
 
 import io.herald.cluster.membership.ClusterLayout;
-import io.herald.cluster.membership.ClusterLayout.ReplicaState;
 import io.herald.cluster.membership.ReplicaSummary;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,7 +18,8 @@ import java.util.stream.Stream;
  *     lookup registry; otherwise empty. Shards have their own leaders
  * @param nodes the members as the replicated store sees them; empty with other stores and until
  *     this node knows its cluster, like {@code groups}
- * @param warnings about repairs or removals that cannot proceed
+ * @param warnings about settings that differ, other clusters, and repairs or removals that cannot
+ *     proceed
  */
 public record ClusterResponse(
     String cluster,
@@ -65,15 +65,24 @@ public record ClusterResponse(
             .sorted()
             .map(address -> member(address).orElseGet(() -> MemberResponse.away(address)))
             .toList();
+    var known = new ClusterResponse(cluster, self, leader, registered);
     List<GroupResponse> described = new ArrayList<>();
     for (ClusterLayout.Group group : layout.groups()) {
-      boolean hasProblem = group.problem().isPresent();
-      described.add(GroupResponse.of(group, hasProblem ? topics.apply(group.number()) : List.of()));
+      List<String> affected =
+          group.problem().isPresent() ? topics.apply(group.number()) : List.of();
+      GroupResponse plain = GroupResponse.of(group, affected);
+      described.add(plain.tolerating(Math.max(0, known.spareReplicas(plain))));
     }
     // Without the metadata group, its last warnings are stale, and their advice cannot be followed.
     List<String> current = described.get(0).problem().isEmpty() ? layout.warnings() : List.of();
     return new ClusterResponse(
         cluster, self, leader, registered, layout.nodes(), described, current);
+  }
+
+  /** Adds warnings, which are more urgent than the existing ones. */
+  public ClusterResponse withWarnings(List<String> more) {
+    List<String> all = Stream.concat(more.stream(), warnings.stream()).toList();
+    return new ClusterResponse(cluster, self, leader, members, nodes, groups, all);
   }
 
   /** This response for a caller that may not see all topics. */
@@ -119,11 +128,16 @@ public record ClusterResponse(
         .toList();
   }
 
-  /** The fewest in-sync replicas of any message, up to three; empty without Raft groups. */
+  /**
+   * The fewest in-sync replicas of any message; empty without Raft groups. It is three only if
+   * every such group survives another failure.
+   */
   public OptionalInt inSyncReplicas() {
     return groups.stream()
         .filter(GroupResponse::holdsMessages)
-        .mapToInt(group -> Math.min(REPLICATION_FACTOR, inSyncReplicas(group)))
+        .mapToInt(
+            group ->
+                Math.min(inSyncReplicas(group), spareReplicas(group) > 0 ? REPLICATION_FACTOR : 2))
         .min();
   }
 
@@ -146,25 +160,8 @@ public record ClusterResponse(
     return alerts;
   }
 
-  /** Why the replicas of a node that is being removed are not moving; empty if they are. */
-  public List<String> removalObstacles(String address) {
-    List<GroupResponse> held = groups.stream().filter(group -> group.isOn(address)).toList();
-    List<String> obstacles = new ArrayList<>();
-    held.forEach(group -> group.outage().ifPresent(obstacles::add));
-    // Moves are limited in number, so this node's may be waiting for those of other groups.
-    boolean isCopying =
-        groups.stream()
-            .filter(group -> group.problem().isEmpty())
-            .flatMap(group -> group.replicas().stream())
-            .anyMatch(each -> each.state() == ReplicaState.ADDING && each.online());
-    if (!held.isEmpty() && !isCopying) {
-      warnings.forEach(warning -> obstacles.add(sentence(warning)));
-    }
-    return obstacles;
-  }
-
   /** Adds no period after a command's option, where it would be copied along. */
-  static String sentence(String text) {
+  public static String sentence(String text) {
     String end = text.endsWith(".") || text.startsWith("--", text.lastIndexOf(' ') + 1) ? "" : ".";
     return Character.toUpperCase(text.charAt(0)) + text.substring(1) + end;
   }
@@ -172,7 +169,7 @@ public record ClusterResponse(
   private Optional<String> underReplicationWarning() {
     List<String> numbers =
         groups.stream()
-            .filter(group -> group.problem().isEmpty() && !hasSpareReplica(group))
+            .filter(group -> group.problem().isEmpty() && spareReplicas(group) <= 0)
             .map(group -> Integer.toString(group.number()))
             .toList();
     String subject = numbers.size() == 1 ? "Raft group %s is" : "Raft groups %s are";
@@ -183,10 +180,9 @@ public record ClusterResponse(
                 + " under-replicated: do not stop another node.");
   }
 
-  /** Whether a majority of the group's voters would still be in sync after losing one. */
-  private boolean hasSpareReplica(GroupResponse group) {
-    int voters = group.holdsMessages() ? REPLICATION_FACTOR : group.voters().size();
-    return inSyncReplicas(group) - 1 > voters / 2;
+  /** The in-sync replicas beyond a majority of the group's voters; negative without one. */
+  private int spareReplicas(GroupResponse group) {
+    return inSyncReplicas(group) - (group.voters().size() / 2 + 1);
   }
 
   /** A warning for each replica that is out of sync and has made no progress for a minute. */

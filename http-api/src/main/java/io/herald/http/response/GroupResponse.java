@@ -11,6 +11,7 @@ import java.util.Optional;
  *
  * @param topics the first 1000 of its known topics, sorted; empty unless it has a problem
  * @param topicCount the number of those topics, without the limit
+ * @param failuresTolerated how many more of its voters can fail before it loses its quorum
  */
 @JsonInclude(JsonInclude.Include.NON_ABSENT)
 public record GroupResponse(
@@ -21,7 +22,8 @@ public record GroupResponse(
     long bytes,
     Optional<String> problem,
     List<String> topics,
-    int topicCount) {
+    int topicCount,
+    int failuresTolerated) {
   private static final int LISTED_TOPICS_MAX = 1000;
   private static final int NAMED_TOPICS_MAX = 10;
 
@@ -35,11 +37,18 @@ public record GroupResponse(
         group.bytes(),
         group.problem(),
         topics.stream().limit(LISTED_TOPICS_MAX).toList(),
-        topics.size());
+        topics.size(),
+        0);
   }
 
   GroupResponse withoutTopics() {
-    return new GroupResponse(number, holdsMessages, leader, replicas, bytes, problem, List.of(), 0);
+    return new GroupResponse(
+        number, holdsMessages, leader, replicas, bytes, problem, List.of(), 0, failuresTolerated);
+  }
+
+  GroupResponse tolerating(int failures) {
+    return new GroupResponse(
+        number, holdsMessages, leader, replicas, bytes, problem, topics, topicCount, failures);
   }
 
   /** The replicas that count toward the quorum. */

@@ -506,6 +506,9 @@ public final class ResponseBodies {
    * @param remainingReplicas the number of replicas that remain on the node
    * @param reachable whether the node is still running
    * @param warnings why the removal cannot proceed; empty if it can
+   * @param disk identifies the removal; only with the replicated store
    */
-  public record RemovalProgress(int remainingReplicas, boolean reachable, List<String> warnings) {}
+  @JsonInclude(JsonInclude.Include.NON_ABSENT)
+  public record RemovalProgress(
+      int remainingReplicas, boolean reachable, List<String> warnings, Optional<String> disk) {}
 }

@@ -841,10 +841,29 @@ lookup:
     role: admin
     relayed: true
     summary: Remove a node from the cluster
-    description: With the replicated store, the node may be running or dead, and its replicas move to other nodes first. Repeat the request to see how many remain. With the other stores, the node must have stopped. Once it is no longer listed, its name gets 404.
+    description: With the replicated store, the node may be running or dead, and its replicas move to other nodes first. `GET /cluster/removal` reports the progress. With the other stores, the node must have stopped. Once it is no longer listed, its name gets 404.
     query: {node: string The node's name or cluster address.}
     returns: RemovalProgress
     errors: {404: NODE_NOT_FOUND, 409: NODE_IS_REACHABLE CANNOT_LEAVE}
+  GET /cluster/removal:
+    id: getRemoval
+    tag: Cluster
+    role: admin
+    relayed: true
+    summary: Show the progress of a node's removal
+    description: Only with the replicated store. The removal is complete when no replicas remain. It gets 409 if it has been canceled.
+    query: {disk: string The value that `POST /cluster/remove` has returned.}
+    returns: RemovalProgress
+    errors: {409: CANNOT_LEAVE}
+  POST /cluster/removal/cancel:
+    id: cancelRemoval
+    tag: Cluster
+    role: admin
+    relayed: true
+    summary: Let a node that is being removed stay
+    description: Only with the replicated store, and only while the node is listed.
+    query: {node: string The node's name or cluster address.}
+    errors: {404: NODE_NOT_FOUND, 409: CANNOT_CANCEL}
   POST /cluster/recover:
     id: recoverCluster
     tag: Cluster
@@ -1538,6 +1557,7 @@ schemas:
       problem?: string Why the group is unavailable, and what helps.
       topics: string[] If it has a problem, the first 1000 of its topics that the lookup registry knows.
       topic_count: integer The number of those topics, without the limit.
+      failures_tolerated: integer How many more of its voters can fail before it loses its quorum.
   GroupReplica:
     fields:
       address: string The node's cluster address.
@@ -1575,6 +1595,7 @@ schemas:
       remaining_replicas: integer
       reachable: boolean Whether the node is still running.
       warnings: string[] Why the removal cannot proceed.
+      disk?: string With the replicated store, identifies the removal. A new node at the same address has another disk.
   RecoveryReport:
     fields:
       groups: RecoveredGroup[]
@@ -1586,3 +1607,11 @@ schemas:
       address: string The node on which the group restarts.
       source: enum(complete,incomplete,none) Its best replica may lack the newest messages, may also lack older ones, or does not exist.
       topics: string[] The affected topics. Very recently created ones may be missing.
+      replicas?: SurvivingReplica[] Best first. The others are overwritten.
+  SurvivingReplica:
+    fields:
+      address: string
+      source: enum(complete,incomplete,none)
+      bytes: int64 The size of its data before compression.
+      last_term: int64 The term of its newest Raft log entry.
+      last_index: int64 The index of that entry; -1 if it has none, or its log is damaged.

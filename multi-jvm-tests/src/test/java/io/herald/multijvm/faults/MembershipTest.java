@@ -169,7 +169,8 @@ class MembershipTest {
     }
 
     private void grow() throws Exception {
-      FutureTask<?> joining = inBackground(cluster.add(entry)::start);
+      ClusterNode added = cluster.add(entry).with("--retention-age=1s", "--dedup-keys-max=1");
+      FutureTask<?> joining = inBackground(added::start);
       int group = 1 + random.nextInt(GROUPS / 2);
       List<String> moments =
           List.of(
@@ -181,6 +182,12 @@ class MembershipTest {
       cluster.awaitUp();
       entry.admin().awaitDataGroups(GROUPS);
       awaitShares();
+      assertThat(entry.lookup().get("/cluster").text()).contains("uses --retention-age=72h");
+      Await.until(
+          "the new node inherits the retention",
+          LIMIT,
+          () -> added.http().get("/topic/config?topic=" + load.topics().get(0)).text(),
+          text -> text.contains("\"72h\""));
     }
 
     /** The topics are equally busy. */
@@ -301,7 +308,17 @@ class MembershipTest {
     }
 
     private void shrink() throws Exception {
-      cluster.remove(any());
+      ClusterNode spared = any();
+      String address = spared.clusterAddress();
+      Await.until(
+          "a removal starts",
+          () -> entry.lookup().post("/cluster/remove?node=" + address).status() == 200);
+      retry("cluster", "remove", "--cancel", address, server(entry));
+      ClusterNode removed =
+          cluster.others(entry).stream().filter(node -> node != spared).findFirst().orElseThrow();
+      retry("cluster", "remove", removed.clusterAddress(), server(entry));
+      removed.stop();
+      cluster.discard(removed);
       cluster.awaitUp();
       String path = "/cluster/remove?node=" + any().clusterAddress();
       Await.until("three nodes must remain", () -> entry.lookup().post(path).status() == 409);

@@ -1,11 +1,17 @@
 package io.herald.persistence.cassandra;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import akka.Done;
 import com.datastax.oss.driver.api.core.cql.AsyncResultSet;
 import com.datastax.oss.driver.api.core.cql.Row;
 import io.herald.cluster.lease.LeaseTable;
 import io.herald.cluster.lease.ShardMap;
+import io.herald.config.DataSettings;
+import io.herald.persistence.replicated.membership.Json;
+import java.io.IOException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -13,13 +19,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.StreamSupport;
 
-/** The lease tables in Cassandra. Every change is a lightweight transaction. */
+/** The lease tables in Cassandra. Every change of a lease is a lightweight transaction. */
 public final class CassandraLeaseTable implements LeaseTable {
   private static final String RENEWALS = "renewals";
   private static final String EPOCH = "epoch";
 
-  /** The key of the only row in use. Earlier versions had a row for each topic and partition. */
+  /** The key of the leases. Earlier versions had a row for each topic and partition. */
   private static final String SHARD_MAP = "shards";
+
+  private static final String SETTINGS = "settings";
 
   private final CassandraConnection connection;
   private final String sessions;
@@ -124,6 +132,35 @@ public final class CassandraLeaseTable implements LeaseTable {
     return page.hasMorePages()
         ? page.fetchNextPage().thenCompose(next -> highestEpoch(next, highest))
         : CompletableFuture.completedFuture(highest);
+  }
+
+  /** The settings that the nodes have agreed on, without any node's own. Blocks. */
+  public DataSettings settings() throws IOException {
+    return settingsIn(settingsRow());
+  }
+
+  /** Merges a node's state into the stored settings. Blocks. */
+  public void store(DataSettings settings) throws IOException {
+    Optional<Row> row = settingsRow();
+    DataSettings merged = settings.among(List.of(settingsIn(row)), false);
+    var shared = new DataSettings(merged.version(), merged.agreed(), Map.of());
+    var unused =
+        connection.rows(
+            "INSERT INTO " + ownerships + " (key, epoch, owner) VALUES (?, 0, ?) USING TIMESTAMP ?",
+            SETTINGS,
+            new String(Json.write(shared), UTF_8),
+            row.map(found -> found.getLong("written")).orElse(0L) + 1); // clocks may differ
+  }
+
+  private Optional<Row> settingsRow() {
+    String select = "SELECT owner, writetime(owner) AS written FROM %s WHERE key = ?";
+    return connection.rows(select.formatted(ownerships), SETTINGS).stream().findFirst();
+  }
+
+  private static DataSettings settingsIn(Optional<Row> row) throws IOException {
+    return row.isEmpty()
+        ? DataSettings.NONE
+        : Json.read(UTF_8.encode(row.get().getString("owner")), DataSettings.class);
   }
 
   private CompletionStage<AsyncResultSet> execute(String cql, Object... values) {

@@ -7,7 +7,6 @@ import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.Placement;
-import io.herald.persistence.replicated.membership.Removal;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import java.io.IOException;
@@ -15,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,9 +57,9 @@ final class Controller {
     return !members.groups().isEmpty() && group().leadingTerm() > 0;
   }
 
-  /** The repairs and removals that cannot proceed. Any node can tell. Does not block. */
-  List<String> warnings(Survey all) {
-    return plan(all, false).warnings();
+  /** What the controller would do now, except for balancing. Any node can tell. Does not block. */
+  Placement.Plan plan(Survey all) {
+    return plan(all, false);
   }
 
   private Placement.Plan plan(Survey all, boolean isCalm) {
@@ -91,13 +91,11 @@ final class Controller {
     }
   }
 
-  /** See {@link Replicas#remove}. */
-  synchronized int remove(Endpoint node) throws IOException {
+  /** Commits an operator's change of the map. */
+  synchronized void change(Function<Survey, ClusterMap> rule) throws IOException {
     begin();
     Survey all = survey.get();
-    Removal removal = Removal.of(all, node);
-    commit(all.map(), removal.map());
-    return removal.remainingReplicas();
+    commit(all.map(), rule.apply(all));
   }
 
   /** Fixes the term before the map is read. Until now, this node has polled most others rarely. */

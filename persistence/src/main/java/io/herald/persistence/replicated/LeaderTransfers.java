@@ -25,10 +25,7 @@ record LeaderTransfers(
     boolean isStarting = fitness == Fitness.SLOW && !group.hasBadDisk();
     if (fitness != Fitness.FIT
         && group.hasLedFor(isStarting ? StartupProgress.BALANCING_NANOS_MAX : 0)) {
-      String reason =
-          group.hasBadDisk()
-              ? "of a problem with this node's disk"
-              : "this node is " + (isStarting ? "still starting" : "stopping");
+      String reason = group.handicap();
       // Two slow nodes must not pass leadership back and forth.
       var unused = connections.async(() -> resign(replica, fitness == Fitness.UNFIT, reason));
     }

@@ -1,13 +1,19 @@
 package io.herald.persistence.replicated;
 
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.config.Endpoint;
 import io.herald.config.NodeClock;
+import io.herald.persistence.journal.StoreCopy;
+import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.KeySpace;
+import io.herald.persistence.replicated.membership.NodeStatus;
+import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.Recovery;
+import io.herald.persistence.replicated.membership.Removal;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.RemoteReplica;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
@@ -15,8 +21,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -31,13 +39,15 @@ import org.slf4j.LoggerFactory;
  * address serializes them. All methods block.
  *
  * @param survey supplies a survey of all nodes
+ * @param seeds asks the nodes that this one knows of before it has a cluster
  */
 record OperatorRequests(
     GroupMembership members,
     Controller controller,
     Contacts contacts,
     StatusExchange exchange,
-    Supplier<Survey> survey) {
+    Supplier<Survey> survey,
+    Supplier<Map<Endpoint, NodeStatus>> seeds) {
   private static final Logger LOG = LoggerFactory.getLogger(OperatorRequests.class);
 
   /** Long enough for an election, or for a map to spread. */
@@ -47,22 +57,62 @@ record OperatorRequests(
     REMOVE,
     DRY_RUN,
     RECOVER,
-    LIST_TOPICS
+    LIST_TOPICS,
+    MEASURE_GROUPS,
+    CANCEL_REMOVAL
   }
 
-  /** Only {@code LIST_TOPICS} has a group, and only the others have nodes. */
-  record Request(Kind kind, List<Endpoint> nodes, int group) {}
+  /** Only {@code LIST_TOPICS} has a group, and only a removal and its cancellation have a disk. */
+  record Request(Kind kind, List<Endpoint> nodes, int group, Optional<RaftMember> disk) {
+    Request(Kind kind, List<Endpoint> nodes, int group) {
+      this(kind, nodes, group, Optional.empty());
+    }
+
+    RaftMember diskIn(ClusterMap map) {
+      return disk.orElseGet(() -> Removal.diskAt(map, nodes.get(0)));
+    }
+  }
 
   /** Either the reason for a permanent refusal, or the result as JSON. */
   record Response(Optional<String> refusal, ByteBuffer result) {}
 
   /** See {@link Replicas#remove}. */
-  int remove(Endpoint node) throws IOException {
-    var request = new Request(Kind.REMOVE, List.of(node), 0);
-    return RemoteReplica.withRetries(
-        () -> send(controllerAddress(), request, Integer.class),
-        RETRY_NANOS,
-        IOException.class::isInstance);
+  ClusterLayout.Removal remove(Endpoint node) throws IOException {
+    RaftMember disk = change(Kind.REMOVE, node);
+    try {
+      return progress(disk);
+    } catch (IllegalStateException notLeaving) {
+      throw new IOException("this node has not seen the removal start", notLeaving);
+    }
+  }
+
+  /** See {@link Replicas#cancelRemoval}. */
+  RaftMember cancelRemoval(Endpoint node) throws IOException {
+    return change(Kind.CANCEL_REMOVAL, node);
+  }
+
+  /** Chooses the disk first, so that a retry cannot affect a successor at the same address. */
+  private RaftMember change(Kind kind, Endpoint node) throws IOException {
+    RaftMember disk = Removal.diskAt(freshSurvey().map(), node);
+    var request = new Request(kind, List.of(node), 0, Optional.of(disk));
+    var unused =
+        RemoteReplica.withRetries(
+            () -> send(controllerAddress(), request, Integer.class),
+            RETRY_NANOS,
+            IOException.class::isInstance);
+    return disk;
+  }
+
+  /** See {@link Replicas#removal}. */
+  ClusterLayout.Removal progress(RaftMember disk) {
+    Survey all = freshSurvey();
+    return Removal.progress(all, disk, controller.plan(all));
+  }
+
+  /** Skips the silent nodes, which would delay every request and are polled anyway. */
+  private Survey freshSurvey() {
+    var unused = members.statuses().fetch(members.statuses().trusted().keySet());
+    return survey.get();
   }
 
   private Endpoint controllerAddress() throws IOException {
@@ -81,7 +131,7 @@ record OperatorRequests(
   RecoveryReport recover(Set<Endpoint> lost, boolean isDryRun) throws IOException {
     Stream<Endpoint> survivors =
         members.groups().isEmpty()
-            ? exchange.pollTransitively(members.settings().members()).values().stream()
+            ? seeds.get().values().stream()
                 .filter(node -> !node.clusterId().isEmpty())
                 .map(node -> node.self().node())
             : Stream.concat(
@@ -115,15 +165,30 @@ record OperatorRequests(
     try {
       Object result =
           switch (request.kind()) {
-            case REMOVE -> controller.remove(request.nodes().get(0));
+            case REMOVE -> {
+              controller.change(all -> Removal.start(all, request.diskIn(all.map())));
+              yield unreleased(request);
+            }
+            case CANCEL_REMOVAL -> {
+              controller.change(all -> Removal.cancel(all.map(), request.diskIn(all.map())));
+              yield 0;
+            }
             case DRY_RUN, RECOVER ->
                 coordinate(Set.copyOf(request.nodes()), request.kind() == Kind.DRY_RUN);
             case LIST_TOPICS -> topicsIn(request.group());
+            case MEASURE_GROUPS -> storedBytes();
           };
       return new Response(Optional.empty(), ByteBuffer.wrap(Json.write(result)));
     } catch (IllegalStateException refused) {
       return new Response(Optional.of(refused.getMessage()), ByteBuffer.allocate(0));
     }
+  }
+
+  /** An older node takes this for the progress. */
+  private int unreleased(Request request) {
+    Survey all = survey.get();
+    return Removal.progress(all, request.diskIn(all.map()), controller.plan(all))
+        .remainingReplicas();
   }
 
   private List<String> topicsIn(int group) throws IOException {
@@ -136,13 +201,30 @@ record OperatorRequests(
         .toList();
   }
 
+  /**
+   * By group. Unlike a status, this includes damaged replicas and what a replica has left behind.
+   */
+  private long[] storedBytes() throws IOException {
+    KeySpace keys = members.identity().map().keys();
+    var bytes = new long[keys.groups()];
+    for (String id : members.store().ids()) {
+      bytes[keys.groupOf(id)] += StoreCopy.originalBytes(members.store(), List.of(id));
+    }
+    return bytes;
+  }
+
   private synchronized RecoveryReport coordinate(Set<Endpoint> lost, boolean isDryRun)
       throws IOException {
     Set<Endpoint> responding =
         RemoteReplica.withRetries(
             () -> awaitAgreement(lost), RETRY_NANOS, IOException.class::isInstance);
     lost.stream().filter(contacts::hears).forEach(responding::add);
-    Recovery recovery = Recovery.of(survey.get(), lost, responding, NodeClock.millis());
+    Survey all = survey.get();
+    Map<Endpoint, long[]> stored = new HashMap<>();
+    for (Endpoint node : all.statuses().keySet()) {
+      stored.put(node, send(node, new Request(Kind.MEASURE_GROUPS, List.of(), 0), long[].class));
+    }
+    Recovery recovery = Recovery.of(all, lost, responding, stored, NodeClock.millis());
     List<RecoveryReport.Group> groups = new ArrayList<>();
     for (Recovery.Restart restart : recovery.restarts()) {
       Endpoint node = restart.founder().node();
@@ -154,7 +236,8 @@ record OperatorRequests(
               recovery.map().keys().hasMessages(restart.group()),
               node.toString(),
               restart.source(),
-              List.of(topics)));
+              List.of(topics),
+              Optional.of(restart.survivors())));
     }
     if (!isDryRun) {
       members.identity().update(own -> own.learning(recovery.map()));

@@ -356,7 +356,8 @@ final class RaftLeadership implements Leadership {
         () -> {
           List<RaftMember> target =
               moved.replica.others().stream().filter(other -> other.node().equals(to)).toList();
-          if (!transferNow(moved, target, false)) {
+          // A copy would resume from the new leader, but balancing can wait for it.
+          if (moved.replica.group().isAddingMember() || !transferNow(moved, target, false)) {
             throw new IOException("cannot transfer Raft group %d to %s".formatted(shard, to));
           }
           LOG.info("Transferred leadership of Raft group {} to {} to balance the load", shard, to);
@@ -473,9 +474,10 @@ final class RaftLeadership implements Leadership {
       if (term > 0
           && map.wantsSplit(number)
           && members.size() >= Placement.REPLICATION_FACTOR
-          && group.fitness() == Fitness.FIT
+          && group.fitness().countsAsReplica()
+          && !group.isAddingMember()
           && shard.replica.others().stream()
-              .allMatch(other -> group.successor(List.of(other), Fitness.FIT).isPresent())) {
+              .allMatch(other -> group.successor(List.of(other), Fitness.SLOW).isPresent())) {
         LOG.info("Splitting Raft group {}", number);
         var unused =
             resignFor(

@@ -29,6 +29,7 @@ import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.PollSchedule;
+import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.Recovery;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.GroupKeys;
@@ -54,6 +55,7 @@ import java.nio.file.FileSystemException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -121,6 +123,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
   private final ArchiveProofs archiveProofs = new ArchiveProofs();
   private volatile String archiveProof = "";
+  private volatile int archiveId;
+  private volatile boolean lacksArchive;
+  private volatile boolean mayJoin;
   private volatile Optional<DiskStatus> diskStatus = Optional.empty(); // as last measured
   private volatile String obstacle = "Waiting for the other nodes";
   private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1)); // joining thread only
@@ -178,7 +183,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     members = new GroupMembership(settings, store, identity, groups, leadership, statuses);
     controller = new Controller(members, this::survey);
     comparison = new ReplicaComparison(settings.self(), groups, comparing);
-    requests = new OperatorRequests(members, controller, contacts, exchange, this::survey);
+    requests =
+        new OperatorRequests(members, controller, contacts, exchange, this::survey, this::askSeeds);
     diskStatus = disk.status(space);
     checked.map().ifPresent(map -> map.groups().forEach(group -> groups.add(replicaOf(group))));
     server.start(checked, groups, this::createMachine); // resumes the replicas that exist
@@ -231,7 +237,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
      * cluster.
      */
     @Override
-    public NodeStatus status(StatusExchange.Poll poll) {
+    public NodeStatus status(StatusExchange.Poll poll) throws IOException {
+      if (!poll.digest().isEmpty() && identity.current().cluster().isEmpty()) {
+        identity.update(own -> own.contacted(List.of(poll.from())));
+      }
       if (!started.isDone()) {
         throw new IllegalStateException("this node has not checked its data yet");
       }
@@ -258,17 +267,20 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
             .filter(LocalReplica::isQuarantined)
             .map(LocalReplica::number)
             .collect(Collectors.toSet());
-    var activity =
-        new NodeStatus.Activity(
-            leadership.localLeaders(),
-            contacts.count(),
-            contacts.unstable(),
-            archiveProof,
-            stopReason.isPresent());
     return identity
         .current()
         .status(settings.cluster(), settings.zone(), ownDisk, parts, quarantined)
-        .with(activity);
+        .with(activity());
+  }
+
+  private NodeStatus.Activity activity() {
+    return new NodeStatus.Activity(
+        leadership.localLeaders(),
+        contacts.count(),
+        contacts.unstable(),
+        archiveProof,
+        stopReason.isPresent(),
+        archiveId);
   }
 
   /** Includes this node, which must know its cluster. Does not block. */
@@ -390,17 +402,38 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   /** Bootstraps or finds this node's cluster. Returns the reason if this node is rejected. */
   private Optional<String> enter() throws IOException {
-    Map<Endpoint, NodeStatus> answers = exchange.pollTransitively(settings.members());
+    if (!mayJoin) {
+      return Optional.empty();
+    }
+    Map<Endpoint, NodeStatus> answers = askSeeds();
     Admission.Entry entry =
         Admission.enter(ownStatus(diskStatus), !store.ids().isEmpty(), settings.members(), answers);
-    if (entry.cluster().isEmpty()) {
-      obstacle = entry.reason();
+    boolean isNew =
+        entry.cluster().isPresent()
+            && answers.values().stream().allMatch(other -> other.cluster().isEmpty());
+    long listenNanos = TimeUnit.MILLISECONDS.toNanos(settings.usualSilenceMillis());
+    boolean mayBootstrap = startup.mayBootstrap(isNew, listenNanos, System.nanoTime());
+    if (entry.cluster().isEmpty() || (isNew && !mayBootstrap)) {
+      obstacle = isNew ? "Checking that no running cluster includes the seeds" : entry.reason();
       return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
     }
     identity.update(own -> own.in(entry.cluster().get()).learning(answers.values()));
     var unused = statuses.fetch(answers.keySet());
     statuses.announce();
     return Optional.empty();
+  }
+
+  private Map<Endpoint, NodeStatus> askSeeds() {
+    Map<Endpoint, NodeStatus> answers = exchange.pollTransitively(settings.members());
+    answers.putAll(
+        exchange.pollTransitively(
+            Admission.contacts(ownStatus(diskStatus), settings.members(), answers)));
+    return answers;
+  }
+
+  /** Lets a node without a cluster join one, once its settings have been checked. */
+  public void allowJoining() {
+    mayJoin = true;
   }
 
   /** Finds out what this node is waiting for. Returns the reason if it is rejected. */
@@ -502,7 +535,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
           hasLeft |= members.isWanted(each); // unless it turns out to have been removed
           continue;
         }
-        group.watchDisk(disk.isFailing(), disk.isSlow(), isBusy);
+        group.watchDisk(disk.isFailing(), disk.isSlow() || disk.hasYielded(), isBusy);
+        group.lacksArchive(lacksArchive);
         transfers.resignIfUnfit(each);
         if (each.machine().isPresent()) {
           each.machine().get().resume();
@@ -566,6 +600,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         || !contacts.nodes().containsAll(neighbors)) {
       statuses.request(neighbors);
     }
+    Map<Endpoint, NodeStatus.Activity> responding =
+        new HashMap<>(Map.of(settings.self(), activity()));
+    statuses.trusted().forEach((node, status) -> responding.put(node, status.activity()));
+    lacksArchive = Survey.withoutArchive(responding).contains(settings.self());
+    // A seed that returns with an empty disk must hear from this node before it bootstraps.
+    statuses.request(
+        settings.members().stream().filter(seed -> !responding.containsKey(seed)).toList());
     List<Endpoint> better =
         contacts.update(connections.takeBroken(), leadership.damper().isLoading());
     groups.forEach(group -> transfers.preferConnected(group, better));
@@ -601,8 +642,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   @Override
-  public Map<Endpoint, String> exchange(String ownProof) {
+  public Map<Endpoint, String> exchange(String ownProof, int ownArchiveId) {
     archiveProof = ownProof;
+    archiveId = ownArchiveId;
     List<Endpoint> others =
         groups.stream()
             .flatMap(group -> group.nodes().stream())
@@ -665,16 +707,37 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    * Moves a node's replicas to other nodes, and then removes it from the groups. This continues in
    * the background.
    *
-   * @return completes with the number of groups that still have a replica on the node; fails with
-   *     an IllegalStateException for the operator if too few nodes would be left or a group has no
-   *     quorum
+   * @return fails with an IllegalStateException for the operator if too few running nodes would be
+   *     left or one of the node's groups has no quorum
    */
-  public CompletionStage<Integer> remove(Endpoint node) {
+  public CompletionStage<ClusterLayout.Removal> remove(Endpoint node) {
+    return onceAdmitted(() -> requests.remove(node));
+  }
+
+  /**
+   * Reports the progress of a removal, and changes nothing. Fails like {@link #remove} if the
+   * removal has been canceled.
+   */
+  public CompletionStage<ClusterLayout.Removal> removal(RaftMember disk) {
+    return onceAdmitted(() -> requests.progress(disk));
+  }
+
+  /** Lets a node stay, and completes with its disk. Fails like {@link #remove} if it has left. */
+  public CompletionStage<RaftMember> cancelRemoval(Endpoint node) {
+    return onceAdmitted(() -> requests.cancelRemoval(node));
+  }
+
+  private <T> CompletionStage<T> onceAdmitted(Blocking<T> request) {
     return connections.async(
         () -> {
           requireAdmitted();
-          return requests.remove(node);
+          return request.run();
         });
+  }
+
+  /** See {@link ClusterMap#activeNodes}; empty without a cluster. Does not block. */
+  public Set<Endpoint> activeNodes() {
+    return identity.current().map().map(ClusterMap::activeNodes).orElse(Set.of());
   }
 
   /** The nodes and groups, from statuses that are a few seconds old. Does not block. */
@@ -697,7 +760,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
                         leadership.leader(group).map(Leadership.Leader::node),
                         leadership.unavailableReason(group)))
             .toList(),
-        controller.warnings(all));
+        controller.plan(all).warnings());
   }
 
   /**

@@ -41,6 +41,7 @@ final class StartupProgress {
   private final long lateNanos;
   private final CompletableFuture<Done> placed = new CompletableFuture<>();
   private final CompletableFuture<Done> balanced = new CompletableFuture<>();
+  private OptionalLong listeningSinceNanos = OptionalLong.empty();
   private volatile boolean isAdmitted;
   private volatile boolean hasLeaders;
   private OptionalLong firstLedNanos = OptionalLong.empty(); // when any group first had a leader
@@ -48,6 +49,16 @@ final class StartupProgress {
 
   StartupProgress(Duration failureAfter) {
     this.lateNanos = LEADERS_LATE * failureAfter.toNanos();
+  }
+
+  /**
+   * Whether this node has been able to bootstrap for so long that a running cluster would have
+   * contacted one of the seeds.
+   */
+  boolean mayBootstrap(boolean isAble, long listenNanos, long nanos) {
+    long since = listeningSinceNanos.orElse(nanos);
+    listeningSinceNanos = isAble ? OptionalLong.of(since) : OptionalLong.empty();
+    return isAble && nanos - since >= listenNanos;
   }
 
   /** Reports all groups, in order, and returns whether this node may now be admitted. */

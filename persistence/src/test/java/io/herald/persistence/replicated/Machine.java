@@ -160,6 +160,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       throw rejected;
     }
     replicas.leadership().listen(this);
+    replicas.allowJoining();
   }
 
   /** A machine with {@code --cluster-rejoin}. */

@@ -14,7 +14,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -75,7 +77,7 @@ class ReplicaMembersTest extends ThreeMachines {
     store(1, "one");
     stop(2);
     Endpoint gone = members.get(2);
-    removeUntil(1, gone, ".*there would be 2.*");
+    removeUntil(1, gone, ".*only 2 would be running.*");
     List<Endpoint> before = List.copyOf(members);
     Path old = Files.move(directory.resolve("node2"), directory.resolve("old"));
     members.set(2, new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));
@@ -110,6 +112,59 @@ class ReplicaMembersTest extends ThreeMachines {
       remove(1, members.get(2));
       awaitEvents(returned, "one", "two");
     }
+  }
+
+  @Test
+  void aLeaderHandsOverForItsArchiveAndWhileItsGroupCopiesAReplica() throws Exception {
+    storeOn(2, ID, 1, "one");
+    for (int i = 0; i < 2; i++) {
+      var unused = machines[i].replicas().exchange("proof", 7);
+    }
+    Await.until(() -> "a machine that can read the archive leads", LIMIT, () -> home(ID) != 2);
+
+    stop(2);
+    delete("node2");
+    startAndStall(2);
+    Await.until(
+        "the group is adding the new disk",
+        LIMIT,
+        () -> machines[home(ID)].replicas().layout().groups().get(machines[0].shardOf(ID)),
+        group -> group.replicas().stream().anyMatch(each -> each.copiedPercent() < 100));
+    int leader = home(ID);
+    assertThat(machines[leader].leadership().leave()).succeedsWithin(LIMIT);
+    Await.until(() -> "the other member leads", LIMIT, () -> home(ID) == 1 - leader);
+    store(2, "two");
+    machines[2].disk().resume();
+    awaitEvents(machines[2], "one", "two");
+  }
+
+  @Test
+  void seedsWithEmptyDisksJoinTheClusterThatContactsThem() throws Exception {
+    addMachine();
+    awaitAll();
+    Optional<String> cluster = machines[3].replicas().clusterId();
+    for (int i = 0; i < 3; i++) {
+      stop(i);
+      delete("node" + i);
+    }
+    for (int i = 0; i < 3; i++) {
+      machines[i] =
+          new Machine(
+              directory.resolve("node" + i), members.get(i), members.subList(0, 3), changeBytesMax);
+    }
+    Await.until(
+        "a recovery through a seed finds the cluster",
+        LIMIT,
+        () ->
+            machines[0]
+                .replicas()
+                .recover(Set.of(), false)
+                .toCompletableFuture()
+                .handle((report, failure) -> failure)
+                .join(),
+        Objects::isNull);
+    awaitAll();
+    assertThat(machines).allMatch(machine -> machine.replicas().clusterId().equals(cluster));
   }
 
   @Test

@@ -59,9 +59,15 @@ class ReplicaScalingTest extends ThreeMachines {
         .withThrowableThat()
         .withMessageContaining("responding");
     assertThat(replicas.recover(lost, false).toCompletableFuture().get().groups())
-        .contains(
-            new RecoveryReport.Group(
-                1, true, survivor.toString(), RecoveryReport.Source.COMPLETE, List.of("orders")));
+        .anySatisfy(
+            group -> {
+              assertThat(group.number()).isEqualTo(1);
+              assertThat(group.topics()).containsExactly("orders");
+              RecoveryReport.Replica best = group.replicas().orElseThrow().get(0);
+              assertThat(best.address()).isEqualTo(survivor.toString()).isEqualTo(group.address());
+              assertThat(best.source()).isEqualTo(RecoveryReport.Source.COMPLETE);
+              assertThat(List.of(best.bytes(), best.lastIndex())).allMatch(number -> number > 0);
+            });
     awaitReplicas(asked, 4, 4, 5, 5);
     assertThatThrownBy(() -> start(holders.get(0))).hasMessageContaining("has been removed");
 

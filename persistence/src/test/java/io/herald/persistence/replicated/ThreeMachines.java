@@ -240,7 +240,9 @@ abstract class ThreeMachines {
                 .replicas()
                 .remove(node)
                 .toCompletableFuture()
-                .handle((left, failure) -> failure == null ? "" + left : failure.toString())
+                .handle(
+                    (left, failure) ->
+                        failure == null ? "" + left.remainingReplicas() : failure.toString())
                 .join(),
         text -> text.matches(outcome));
   }

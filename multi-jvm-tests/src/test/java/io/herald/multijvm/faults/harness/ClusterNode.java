@@ -177,6 +177,14 @@ public final class ClusterNode implements AutoCloseable {
     options = options.withCommand(herald);
   }
 
+  /** Adds flags, from the next start on. */
+  public ClusterNode with(String... flags) {
+    for (String flag : flags) {
+      options = options.with(flag);
+    }
+    return this;
+  }
+
   /** Starts it, and returns when it is ready. */
   public void start() throws Exception {
     process = BrokerProcess.start(options);

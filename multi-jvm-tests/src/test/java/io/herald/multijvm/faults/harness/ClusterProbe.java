@@ -85,9 +85,14 @@ public record ClusterProbe(HttpProbe http, HttpProbe lookup) {
 
   /** Removes a running or dead node, and waits until it has no replicas. */
   public void remove(String node) throws Exception {
+    JsonNode started =
+        await(
+            node + " is being removed",
+            () -> lookup.post("/cluster/remove?node=" + node).json(),
+            json -> json.has("disk"));
     await(
         node + " is removed",
-        () -> lookup.post("/cluster/remove?node=" + node).text(),
+        () -> lookup.get("/cluster/removal?disk=" + started.get("disk").asText()).text(),
         text -> text.contains("\"remaining_replicas\":0"));
   }
 

@@ -172,7 +172,7 @@ public final class Detachment {
     List<Integer> groups = new ArrayList<>();
     for (int group = 0; group < own.directories(directory).size(); group++) {
       if (own.keysFor(group).hasMessages(group) && own.covering(group).isEmpty()) {
-        if (!own.founds(group) && !own.recovering().contains(group)) {
+        if (!acceptsDamage && !own.founds(group) && !own.recovering().contains(group)) {
           checkIsComplete(own, group);
         }
         groups.add(group);
@@ -186,13 +186,12 @@ public final class Detachment {
     if (Files.notExists(group)) {
       throw new IllegalStateException(
           ("this node has no replica of Raft group %d. Use a node that is in sync in all groups,"
-                  + " or remove other nodes from the cluster first")
+                  + " or add --accept-damage to serve only the groups that this one has")
               .formatted(number));
-    } else if (!acceptsDamage
-        && (!own.directories(directory).contains(group)
-            || own.superseded(number)
-            || !isMember(own.self(), group)
-            || applied(group).isCatchingUp())) {
+    } else if (!own.directories(directory).contains(group)
+        || own.superseded(number)
+        || !isMember(own.self(), group)
+        || applied(group).isCatchingUp()) {
       throw new IllegalStateException(
           ("this node's replica of Raft group %d is incomplete. If no other node has a better"
                   + " one, add --accept-damage")

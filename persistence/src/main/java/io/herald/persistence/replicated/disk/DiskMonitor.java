@@ -135,9 +135,14 @@ public final class DiskMonitor implements PeerDisks {
     return groups.stream().flatMap(group -> group.machine().stream()).toList();
   }
 
-  /** Whether the disk is failing writes, is stalled, or is too full for this node's topics. */
+  /** Whether the disk is failing writes or is stalled. */
   public boolean isFailing() {
-    return hasRepairFailed || hasSyncFailed || hangs || hasYielded;
+    return hasRepairFailed || hasSyncFailed || hangs;
+  }
+
+  /** Whether the disk is too full for this node's topics. Its replicas still count. */
+  public boolean hasYielded() {
+    return hasYielded;
   }
 
   private boolean inAnyGroup(Predicate<SlowDiskDetector> test) {
@@ -170,7 +175,8 @@ public final class DiskMonitor implements PeerDisks {
     return space.absence().isPresent()
         ? Optional.empty()
         : Optional.of(
-            new DiskStatus(space.totalBytes(), free, reserveBytes, !isFailing(), compresses));
+            new DiskStatus(
+                space.totalBytes(), free, reserveBytes, !isFailing() && !hasYielded, compresses));
   }
 
   /** The free space that other nodes must have to justify running without this replica. */

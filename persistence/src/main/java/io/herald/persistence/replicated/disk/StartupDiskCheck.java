@@ -71,12 +71,13 @@ public record StartupDiskCheck(
     if (!known.self().node().equals(self)) {
       throw new IllegalStateException(
           ("%s belongs to %s, but this node is %s. Start it with that"
-                  + " --cluster-address, or move its data directory aside so that it copies"
-                  + " everything from the other nodes")
+                  + " --cluster-address, or with another data directory as a new node. Keep this one until"
+                  + " herald cluster remove has removed the old address")
               .formatted(directory, known.self().node(), self));
     }
     DiskIdentity own = updated(known.taking(bytesMax), answers.values());
     if (needsNewId(own, answers.values())) {
+      store.syncAll(); // deleted logs must not return after a power loss
       deleteGroups(own);
       own = own.alone(ThreadLocalRandom.current());
     }

@@ -21,8 +21,8 @@ import java.util.stream.Stream;
  *
  * <ul>
  *   <li>In a new cluster, no node has data. The first seed bootstraps the cluster once all seeds
- *       have responded, so a second cluster is never created while the disks of the first are
- *       merely offline.
+ *       have responded, and so have all nodes of a cluster that have ever contacted one of them. A
+ *       second cluster is therefore never created while the disks of the first are merely offline.
  *   <li>A node that already has a store bootstraps a cluster alone. The others copy its store.
  *   <li>A node with a new disk copies the data from the existing members and then joins through a
  *       configuration change, which removes the member for its old disk, if any. Until then it has
@@ -72,6 +72,24 @@ public final class Admission {
   }
 
   /**
+   * The nodes that a node without a cluster must ask in addition to its seeds. Only a node that may
+   * bootstrap needs them, and a cluster among its seeds takes precedence.
+   *
+   * @param answers of the seeds, and of the nodes that they mention
+   */
+  public static List<Endpoint> contacts(
+      NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> answers) {
+    return mayBootstrap(own, seeds)
+            && answers.values().stream().allMatch(other -> other.cluster().isEmpty())
+        ? own.nodes().filter(node -> !answers.containsKey(node)).sorted(Placement.BY_NAME).toList()
+        : List.of();
+  }
+
+  private static boolean mayBootstrap(NodeStatus own, List<Endpoint> seeds) {
+    return seeds.size() >= Placement.REPLICATION_FACTOR && seeds.contains(own.self().node());
+  }
+
+  /**
    * Chooses the cluster for a node that has not joined one yet.
    *
    * @param hasStore whether it has data from running as a single node
@@ -99,7 +117,7 @@ public final class Admission {
           : Entry.waiting(
               "This node will join once the cluster that %s belongs to has a leader. %s"
                   .formatted(node, whyNoLeader(own, KeySpace.METADATA, List.of(), seeds, others)));
-    } else if (seeds.size() < Placement.REPLICATION_FACTOR || !seeds.contains(own.self().node())) {
+    } else if (!mayBootstrap(own, seeds)) {
       String bootstrap =
           "To bootstrap a new cluster, list at least three seeds, including this node";
       return hasStore
@@ -109,6 +127,12 @@ public final class Admission {
     } else if (hasStore) {
       return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }
+    return bootstrap(own, seeds, others);
+  }
+
+  /** No node that has responded has a cluster. */
+  private static Entry bootstrap(
+      NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
     List<Endpoint> missing =
         seeds.stream()
             .filter(seed -> !seed.equals(own.self().node()) && !others.containsKey(seed))
@@ -118,6 +142,19 @@ public final class Admission {
           "Waiting for "
               + names(missing, " and ")
               + ": a new cluster needs a response from every seed");
+    }
+    List<Endpoint> silent =
+        Stream.concat(own.nodes(), others.values().stream().flatMap(NodeStatus::nodes))
+            .filter(node -> !node.equals(own.self().node()) && !others.containsKey(node))
+            .distinct()
+            .sorted(Placement.BY_NAME)
+            .toList();
+    if (!silent.isEmpty()) {
+      return Entry.waiting(
+          ("Waiting for %s, whose cluster includes this node's seeds. To abandon that cluster and"
+                  + " bootstrap a new one, stop all of its nodes, and then give the seeds new data"
+                  + " directories")
+              .formatted(names(silent, " or ")));
     }
     List<RaftMember> founders =
         seeds.stream()
@@ -143,8 +180,8 @@ public final class Admission {
   private static String bothHaveData(Endpoint other) {
     return ("this node and %s both have data, and only one node can bring data into a"
             + " cluster. No data has been changed. To keep this node's data, stop the"
-            + " other nodes, move their data directories aside, and restart them after"
-            + " this node. To keep their data, move this node's data directory aside")
+            + " other nodes, and restart them after this node with new data directories. To keep"
+            + " their data, give this node a new one. Neither side has the other's messages")
         .formatted(other);
   }
 
@@ -172,8 +209,8 @@ public final class Admission {
             other ->
                 Entry.refused(
                     ("%s belongs to another cluster (%s instead of %s). Check --cluster-name and"
-                            + " --cluster-seed. If the data on either node is not needed, move that data"
-                            + " directory aside")
+                            + " --cluster-seed. Two clusters cannot be merged, and each may have the only copy"
+                            + " of some messages")
                         .formatted(
                             other.getKey(),
                             other
@@ -256,7 +293,9 @@ public final class Admission {
     return own.cluster().isEmpty()
         && seeds.stream()
             .allMatch(seed -> seed.equals(own.self().node()) || others.containsKey(seed))
-        && others.values().stream().allMatch(other -> other.cluster().isEmpty());
+        && others.values().stream()
+            .flatMap(other -> other.cluster().stream())
+            .noneMatch(offered -> offered.id().equals(own.clusterId()));
   }
 
   /**

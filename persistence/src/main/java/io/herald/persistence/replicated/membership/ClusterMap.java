@@ -2,13 +2,16 @@ package io.herald.persistence.replicated.membership;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.cluster.membership.ClusterLayout.NodeState;
 import io.herald.config.Endpoint;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -66,6 +69,21 @@ public record ClusterMap(
     return assignment.nodes().stream().filter(node -> !removed.contains(node.member())).toList();
   }
 
+  /** The addresses of the registered nodes, or of the founders until there are any. */
+  Stream<Endpoint> addresses() {
+    return nodes().isEmpty()
+        ? group(KeySpace.METADATA).founders().stream().map(RaftMember::node)
+        : nodes().stream().map(Assignment.Node::address);
+  }
+
+  /** The addresses of the nodes that are neither leaving nor replaced. */
+  public Set<Endpoint> activeNodes() {
+    return nodes().stream()
+        .filter(node -> node.state() == NodeState.ACTIVE)
+        .map(Assignment.Node::address)
+        .collect(Collectors.toSet());
+  }
+
   public Optional<Assignment.Node> node(Endpoint address) {
     return nodes().stream().filter(node -> node.address().equals(address)).findFirst();
   }
@@ -81,6 +99,11 @@ public record ClusterMap(
     return assigned.isEmpty()
         ? group(group).founders().contains(member)
         : assigned.contains(member.node());
+  }
+
+  /** Whether any group has ever been recovered. */
+  boolean hasRecovered() {
+    return groups.stream().anyMatch(group -> group.recoveredMillis() > 0);
   }
 
   /** Whether a group should split now. */

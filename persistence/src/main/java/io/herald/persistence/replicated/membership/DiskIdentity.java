@@ -21,6 +21,7 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * This node's member ID, its cluster and its replicas. They share one file alongside the Raft logs,
@@ -32,6 +33,8 @@ import java.util.stream.IntStream;
  * @param map this node's copy; present exactly if the cluster is
  * @param claims by group, from before a replica's files are created until its data is deleted
  * @param recovering the groups that a recovery restarts on this node, until they have a claim
+ * @param contactedBy while this disk has no cluster, the nodes of a cluster that have contacted it
+ *     or that it knew
  */
 public record DiskIdentity(
     RaftMember self,
@@ -39,7 +42,8 @@ public record DiskIdentity(
     Optional<Cluster> cluster,
     Optional<ClusterMap> map,
     Map<Integer, Claim> claims,
-    Set<Integer> recovering) {
+    Set<Integer> recovering,
+    Optional<Set<Endpoint>> contactedBy) {
   private static final String FILE = "membership.json";
 
   /** Has neither a map nor claims. Without it, versions that cannot split groups fail to start. */
@@ -83,7 +87,13 @@ public record DiskIdentity(
   /** The identity of a disk that has no cluster yet. */
   public static DiskIdentity of(RaftMember self, int changeBytesMax) {
     return new DiskIdentity(
-        self, changeBytesMax, Optional.empty(), Optional.empty(), Map.of(), Set.of());
+        self,
+        changeBytesMax,
+        Optional.empty(),
+        Optional.empty(),
+        Map.of(),
+        Set.of(),
+        Optional.empty());
   }
 
   public static DiskIdentity read(Path directory) throws IOException {
@@ -130,7 +140,13 @@ public record DiskIdentity(
                 Collectors.toUnmodifiableMap(
                     ClusterMap.Group::number, group -> new Claim(group.id(), found.parts(), true)));
     return new DiskIdentity(
-        self, changeBytesMax, Optional.of(found), Optional.of(initial), founded, Set.of());
+        self,
+        changeBytesMax,
+        Optional.of(found),
+        Optional.of(initial),
+        founded,
+        Set.of(),
+        Optional.empty());
   }
 
   /**
@@ -161,7 +177,8 @@ public record DiskIdentity(
         recovering,
         parts,
         quarantined,
-        NodeStatus.Activity.NONE);
+        NodeStatus.Activity.NONE,
+        contactedBy);
   }
 
   /**
@@ -169,12 +186,26 @@ public record DiskIdentity(
    * of its data. If the node was an initial member, its data may have been lost.
    */
   public DiskIdentity alone(RandomGenerator random) {
-    return of(RaftMember.create(self.node(), random), changeBytesMax);
+    Stream<Endpoint> known = map.stream().flatMap(ClusterMap::addresses);
+    return of(RaftMember.create(self.node(), random), changeBytesMax)
+        .contacted(Stream.concat(known, contactedBy.stream().flatMap(Set::stream)).toList());
+  }
+
+  /** Records nodes that belong to a cluster, so that this disk does not bootstrap a second one. */
+  public DiskIdentity contacted(Collection<Endpoint> nodes) {
+    if (cluster.isPresent()) {
+      return this;
+    }
+    Set<Endpoint> all = new HashSet<>(nodes);
+    contactedBy.ifPresent(all::addAll);
+    all.remove(self.node());
+    return new DiskIdentity(
+        self, changeBytesMax, cluster, map, claims, recovering, Optional.of(Set.copyOf(all)));
   }
 
   public DiskIdentity taking(int bytesMax) {
     return new DiskIdentity(
-        self, Math.max(changeBytesMax, bytesMax), cluster, map, claims, recovering);
+        self, Math.max(changeBytesMax, bytesMax), cluster, map, claims, recovering, contactedBy);
   }
 
   /** Why this disk must not take part in its cluster; empty if it may. */
@@ -182,14 +213,19 @@ public record DiskIdentity(
     return map.filter(known -> known.removed().contains(self))
         .map(
             any ->
-                ("this node (%s) has been removed from the replicated store. To add it"
-                        + " again, move its data directory aside and restart it")
+                ("this node (%s) has been removed from the replicated store. "
+                        + (map.get().hasRecovered()
+                            ? "A recovery has continued without this disk, so it may have the only"
+                                + " copy of some messages; herald cluster recover --standalone"
+                                + " makes them readable. To add the node again, start it with"
+                                + " another data directory"
+                            : "To add it again, move its data directory aside and restart it"))
                     .formatted(self.node()));
   }
 
   /**
-   * Whether this disk has been removed from a running cluster that has all of its data. While a
-   * group has no quorum, and after a recovery, it may have the only copy of some messages.
+   * Whether this disk has been removed from a running cluster that has all of its data. Until all
+   * groups confirm that, and after a recovery, it may have the only copy of some messages.
    *
    * @param hasLogs whether the store has any; during a recovery, they outlast their claim
    */
@@ -201,8 +237,7 @@ public record DiskIdentity(
     }
     var survey = new Survey(map.orElseThrow(), trusted);
     return (claims.isEmpty() && !hasLogs)
-        || survey.map().groups().stream()
-            .allMatch(group -> group.recoveredMillis() == 0 && survey.hasQuorum(group.number()));
+        || (survey.isReleased(self) && !survey.map().hasRecovered());
   }
 
   /** Whether a status comes from this cluster, and not from a disk that has been removed. */
@@ -239,7 +274,8 @@ public record DiskIdentity(
                 group -> recovering.contains(group.number()) || !before.groups().contains(group))
             .map(ClusterMap.Group::number)
             .collect(Collectors.toUnmodifiableSet());
-    return new DiskIdentity(self, changeBytesMax, cluster, Optional.of(merged), claims, mine);
+    return new DiskIdentity(
+        self, changeBytesMax, cluster, Optional.of(merged), claims, mine, contactedBy);
   }
 
   public Optional<Claim> claim(int group) {
@@ -307,7 +343,7 @@ public record DiskIdentity(
   public DiskIdentity releasing(int group) {
     Map<Integer, Claim> next = new HashMap<>(claims);
     next.remove(group);
-    return new DiskIdentity(self, changeBytesMax, cluster, map, Map.copyOf(next), recovering);
+    return with(next, recovering);
   }
 
   /** Whether a map in a group's Raft log is a split that the local replica has yet to perform. */
@@ -355,7 +391,7 @@ public record DiskIdentity(
   public DiskIdentity notRecovering(int group) {
     Set<Integer> rest = new HashSet<>(recovering);
     rest.remove(group);
-    return new DiskIdentity(self, changeBytesMax, cluster, map, claims, Set.copyOf(rest));
+    return with(claims, rest);
   }
 
   /** Records that a group must not be bootstrapped again. */
@@ -377,6 +413,17 @@ public record DiskIdentity(
   private DiskIdentity with(int group, Claim claim) {
     Map<Integer, Claim> next = new HashMap<>(claims);
     next.put(group, claim);
-    return new DiskIdentity(self, changeBytesMax, cluster, map, Map.copyOf(next), recovering);
+    return with(next, recovering);
+  }
+
+  private DiskIdentity with(Map<Integer, Claim> claimed, Set<Integer> restarting) {
+    return new DiskIdentity(
+        self,
+        changeBytesMax,
+        cluster,
+        map,
+        Map.copyOf(claimed),
+        Set.copyOf(restarting),
+        contactedBy);
   }
 }

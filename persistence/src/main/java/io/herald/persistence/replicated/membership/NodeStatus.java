@@ -22,6 +22,7 @@ import java.util.stream.Stream;
  * @param claims see {@link DiskIdentity}, also for {@code recovering}
  * @param parts the statuses of its running replicas
  * @param quarantined the groups whose replica on this node is damaged and has no vote
+ * @param contactedBy see {@link DiskIdentity}
  */
 public record NodeStatus(
     String name,
@@ -36,7 +37,8 @@ public record NodeStatus(
     Set<Integer> recovering,
     List<GroupStatus> parts,
     Set<Integer> quarantined,
-    Activity activity) {
+    Activity activity,
+    Optional<Set<Endpoint>> contactedBy) {
   /** Rejects the status of a version that cannot split groups, which then counts as silent. */
   public NodeStatus {
     Objects.requireNonNull(claims, "the node runs an earlier version");
@@ -50,14 +52,16 @@ public record NodeStatus(
    * @param unstable the nodes to which its connections keep breaking
    * @param archiveProof shows which archive it can read; empty if it has none or cannot read it
    * @param stopped whether it has stopped replicating until its next restart
+   * @param archiveId that of the archive that it has last read; 0 if it has read none
    */
   public record Activity(
       Map<Integer, KnownLeader> leaders,
       int contacts,
       Set<Endpoint> unstable,
       String archiveProof,
-      boolean stopped) {
-    static final Activity NONE = new Activity(Map.of(), 0, Set.of(), "", false);
+      boolean stopped,
+      int archiveId) {
+    static final Activity NONE = new Activity(Map.of(), 0, Set.of(), "", false, 0);
   }
 
   public NodeStatus with(Activity now) {
@@ -78,7 +82,8 @@ public record NodeStatus(
         recovering,
         parts,
         quarantined,
-        now);
+        now,
+        contactedBy);
   }
 
   public NodeStatus withoutMap() {
@@ -87,9 +92,11 @@ public record NodeStatus(
 
   /** The nodes that this status mentions, with duplicates. */
   public Stream<Endpoint> nodes() {
-    return Stream.concat(
-        parts.stream().flatMap(part -> part.members().stream()).map(RaftMember::node),
-        map.stream().flatMap(known -> known.nodes().stream()).map(Assignment.Node::address));
+    return Stream.of(
+            parts.stream().flatMap(part -> part.members().stream()).map(RaftMember::node),
+            map.stream().flatMap(ClusterMap::addresses),
+            contactedBy.stream().flatMap(Set::stream))
+        .flatMap(nodes -> nodes);
   }
 
   /** The statuses of the replicas of one group. */

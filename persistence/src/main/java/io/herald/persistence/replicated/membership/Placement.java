@@ -64,20 +64,22 @@ public final class Placement {
   private final Map<Endpoint, Assignment.Node> nodes = new HashMap<>();
   private final List<Boolean> led; // by group
   private final long[] bytes; // by group
-  private final List<List<Endpoint>> members; // by group
+  private final List<List<Endpoint>> members; // by group; an estimate unless it is led
   private final List<List<Endpoint>> replicas = new ArrayList<>(); // by group
   private final Map<Endpoint, Integer> counts = new HashMap<>(); // of replicas with messages
   private final Map<Endpoint, Long> incomingBytes = new HashMap<>(); // only targets of moves
   private final Set<String> zones = new HashSet<>();
   private final List<String> warnings = new ArrayList<>();
+  private final Map<Integer, String> obstacles = new HashMap<>();
 
   /**
    * The result of a round.
    *
    * @param map equal to the surveyed one if there is nothing to do
    * @param warnings about what cannot be done, for the operator
+   * @param obstacles by group, the warning that explains why its replicas cannot move
    */
-  public record Plan(ClusterMap map, List<String> warnings) {}
+  public record Plan(ClusterMap map, List<String> warnings, Map<Integer, String> obstacles) {}
 
   private Placement(Survey survey, Map<Endpoint, Duration> silences) {
     this.survey = survey;
@@ -85,7 +87,7 @@ public final class Placement {
     this.silences = silences;
     this.led = survey.groups().mapToObj(group -> survey.leader(group).isPresent()).toList();
     this.bytes = survey.groups().mapToLong(survey::bytes).toArray();
-    this.members = survey.groups().mapToObj(survey::nodes).toList();
+    this.members = survey.groups().mapToObj(survey::presumedNodes).toList();
   }
 
   /**
@@ -114,6 +116,8 @@ public final class Placement {
                   : node);
     }
     survey.groups().filter(this::isLed).forEach(group -> repair(group, isSuspended));
+    nodes.keySet().stream().sorted(BY_NAME).forEach(this::checkDisk);
+    checkArchives();
     boolean splits = isCalm && !isSuspended && rebalanceOrSplit();
     List<RaftMember> gone =
         nodes.values().stream().filter(this::hasLeft).map(Assignment.Node::member).toList();
@@ -123,7 +127,7 @@ public final class Placement {
             nodes.keySet().stream().sorted(BY_NAME).map(nodes::get).toList(),
             replicas.stream().map(List::copyOf).toList(),
             replicas.size() + (splits ? 1 : 0));
-    return new Plan(next.without(gone), List.copyOf(warnings));
+    return new Plan(next.without(gone), List.copyOf(warnings), Map.copyOf(obstacles));
   }
 
   /** A new disk takes over the replicas of its address. */
@@ -148,7 +152,7 @@ public final class Placement {
         .groups()
         .filter(group -> isLed(group) && map.assignment().of(group).isEmpty())
         .boxed()
-        .flatMap(group -> survey.members(group).stream())
+        .flatMap(group -> survey.members(group).orElseThrow().stream())
         .filter(member -> !map.removed().contains(member))
         .forEach(
             member ->
@@ -209,10 +213,12 @@ public final class Placement {
     return Stream.concat(replicas.stream(), members.stream()).anyMatch(all -> all.contains(node));
   }
 
+  /** A disk that has left is banned for good, so every group must confirm that it is surplus. */
   private boolean hasLeft(Assignment.Node node) {
     return node.state() == NodeState.LEAVING
         && isSilentFor(node.address(), Duration.ZERO)
-        && !isNeeded(node.address());
+        && replicas.stream().noneMatch(assigned -> assigned.contains(node.address()))
+        && survey.isReleased(node.member());
   }
 
   /** Nodes whose replicas have all been rebuilt no longer count. */
@@ -262,9 +268,70 @@ public final class Placement {
       target(group).ifPresent(node -> add(group, node));
     }
     if (assigned.size() < REPLICATION_FACTOR && weight(group) > 0) {
-      warnings.add(
+      block(
+          group,
           "Raft group %d needs another replica, and no further node can take it. Add a node"
               .formatted(group));
+    }
+    checkSurplus(group);
+  }
+
+  private void block(int group, String warning) {
+    warnings.add(warning);
+    obstacles.putIfAbsent(group, warning);
+  }
+
+  /** A member that is being removed stays until all assigned replicas are intact. */
+  private void checkSurplus(int group) {
+    List<Endpoint> assigned = replicas.get(group);
+    List<Endpoint> leaving =
+        members.get(group).stream()
+            .filter(node -> nodes.containsKey(node) && !isActive(node) && !assigned.contains(node))
+            .toList();
+    for (Endpoint node : leaving.isEmpty() ? List.<Endpoint>of() : assigned) {
+      if (!survey.isUp(node) || (!isHealthy(node) && !isFull(node))) {
+        block(
+            group,
+            "Raft group %d keeps its replica on %s, because %s %s. Restart or remove that node"
+                .formatted(
+                    group,
+                    Admission.names(leaving, " and "),
+                    node,
+                    survey.isUp(node) ? "has a failing disk" : "is down"));
+      }
+    }
+  }
+
+  /** A node without contacts is starting, and may not have tried its archive yet. */
+  private void checkArchives() {
+    Map<Endpoint, NodeStatus.Activity> all = new HashMap<>();
+    survey.statuses().forEach((node, status) -> all.put(node, status.activity()));
+    for (Endpoint node : Survey.withoutArchive(all)) {
+      if (all.get(node).contacts() > 0) {
+        warnings.add(
+            ("Node %s has not read the --archive that the other nodes use, so it leads no Raft group"
+                    + " that another node can lead. Give all nodes the same --archive")
+                .formatted(node));
+      }
+    }
+  }
+
+  /** Warns about a full disk that neither a move nor a split will relieve. */
+  private void checkDisk(Endpoint node) {
+    if (!isUsable(node) || !isFull(node) || count(node) == 0 || isShrinking(node)) {
+      return;
+    }
+    List<Endpoint> targets = List.copyOf(nodes.keySet());
+    List<Move> moves = new ArrayList<>();
+    survey
+        .groups()
+        .filter(group -> replicas.get(group).contains(node) && isSettled(group))
+        .forEach(group -> addMoves(group, node, true, targets, moves));
+    if (moves.isEmpty() && incomingBytes.isEmpty() && !maySplit(REPLICAS_MAX)) {
+      warnings.add(
+          ("The disk of %s is full, and none of its replicas can move to another node. Add a node"
+                  + " with more space, or free some")
+              .formatted(node));
     }
   }
 
@@ -275,7 +342,8 @@ public final class Placement {
     add(group, target.orElse(node));
     Collections.rotate(replicas.get(group).subList(position, replicas.get(group).size()), 1);
     if (target.isEmpty()) {
-      warnings.add(
+      block(
+          group,
           "The replica of Raft group %d on %s cannot be rebuilt: no other node %shas room for it. Add a node"
               .formatted(group, node, target(group).isPresent() ? "in a suitable zone " : ""));
     }
@@ -315,6 +383,11 @@ public final class Placement {
         .map(disk -> disk.level(node))
         .filter(level -> level.freeBytes() > 0 && !level.isExhausted())
         .isPresent();
+  }
+
+  /** Whether a node's disk rejects publishes. Its replicas still work. */
+  private boolean isFull(Endpoint node) {
+    return !isHealthy(node) && survey.disk(node).isPresent() && spareBytes(node) <= 0;
   }
 
   /** Like a publish, a missing replica may use the reserve, at the expense of finished messages. */
@@ -372,10 +445,12 @@ public final class Placement {
 
   /**
    * Returns whether the next group should split. Splitting first makes the moves smaller, but adds
-   * replicas to the nodes that already have the most.
+   * replicas to the nodes that already have the most. A member with a bad disk may delay the split,
+   * so the moves go first in that case.
    */
   private boolean rebalanceOrSplit() {
-    if (maySplit(2 * REPLICATION_FACTOR)) {
+    if (maySplit(2 * REPLICATION_FACTOR)
+        && replicas.get(map.keys().nextToSplit()).stream().allMatch(this::isHealthy)) {
       return true;
     }
     long moving = survey.groups().filter(this::isMoving).count();
@@ -393,7 +468,6 @@ public final class Placement {
     return incomingBytes.isEmpty() && maySplit(REPLICAS_MAX);
   }
 
-  /** A member with a full or failing disk would delay the split, and with it all moves. */
   private boolean maySplit(int replicasMax) {
     KeySpace keys = map.keys();
     int parent = keys.nextToSplit();
@@ -401,8 +475,7 @@ public final class Placement {
             < keys.groupsFor((int) nodes.keySet().stream().filter(this::isUsable).count())
         && isSettled(parent)
         && !replicas.get(keys.groups() - 1).isEmpty()
-        && replicas.get(parent).stream()
-            .allMatch(node -> count(node) < replicasMax && isHealthy(node));
+        && replicas.get(parent).stream().allMatch(node -> count(node) < replicasMax);
   }
 
   /**

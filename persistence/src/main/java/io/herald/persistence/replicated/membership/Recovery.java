@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.membership;
 
+import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.RecoveryReport.Source;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.GroupStatus.Content;
@@ -7,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -19,19 +21,32 @@ import java.util.stream.Stream;
  * @param map the result, which takes effect as the nodes merge it
  */
 public record Recovery(ClusterMap map, List<Restart> restarts) {
-  /** Where a group restarts, and from what. */
-  public record Restart(int group, RaftMember founder, Source source) {}
+  /**
+   * Where a group restarts, and from what.
+   *
+   * @param survivors the replicas that store anything, best first
+   */
+  public record Restart(
+      int group, RaftMember founder, Source source, List<RecoveryReport.Replica> survivors) {}
 
   private record Candidate(
-      RaftMember member, Source source, int heldBy, Content content, int replicas) {
-    /** An ancestor's replica is older than any of the group itself. */
+      RaftMember member, Source source, long bytes, int heldBy, Content content, int replicas) {
+    /**
+     * Only a complete replica has all that its log says, so the others rank by what they store. An
+     * ancestor's replica is older than any of the group itself.
+     */
     static final Comparator<Candidate> BEST_LAST =
         Comparator.comparing(Candidate::source, Comparator.reverseOrder())
+            .thenComparingLong(each -> each.source() == Source.COMPLETE ? 0 : each.bytes())
             .thenComparingInt(Candidate::heldBy)
-            .thenComparingInt(each -> each.content().copiedPercent())
             .thenComparing(Candidate::content, Content.BY_RECENCY)
             .thenComparingInt(each -> -each.replicas())
             .thenComparing(each -> each.member().node(), Placement.BY_NAME);
+
+    RecoveryReport.Replica describe() {
+      return new RecoveryReport.Replica(
+          member.node().toString(), source, bytes, content.lastTerm(), content.lastIndex());
+    }
   }
 
   /**
@@ -39,28 +54,44 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
    *
    * @param survey of all nodes, which have the same map
    * @param responding the nodes that respond in any way, even with an empty disk
+   * @param stored the bytes that each node of the survey stores, by group
    * @param nowMillis in epoch milliseconds
    * @throws IllegalStateException with a message for the operator, if a recovery is unsafe or
    *     needless
    */
   public static Recovery of(
-      Survey survey, Set<Endpoint> lost, Set<Endpoint> responding, long nowMillis) {
+      Survey survey,
+      Set<Endpoint> lost,
+      Set<Endpoint> responding,
+      Map<Endpoint, long[]> stored,
+      long nowMillis) {
     Set<RaftMember> disks = new HashSet<>();
     survey.map().nodes().forEach(node -> disks.add(node.member()));
-    survey.groups().forEach(group -> disks.addAll(survey.members(group)));
+    survey.groups().forEach(group -> disks.addAll(survey.presumedMembers(group)));
     check(survey, disks, lost, responding);
     ClusterMap next =
         survey.map().without(disks.stream().filter(disk -> lost.contains(disk.node())).toList());
     List<Restart> restarts = new ArrayList<>();
     for (int group : survey.groups().filter(each -> !survey.hasQuorum(each)).toArray()) {
-      Candidate best =
+      List<Candidate> ranked =
           survey.statuses().values().stream()
-              .map(node -> candidate(survey, node, group))
-              .max(Candidate.BEST_LAST)
-              .orElseThrow();
-      restarts.add(new Restart(group, best.member(), best.source()));
+              .map(node -> candidate(survey, node, group, stored.get(node.self().node())[group]))
+              .sorted(Candidate.BEST_LAST.reversed())
+              .toList();
+      Candidate best = ranked.get(0);
+      restarts.add(
+          new Restart(
+              group,
+              best.member(),
+              best.source(),
+              ranked.stream()
+                  .filter(each -> each.source() != Source.NONE)
+                  .map(Candidate::describe)
+                  .toList()));
       List<RaftMember> replaced =
-          survey.members(group).stream().filter(member -> !isPresent(survey, member)).toList();
+          survey.presumedMembers(group).stream()
+              .filter(member -> !survey.responds(member))
+              .toList();
       next = next.recovered(group, best.member(), nowMillis).without(replaced);
     }
     if (restarts.isEmpty()) {
@@ -69,11 +100,6 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
               + " replicas of a lost node now, use herald cluster remove");
     }
     return new Recovery(next, List.copyOf(restarts));
-  }
-
-  private static boolean isPresent(Survey survey, RaftMember member) {
-    NodeStatus status = survey.statuses().get(member.node());
-    return status != null && status.self().equals(member);
   }
 
   private static void check(
@@ -107,7 +133,7 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
     }
   }
 
-  private static Candidate candidate(Survey survey, NodeStatus node, int group) {
+  private static Candidate candidate(Survey survey, NodeStatus node, int group, long bytes) {
     int heldBy = Claim.covering(node.claims(), survey.map().keys(), group).orElse(group);
     Content content =
         survey.parts(heldBy).stream()
@@ -118,11 +144,11 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
     Source source = Source.NONE;
     if (content.complete()
         && content.lastIndex() >= 0
-        && survey.members(heldBy).contains(node.self())) {
+        && survey.members(heldBy).orElse(List.of()).contains(node.self())) {
       source = Source.COMPLETE;
-    } else if (node.claims().containsKey(heldBy) || survey.members(group).contains(node.self())) {
+    } else if (bytes > 0) {
       source = Source.INCOMPLETE;
     }
-    return new Candidate(node.self(), source, heldBy, content, node.claims().size());
+    return new Candidate(node.self(), source, bytes, heldBy, content, node.claims().size());
   }
 }

@@ -1,66 +1,63 @@
 package io.herald.persistence.replicated.membership;
 
+import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ClusterLayout.NodeState;
 import io.herald.config.Endpoint;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 
 /**
- * The rules for {@code herald cluster remove}, for a node that is running or dead. {@link
- * Placement} then moves its replicas.
- *
- * @param map with the node marked as leaving
- * @param remainingReplicas the number of groups that still need the node
+ * The rules for {@code herald cluster remove}, for a node that is running or dead. A removal names
+ * a disk, so it never affects a new node at the same address. {@link Placement} moves the replicas.
+ * All methods throw an IllegalStateException with a message for the operator if they refuse.
  */
-public record Removal(ClusterMap map, int remainingReplicas) {
-  /**
-   * Starts a removal, or reports its progress.
-   *
-   * @param survey of all nodes
-   * @throws IllegalStateException with a message for the operator, if the node cannot be removed
-   */
-  public static Removal of(Survey survey, Endpoint address) {
-    ClusterMap map = survey.map();
-    Optional<Assignment.Node> node = map.node(address);
-    if (node.isEmpty()) {
-      if (map.removed().stream().map(RaftMember::node).noneMatch(address::equals)) {
-        throw new IllegalStateException(
-            address + " is not a member; herald cluster status lists the nodes that are");
-      }
-      return new Removal(map, 0);
-    }
-    Assignment now = map.assignment();
-    int[] needing =
-        survey
-            .groups()
-            .filter(
-                group -> survey.nodes(group).contains(address) || now.of(group).contains(address))
-            .toArray();
-    List<Assignment.Node> nodes =
-        map.nodes().stream()
-            .map(each -> each.equals(node.get()) ? each.in(NodeState.LEAVING) : each)
-            .toList();
-    NodeState state = node.get().state();
-    if (state == NodeState.ACTIVE || (state == NodeState.REPLACED && needing.length > 0)) {
-      for (int group : needing) {
-        if (!survey.hasQuorum(group)) {
-          throw new IllegalStateException(
-              "the replicas of %s cannot be rebuilt. %s"
-                  .formatted(address, survey.problem(group).orElseThrow()));
-        }
-      }
-      checkRoom(
-          map, address, nodes.stream().filter(each -> each.state() == NodeState.ACTIVE).count());
-    }
-    return new Removal(map.assigned(nodes, now.replicas(), now.groups()), needing.length);
+public final class Removal {
+  private Removal() {}
+
+  /** The disk that is registered at an address, or else one that has been removed from it. */
+  public static RaftMember diskAt(ClusterMap map, Endpoint address) {
+    return map.node(address)
+        .map(Assignment.Node::member)
+        .or(() -> map.removed().stream().filter(disk -> disk.node().equals(address)).findFirst())
+        .orElseThrow(
+            () ->
+                new IllegalStateException(
+                    address + " is not a member; herald cluster status lists the nodes that are"));
   }
 
-  private static void checkRoom(ClusterMap map, Endpoint address, long staying) {
-    int replicas = Placement.REPLICATION_FACTOR * (map.groups().size() - 1);
+  /** Returns the map with the disk marked as leaving. The survey must be of all nodes. */
+  public static ClusterMap start(Survey survey, RaftMember disk) {
+    ClusterMap map = survey.map();
+    if (state(map, disk).orElse(NodeState.LEAVING) == NodeState.LEAVING) {
+      return map;
+    }
+    int[] held =
+        survey.groups().filter(group -> survey.involved(group).contains(disk.node())).toArray();
+    for (int group : held) {
+      if (!survey.hasQuorum(group)) {
+        throw new IllegalStateException(
+            "the replicas of %s cannot be rebuilt. %s"
+                .formatted(disk.node(), survey.problem(group).orElseThrow()));
+      }
+    }
+    ClusterMap next = with(map, disk, NodeState.LEAVING);
+    if (held.length > 0 || survey.isUp(disk.node())) {
+      checkRoom(survey, next, disk.node());
+    }
+    return next;
+  }
+
+  private static void checkRoom(Survey survey, ClusterMap next, Endpoint address) {
+    long staying =
+        next.nodes().stream()
+            .filter(each -> each.state() == NodeState.ACTIVE && survey.isUp(each.address()))
+            .count();
+    int replicas = Placement.REPLICATION_FACTOR * (next.groups().size() - 1);
     if (staying < Placement.REPLICATION_FACTOR) {
       throw new IllegalStateException(
-          ("each message must be stored on three nodes, and without %s there would be"
-                  + " %d. Start another node first")
+          ("each message must be stored on three nodes, and without %s only %d would be"
+                  + " running. Start another node first")
               .formatted(address, staying));
     } else if (staying * Placement.REPLICAS_MAX < replicas) {
       throw new IllegalStateException(
@@ -68,5 +65,81 @@ public record Removal(ClusterMap map, int remainingReplicas) {
                   + " too few. To shrink further, restore a backup to a new cluster")
               .formatted(replicas, Placement.REPLICAS_MAX, staying, address));
     }
+  }
+
+  /** Returns the map in which the disk stays. Moves that have begun continue. */
+  public static ClusterMap cancel(ClusterMap map, RaftMember disk) {
+    NodeState state =
+        state(map, disk)
+            .orElseThrow(
+                () ->
+                    new IllegalStateException(
+                        disk.node()
+                            + " has already been removed, and can only join as a new node"));
+    return state == NodeState.LEAVING ? with(map, disk, NodeState.ACTIVE) : map;
+  }
+
+  /**
+   * Reports how far a removal has come. It is complete only if every group confirms that.
+   *
+   * @param plan for this survey
+   */
+  public static ClusterLayout.Removal progress(
+      Survey survey, RaftMember disk, Placement.Plan plan) {
+    ClusterMap map = survey.map();
+    Optional<NodeState> state = state(map, disk);
+    if (state.filter(known -> known != NodeState.LEAVING).isPresent()) {
+      throw new IllegalStateException(
+          "the removal of %s has been canceled, and it stays in the cluster"
+              .formatted(disk.node()));
+    }
+    int[] needing =
+        survey
+            .groups()
+            .filter(group -> !map.removed().contains(disk))
+            .filter(
+                group ->
+                    !survey.hasReleased(group, disk)
+                        || (state.isPresent() && hasAddress(survey, group, disk.node())))
+            .toArray();
+    // Other moves may make room, so a group is not blocked while one of them runs.
+    boolean isCopying = survey.groups().anyMatch(survey::isCopying);
+    List<String> obstacles =
+        IntStream.of(needing)
+            .mapToObj(
+                group ->
+                    survey.leader(group).isEmpty()
+                        ? survey.problem(group).or(() -> electing(group))
+                        : Optional.ofNullable(isCopying ? null : plan.obstacles().get(group)))
+            .flatMap(Optional::stream)
+            .toList();
+    return new ClusterLayout.Removal(
+        disk.toString(), needing.length, state.isPresent() && survey.responds(disk), obstacles);
+  }
+
+  private static Optional<String> electing(int group) {
+    return Optional.of("Raft group %d has no leader that responds".formatted(group));
+  }
+
+  /** The address may also be that of an earlier disk, which only this one would replace. */
+  private static boolean hasAddress(Survey survey, int group, Endpoint address) {
+    return survey.presumedNodes(group).contains(address)
+        || survey.map().assignment().of(group).contains(address);
+  }
+
+  /** Empty if the disk has been removed, or another has its address. */
+  private static Optional<NodeState> state(ClusterMap map, RaftMember disk) {
+    return map.node(disk.node())
+        .filter(node -> node.member().equals(disk))
+        .map(Assignment.Node::state);
+  }
+
+  private static ClusterMap with(ClusterMap map, RaftMember disk, NodeState state) {
+    return map.assigned(
+        map.nodes().stream()
+            .map(each -> each.member().equals(disk) ? each.in(state) : each)
+            .toList(),
+        map.assignment().replicas(),
+        map.assignment().groups());
   }
 }

@@ -42,7 +42,8 @@ public final class Survey {
     return map;
   }
 
-  Map<Endpoint, NodeStatus> statuses() {
+  /** Those of the nodes that respond. */
+  public Map<Endpoint, NodeStatus> statuses() {
     return statuses;
   }
 
@@ -64,9 +65,27 @@ public final class Survey {
         .or(() -> parts(group).stream().filter(part -> !part.members().isEmpty()).max(BY_LOG));
   }
 
-  /** A group's latest known members. If none of its replicas is running, this is an estimate. */
-  public List<RaftMember> members(int group) {
-    return newest(group).map(GroupStatus::members).orElseGet(() -> expectedMembers(group));
+  /** A group's members according to its newest running replica; empty if none is running. */
+  public Optional<List<RaftMember>> members(int group) {
+    return newest(group).map(GroupStatus::members);
+  }
+
+  /** The {@link #members}, or else an estimate. Nothing irreversible may follow from it. */
+  List<RaftMember> presumedMembers(int group) {
+    return members(group).orElseGet(() -> expectedMembers(group));
+  }
+
+  /**
+   * Whether a group's leader confirms that the group no longer depends on a disk. False while that
+   * is unknown.
+   */
+  boolean hasReleased(int group, RaftMember disk) {
+    return leader(group).filter(part -> part.hasReleased(disk)).isPresent();
+  }
+
+  /** Whether all groups have {@linkplain #hasReleased released} a disk. */
+  boolean isReleased(RaftMember disk) {
+    return groups().allMatch(group -> hasReleased(group, disk));
   }
 
   private List<RaftMember> expectedMembers(int group) {
@@ -85,9 +104,9 @@ public final class Survey {
     return isStarting || assigned.isEmpty() ? founders : assigned;
   }
 
-  /** The addresses of {@link #members}. */
-  public List<Endpoint> nodes(int group) {
-    return addresses(members(group).stream());
+  /** The addresses of {@link #presumedMembers}. */
+  List<Endpoint> presumedNodes(int group) {
+    return addresses(presumedMembers(group).stream());
   }
 
   private static List<Endpoint> addresses(Stream<RaftMember> members) {
@@ -96,7 +115,7 @@ public final class Survey {
 
   /** The nodes that have a replica of a group, should have one, or had one at their last report. */
   public Set<Endpoint> involved(int group) {
-    Set<Endpoint> all = new HashSet<>(nodes(group));
+    Set<Endpoint> all = new HashSet<>(presumedNodes(group));
     all.addAll(map.assignment().of(group));
     parts(group).forEach(part -> all.add(part.self().node()));
     return all;
@@ -104,6 +123,44 @@ public final class Survey {
 
   long bytes(int group) {
     return parts(group).stream().mapToLong(part -> part.content().bytes()).max().orElse(0);
+  }
+
+  /**
+   * The running nodes that have not read the archive that most nodes have read. Their topics could
+   * not deliver evicted messages, so they lead only if no other replica can.
+   */
+  public static List<Endpoint> withoutArchive(Map<Endpoint, NodeStatus.Activity> nodes) {
+    Map<Integer, Long> readers =
+        nodes.values().stream()
+            .map(NodeStatus.Activity::archiveId)
+            .filter(id -> id != 0)
+            .collect(Collectors.groupingBy(id -> id, Collectors.counting()));
+    long most = readers.values().stream().max(Comparator.naturalOrder()).orElse(0L);
+    return nodes.keySet().stream()
+        .filter(
+            node -> {
+              NodeStatus.Activity its = nodes.get(node);
+              boolean isOlder = its.archiveId() == 0 && !its.archiveProof().isEmpty();
+              return !isOlder && readers.getOrDefault(its.archiveId(), 0L) < most;
+            })
+        .sorted(Placement.BY_NAME)
+        .toList();
+  }
+
+  /** Whether a disk's node responds with that disk. */
+  boolean responds(RaftMember disk) {
+    NodeStatus status = statuses.get(disk.node());
+    return status != null && status.self().equals(disk);
+  }
+
+  /** Whether a group has a leader, and a running node is building a replica of it. */
+  boolean isCopying(int group) {
+    return leader(group).stream()
+        .anyMatch(
+            leader ->
+                parts(group).stream()
+                    .anyMatch(
+                        part -> !leader.hasMember(part.self()) && map.wants(group, part.self())));
   }
 
   /** Whether a node responds and replicates. */
@@ -142,27 +199,37 @@ public final class Survey {
               other ->
                   part.members().contains(other.self()) && BY_LOG.compare(other, longest) == 0);
     }
-    // Ratis does not let a leaving member stand for election, even if it has the longest log.
-    return all.stream()
-        .anyMatch(
-            other -> !other.leaving().contains(other.self()) && BY_LOG.compare(other, part) >= 0);
+    return all.stream().anyMatch(other -> mayStand(other) && BY_LOG.compare(other, part) >= 0);
+  }
+
+  /** Ratis does not let a leaving member stand for election, even if it has the longest log. */
+  private static boolean mayStand(GroupStatus part) {
+    return part.members().contains(part.self()) && !part.leaving().contains(part.self());
   }
 
   /** Whether a group can elect a leader. A change of members needs the old and the new majority. */
   public boolean hasQuorum(int group) {
-    return hasMajority(group, newest(group).map(GroupStatus::joining).orElse(List.of()))
-        && hasMajority(group, newest(group).map(GroupStatus::leaving).orElse(List.of()));
+    Optional<GroupStatus> candidate =
+        leader(group).or(() -> parts(group).stream().filter(Survey::mayStand).max(BY_LOG));
+    return hasMajorities(group, newest(group))
+        && (candidate.isEmpty() || hasMajorities(group, candidate));
   }
 
-  private boolean hasMajority(int group, List<RaftMember> except) {
-    List<RaftMember> voters =
-        members(group).stream().filter(each -> !except.contains(each)).toList();
+  private boolean hasMajorities(int group, Optional<GroupStatus> view) {
+    List<RaftMember> members =
+        view.map(GroupStatus::members).orElseGet(() -> expectedMembers(group));
+    return hasMajority(group, members, view.map(GroupStatus::joining).orElse(List.of()))
+        && hasMajority(group, members, view.map(GroupStatus::leaving).orElse(List.of()));
+  }
+
+  private boolean hasMajority(int group, List<RaftMember> members, List<RaftMember> except) {
+    List<RaftMember> voters = members.stream().filter(each -> !except.contains(each)).toList();
     return 2 * voters.stream().filter(voter -> canVote(voter, group)).count() > voters.size();
   }
 
   /** Why a group cannot serve requests and what helps; empty if it only needs an election. */
   public Optional<String> problem(int group) {
-    List<RaftMember> members = members(group);
+    List<RaftMember> members = presumedMembers(group);
     if (hasQuorum(group)) {
       return members.size() > 1
           ? Optional.empty()
@@ -209,7 +276,7 @@ public final class Survey {
       int group, Optional<Endpoint> leader, Optional<String> problem) {
     List<ClusterLayout.Replica> replicas =
         Stream.concat(
-                nodes(group).stream(),
+                presumedNodes(group).stream(),
                 map.assignment().of(group).stream().filter(node -> map.node(node).isPresent()))
             .distinct()
             .map(node -> replica(group, node))
@@ -228,7 +295,8 @@ public final class Survey {
         parts(group).stream().filter(each -> each.self().node().equals(node)).findFirst();
     int all = GroupStatus.Content.ALL_COPIED;
     int copied = part.map(own -> own.content().copiedPercent()).orElse(all);
-    if (!part.map(own -> members(group).contains(own.self())).orElse(nodes(group).contains(node))) {
+    if (!part.map(own -> presumedMembers(group).contains(own.self()))
+        .orElse(presumedNodes(group).contains(node))) {
       boolean hasData =
           part.filter(own -> copied < all || own.content().lastIndex() >= 0).isPresent();
       return new ClusterLayout.Replica(

@@ -39,11 +39,11 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   /** The health of a replica. */
   public enum Fitness {
     FIT,
-    /** The replica's disk is slow, or its node is still joining other groups. */
+    /** The replica's disk is slow or full, or its node is starting or cannot read the archive. */
     SLOW,
     /**
-     * The replica is damaged or incomplete, its disk is full, failing or stalled, or its node is
-     * shutting down.
+     * The replica is damaged or incomplete, its disk is failing or stalled, or its node is shutting
+     * down.
      */
     UNFIT;
 

@@ -36,7 +36,6 @@ import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.protocol.exceptions.NotLeaderException;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.DivisionInfo;
-import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -76,6 +75,7 @@ public final class ReplicaGroup {
   private RaftTransport transport;
   private volatile boolean isDiskFailing;
   private volatile boolean isDiskSlow;
+  private volatile boolean lacksArchive;
   private volatile boolean isAdmitted;
   private volatile boolean isStopping;
   private volatile String leader = "";
@@ -311,8 +311,8 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The first candidate that is responsive, in sync and has the given fitness. Empty unless this
-   * node leads and can transfer leadership, which Ratis refuses while members join or leave.
+   * The first candidate that is responsive, in sync and at least as fit as wanted. Empty unless
+   * this node leads and no change of members is being committed.
    */
   public Optional<RaftMember> successor(List<RaftMember> candidates, Fitness wanted) {
     return candidates.stream().filter(other -> maySucceed(other, wanted)).findFirst();
@@ -322,24 +322,35 @@ public final class ReplicaGroup {
     long begun = System.nanoTime();
     var remote = new RemoteReplica(this, other, () -> System.nanoTime() - begun < RETRY_NANOS);
     try {
-      return isResponsive(other) && isInSync(other) && isStable() && remote.fitness() == wanted;
+      return isResponsive(other)
+          && isInSync(other)
+          && isStable()
+          && remote.fitness().compareTo(wanted) <= 0;
     } catch (IOException e) {
       LOG.debug("Cannot check whether {} can lead", other, e);
       return false;
     }
   }
 
-  /** A joining member is a follower before it is in the configuration. */
   private boolean isStable() throws IOException {
     RaftServer.Division own = server.getDivision(id());
-    RaftConfiguration members = own.getRaftConf();
-    return own.getInfo().isLeaderReady()
-        && members.getPreviousPeers().isEmpty()
-        && followers().count() < members.getCurrentPeers().size();
+    return own.getInfo().isLeaderReady() && own.getRaftConf().getPreviousPeers().isEmpty();
+  }
+
+  /** Whether this node leads and has a follower that is not in the configuration yet. */
+  public boolean isAddingMember() {
+    return running()
+        .filter(own -> followers(own).count() >= own.getRaftConf().getCurrentPeers().size())
+        .filter(own -> own.getInfo().isLeader())
+        .isPresent();
   }
 
   /** Blocks, and returns whether the transfer succeeded. Only {@code RaftLeadership} calls this. */
   public boolean transferLeadership(RaftMember to) throws IOException {
+    if (isAddingMember()) {
+      return RatisInternals.handOver(
+          server.getDivision(id()), RaftPeers.id(to), Duration.ofMillis(TRANSFER_MILLIS));
+    }
     var request =
         new TransferLeadershipRequest(
             directClient, server.getId(), id(), 0, RaftPeers.id(to), TRANSFER_MILLIS);
@@ -368,7 +379,7 @@ public final class ReplicaGroup {
    * Checks whether this node's disk keeps up with the Raft log ({@link SlowDiskDetector}).
    *
    * @param isFailing whether the disk is rejecting writes or stalled in any group
-   * @param isSlow whether any group considers the disk slow
+   * @param isSlow whether any group considers the disk slow, or it is full
    * @param isBusy whether this node is starting, loading or short of CPU time
    */
   public void watchDisk(boolean isFailing, boolean isSlow, boolean isBusy) throws IOException {
@@ -425,7 +436,24 @@ public final class ReplicaGroup {
     if (isDiskFailing || isStopping) {
       return Fitness.UNFIT;
     }
-    return isDiskSlow || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
+    return isDiskSlow || lacksArchive || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
+  }
+
+  /** Sets whether this node cannot read the archive that most other nodes can. */
+  public void lacksArchive(boolean lacks) {
+    lacksArchive = lacks;
+  }
+
+  /** Why this node should not lead, to complete "because". */
+  public String handicap() {
+    if (hasBadDisk()) {
+      return "of a problem with this node's disk";
+    } else if (isStopping) {
+      return "this node is stopping";
+    }
+    return isAdmitted && lacksArchive
+        ? "this node has not read the --archive of the other nodes"
+        : "this node is still starting";
   }
 
   /** Records that this node has joined all of its groups. It runs no topics before that. */
@@ -440,7 +468,7 @@ public final class ReplicaGroup {
 
   /** Whether a follower has responded recently. */
   public boolean isResponsive(RaftMember follower) throws IOException {
-    return followers()
+    return followers(server.getDivision(id()))
         .anyMatch(
             each ->
                 each.getId().getId().equals(RaftPeers.id(follower).toByteString())
@@ -453,14 +481,8 @@ public final class ReplicaGroup {
   }
 
   /** Empty unless this node is the leader. */
-  private Stream<ServerRpcProto> followers() throws IOException {
-    return server
-        .getDivision(id())
-        .getInfo()
-        .getRoleInfoProto()
-        .getLeaderInfo()
-        .getFollowerInfoList()
-        .stream();
+  private static Stream<ServerRpcProto> followers(RaftServer.Division own) {
+    return own.getInfo().getRoleInfoProto().getLeaderInfo().getFollowerInfoList().stream();
   }
 
   private void proposeLater() {

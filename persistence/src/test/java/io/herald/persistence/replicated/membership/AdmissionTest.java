@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Admission.Step;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -60,6 +61,20 @@ class AdmissionTest {
     answers.keySet().retainAll(seeds.subList(1, 3));
     NodeStatus wiped = status(new RaftMember("new", seeds.get(0)), Set.of());
     assertThat(Admission.enter(wiped, false, seeds, answers).cluster()).isEmpty();
+  }
+
+  @Test
+  void noSeedBootstrapsWhileANodeThatHasContactedOneOfThemIsSilent() {
+    List<Endpoint> seeds = IntStream.rangeClosed(1, 3).mapToObj(i -> member(i).node()).toList();
+    NodeStatus contacted =
+        DiskIdentity.of(member(3), 0)
+            .contacted(List.of(member(4).node()))
+            .status("herald", "", Optional.empty(), List.of(), Set.of());
+    var answers = new HashMap<>(Map.of(seeds.get(1), newcomer(2), seeds.get(2), contacted));
+    assertThat(Admission.enter(newcomer(1), false, seeds, answers).reason())
+        .startsWith("Waiting for " + member(4).node());
+    answers.put(member(4).node(), newcomer(4));
+    assertThat(Admission.enter(newcomer(1), false, seeds, answers).cluster()).isPresent();
   }
 
   /** In Kubernetes, a name may resolve to its pod's previous address. */

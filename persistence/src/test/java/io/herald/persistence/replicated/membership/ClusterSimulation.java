@@ -3,10 +3,13 @@ package io.herald.persistence.replicated.membership;
 import static io.herald.persistence.replicated.membership.SimulationChecker.check;
 
 import io.herald.cluster.membership.ClusterLayout.NodeState;
+import io.herald.cluster.membership.RecoveryReport.Source;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.membership.SimulatedNode.Disk;
 import io.herald.persistence.replicated.membership.SimulatedReplica.Log;
+import io.herald.protocol.text.GoDuration;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -22,6 +25,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -29,11 +33,12 @@ import java.util.stream.Stream;
 /**
  * A replicated cluster in one thread: the real rules of this package on a model of Raft and of the
  * store. Processes are killed, links fail, disks fill up and are lost, damaged and restored, and an
- * operator adds, removes, recovers and detaches nodes. A seed reproduces the whole run.
+ * careless operator adds, removes, recovers and detaches nodes, reuses addresses, wipes the seeds
+ * and changes settings. A seed reproduces the whole run.
  *
  * <ul>
  *   <li>Safety: a key has one owner, which has all of its acknowledged data unless a recovery has
- *       announced the loss ({@link SimulationChecker}).
+ *       announced the loss. No disk with a last copy is discarded ({@link SimulationChecker}).
  *   <li>Liveness: when the faults end, the cluster converges. It needs a recovery only for groups
  *       in which no majority has intact data.
  * </ul>
@@ -41,6 +46,8 @@ import java.util.stream.Stream;
 final class ClusterSimulation {
   private static final int NODES_MAX = 7; // that random faults add
   private static final int SMALL_KEYS = 24;
+  private static final List<Optional<String>> RETENTIONS =
+      List.of(Optional.of("720h"), Optional.of("1h"), Optional.empty());
 
   /** Past or potential bugs. The simulation must find each of them. */
   enum Fault {
@@ -91,7 +98,19 @@ final class ClusterSimulation {
     /** Nodes are replaced even if a third of them is silent. */
     REPAIRS_DURING_AN_OUTAGE(0),
     /** A surplus member is removed without checking the replicas that stay. */
-    REMOVES_WITHOUT_CHECKING(0);
+    REMOVES_WITHOUT_CHECKING(0),
+    /** A silent node is banned if the groups are merely presumed not to need it. */
+    BANS_BY_ESTIMATE(0),
+    /** A recovery takes an empty replica for fully copied. */
+    RECOVERS_FROM_AN_EMPTY_REPLICA(0),
+    /** A removal counts a silent node among those that stay. */
+    COUNTS_SILENT_NODES(0),
+    /** Empty seeds bootstrap although a running cluster has contacted them. */
+    FORGETS_CONTACTS(0),
+    /** A removal is polled by repeating it, for whichever disk has the address. */
+    REMOVES_BY_ADDRESS(0),
+    /** A shorter retention applies once the nodes that respond have it. */
+    SILENT_NODES_AGREE(0);
 
     /** The first seed that exposed this fault at the time of writing. */
     final long seed;
@@ -116,7 +135,7 @@ final class ClusterSimulation {
   private final Map<Endpoint, SimulatedNode> hosts = new LinkedHashMap<>(); // on the network
   private final List<SimulatedNode> lost = new ArrayList<>();
   private final Set<SimulatedNode> named = new HashSet<>(); // in a recovery or a removal
-  private final List<Endpoint> removing = new ArrayList<>();
+  private final Map<Endpoint, Optional<RaftMember>> removing = new LinkedHashMap<>(); // once begun
   private final Set<Set<Endpoint>> cut = new HashSet<>(); // pairs of nodes without a link
   private final Map<String, Integer> completed = new TreeMap<>(); // by operation
   private final IdentityHashMap<Assignment, Map<Endpoint, List<Integer>>> indexes =
@@ -127,6 +146,9 @@ final class ClusterSimulation {
   private boolean isPublishing = true;
   private int addresses;
   private int replicasMax;
+  private int seedsMax = 3;
+  private boolean changesSettings;
+  private Duration acceptedRetention = Duration.ofDays(30); // the shortest that all have had
 
   private ClusterSimulation(
       Random random, Set<Fault> faults, int keys, int zones, boolean isUpgraded) {
@@ -145,6 +167,9 @@ final class ClusterSimulation {
         new ClusterSimulation(
             random, faults, SMALL_KEYS, random.nextInt(1, 4), random.nextInt(3) == 0);
     cluster.growTo(Math.max(3, random.nextInt(2, 6)));
+    cluster.seedsMax = random.nextBoolean() ? 3 : NODES_MAX;
+    cluster.changesSettings = random.nextInt(4) == 0;
+    cluster.nodes.forEach(node -> node.retention = RETENTIONS.get(0));
     return cluster;
   }
 
@@ -212,7 +237,62 @@ final class ClusterSimulation {
   }
 
   List<Endpoint> seeds() {
-    return nodes.stream().limit(isSmall() ? nodes.size() : 3).map(node -> node.address).toList();
+    return nodes.stream().limit(seedsMax).map(node -> node.address).toList();
+  }
+
+  /**
+   * Seeds wait for a running cluster to contact them. If it is cut off from all of them, they
+   * cannot know that it exists: see "Known gaps" in docs/reliability.md.
+   */
+  boolean hasContactedTheSeeds() {
+    List<SimulatedNode> seeds = nodes.subList(0, seeds().size());
+    return nodes.stream()
+        .filter(node -> !seeds.contains(node))
+        .filter(node -> node.identity.cluster().isPresent() || node.disk.hasData())
+        .allMatch(
+            node -> seeds.stream().anyMatch(seed -> seed.disk.contactedBy.contains(node.address)));
+  }
+
+  boolean changesSettings() {
+    return changesSettings;
+  }
+
+  /** The operator accepts a retention by giving it to all members. */
+  void onComparison(Set<Endpoint> members) {
+    List<Optional<String>> flags =
+        members.stream()
+            .map(hosts::get)
+            .map(node -> node == null ? Optional.of("") : node.retention)
+            .distinct()
+            .toList();
+    if (flags.equals(List.of(RETENTIONS.get(1)))) {
+      acceptedRetention = Duration.ofHours(1);
+    }
+    if (nodes.stream().noneMatch(node -> node.disk.settings.version() > 0)
+        && !flags.isEmpty()
+        && !flags.equals(List.of(RETENTIONS.get(0)))) { // the nodes have never agreed
+      acceptedRetention = Collections.min(List.of(acceptedRetention, Duration.ofDays(3)));
+    }
+  }
+
+  void checkRetention(String age) {
+    if (Boolean.getBoolean("dbg2"))
+      System.out.println(
+          tick
+              + " "
+              + age
+              + " "
+              + acceptedRetention
+              + nodes.stream()
+                  .map(
+                      n ->
+                          n.address.host()
+                              + n.retention
+                              + n.disk.settings.version()
+                              + n.disk.settings.agreed().get("retention-age")
+                              + n.identity.map().map(m -> m.activeNodes().size()))
+                  .toList()); // DBG
+    check(GoDuration.parse(age).compareTo(acceptedRetention) >= 0, "the retention is cut", age);
   }
 
   Optional<SimulatedNode> reach(SimulatedNode from, Endpoint address) {
@@ -255,6 +335,11 @@ final class ClusterSimulation {
     checker.onClusterGone();
   }
 
+  /** A node that was named as lost must stay away while others may not know that. */
+  void onWipe() {
+    hosts.values().retainAll(nodes);
+  }
+
   /** Aims the next fault at a group that is splitting. */
   void onSplitting(List<RaftMember> members) {
     if (fails(2)) {
@@ -280,6 +365,27 @@ final class ClusterSimulation {
   void run(int ticks) {
     for (int i = 0; i < ticks; i++) {
       tick++;
+      if (Integer.getInteger("key") != null) {
+        int k = Integer.getInteger("key");
+        System.out.println(
+            tick
+                + " ack "
+                + checker.acknowledged(k).serial()
+                + " "
+                + nodes.stream()
+                    .map(
+                        n ->
+                            n.address.host()
+                                + (n.isUp ? "" : "!")
+                                + " "
+                                + n.disk.store[k].length()
+                                + "/"
+                                + n.disk.store[k].serial()
+                                + n.identity.claims().keySet().stream().sorted().toList()
+                                + n.identity.recovering()
+                                + n.disk.quarantined.keySet())
+                    .toList());
+      } // DBG
       List<SimulatedNode> order = new ArrayList<>(hosts.values());
       Collections.shuffle(order, random);
       for (SimulatedNode node : order) {
@@ -366,14 +472,23 @@ final class ClusterSimulation {
       isolate(node);
     } else if (dice < 122) {
       node.stop();
+      if (changesSettings) {
+        node.retention = RETENTIONS.get(random.nextInt(RETENTIONS.size()));
+      }
     } else if (dice < 130) {
       node.foreignBytes = random.nextInt(6) * SimulatedNode.DISK_BYTES / 5;
     } else if (dice < 135) {
       nodes.forEach(SimulatedNode::stop);
+    } else if (dice < 136) {
+      nodes.subList(0, Math.min(3, nodes.size())).forEach(SimulatedNode::wipe);
+    } else if (dice < 138) {
+      regret();
     } else if (dice < 150) {
       growTo(Math.min(NODES_MAX, nodes.size() + 1));
-    } else if (dice < 159) {
+    } else if (dice < 155) {
       remove(node);
+    } else if (dice < 159) {
+      evacuate(node);
     } else if (dice < 160) {
       detach(node);
     } else if (dice < 163) {
@@ -415,7 +530,8 @@ final class ClusterSimulation {
   /** Makes entries that other members rely on unreadable. */
   private void damage(SimulatedNode node) {
     SimulatedReplica own = node.disk.replicas.get(random.nextInt(1 + checker.groups().size()));
-    if (own != null && own.log.size() > own.durable) {
+    // Damage to the replica that a recovery has chosen is a loss beyond its dry run.
+    if (own != null && own.log.size() > own.durable && node.identity.recovering().isEmpty()) {
       node.stop();
       own.log.subList(random.nextInt(own.durable, own.log.size()), own.log.size()).clear();
       own.isDamaged = true;
@@ -456,7 +572,9 @@ final class ClusterSimulation {
   void bringBack() {
     for (SimulatedNode node : List.copyOf(lost)) {
       if (!named.contains(node)) {
-        nodes.add(node);
+        // A detached node must remain a seed.
+        nodes.add(
+            node.identity.cluster().isEmpty() && node.disk.hasData() ? 0 : nodes.size(), node);
         lost.remove(node);
         hosts.put(node.address, node);
         count("return");
@@ -492,10 +610,46 @@ final class ClusterSimulation {
     return nodes.stream().filter(SimulatedNode::isController).findFirst();
   }
 
-  /** {@code herald cluster remove}, which is repeated until the node can be shut down. */
+  /** {@code herald cluster remove}, which waits until the node can be shut down. */
   void remove(SimulatedNode node) {
-    if (!removing.contains(node.address)) {
-      removing.add(node.address);
+    removing.putIfAbsent(node.address, Optional.empty());
+  }
+
+  /** Cancels a removal, or starts a new node at the address of one that is being removed. */
+  private void regret() {
+    SimulatedNode node =
+        nodes.stream().filter(any -> removing.containsKey(any.address)).findFirst().orElse(null);
+    if (node != null && random.nextBoolean()) {
+      node.wipe();
+    } else if (node != null) {
+      controller()
+          .filter(controller -> controller.map().hasRegistered(node.self()))
+          .ifPresent(
+              controller -> controller.decide(() -> Removal.cancel(controller.map(), node.self())));
+    }
+  }
+
+  /** Moves to new machines: removes all members of one of a node's groups at once. */
+  private void evacuate(SimulatedNode node) {
+    List<SimulatedReplica> own = List.copyOf(node.disk.replicas.values());
+    if (!own.isEmpty()) {
+      List<RaftMember> members = own.get(random.nextInt(own.size())).all();
+      nodes.stream().filter(any -> members.contains(any.self())).forEach(this::remove);
+      growTo(Math.min(NODES_MAX, nodes.size() + members.size()));
+    }
+  }
+
+  /** Aims a fault at the replicas of a group that are all about to leave it. */
+  private void silenceLeavingGroup(SimulatedNode controller) {
+    for (ClusterMap.Group group : checker.groups()) {
+      List<SimulatedNode> holders =
+          nodes.stream().filter(node -> node.replica(group).isPresent()).toList();
+      if (!holders.isEmpty()
+          && !holders.contains(controller)
+          && removing.containsKey(holders.get(0).address)
+          && fails(2)) {
+        holders.forEach(this::isolate);
+      }
     }
   }
 
@@ -506,6 +660,9 @@ final class ClusterSimulation {
         shutDown(node.address);
         count("rejection");
       }
+    }
+    if (!isFaulty && nodes.stream().allMatch(node -> node.status().cluster().isEmpty())) {
+      abandon();
     }
     recover(Set.of());
     controller()
@@ -522,9 +679,10 @@ final class ClusterSimulation {
                                 .isPresent())
                     .forEach(this::remove);
               }
-              for (Endpoint node : List.copyOf(removing)) {
-                controller.decide(() -> continueRemoval(controller.survey(), node));
+              for (Endpoint node : List.copyOf(removing.keySet())) {
+                controller.decide(() -> continueRemoval(controller, node));
               }
+              silenceLeavingGroup(controller);
               long leaving =
                   nodes.stream()
                       .flatMap(node -> controller.map().node(node.address).stream())
@@ -535,18 +693,61 @@ final class ClusterSimulation {
     growTo(Placement.REPLICATION_FACTOR);
   }
 
-  private ClusterMap continueRemoval(Survey survey, Endpoint node) {
-    try {
-      Removal removal = Removal.of(survey, node);
-      if (removal.remainingReplicas() == 0 && removal.map().equals(survey.map())) {
-        shutDown(node);
-        count("removal");
+  /** All replicas are gone, but some nodes are still waiting for them. */
+  private void abandon() {
+    for (SimulatedNode node : nodes) {
+      if (node.identity.cluster().isPresent()
+          || (!node.disk.hasData() && node.identity.contactedBy().isPresent())) {
+        node.wipe();
       }
-      return removal.map();
-    } catch (IllegalStateException refused) {
-      removing.remove(node);
-      return survey.map();
     }
+  }
+
+  private ClusterMap continueRemoval(SimulatedNode controller, Endpoint node) {
+    Survey survey = controller.survey();
+    try {
+      Optional<RaftMember> disk = removing.get(node);
+      if (disk.isEmpty() || has(Fault.REMOVES_BY_ADDRESS)) {
+        RaftMember current = Removal.diskAt(survey.map(), node);
+        ClusterMap next = startRemoval(survey, current);
+        if (!next.equals(survey.map())) {
+          check(disk.orElse(current).equals(current), "a node's successor is removed", current);
+          return next;
+        }
+        disk = disk.or(() -> Optional.of(current));
+        removing.put(node, disk);
+      }
+      var noObstacles = new Placement.Plan(survey.map(), List.of(), Map.of());
+      if (Removal.progress(survey, disk.orElseThrow(), noObstacles).remainingReplicas() == 0) {
+        onRemoved(survey.map(), disk.orElseThrow());
+      }
+    } catch (IllegalStateException refusedOrCanceled) {
+      removing.remove(node);
+    }
+    return survey.map();
+  }
+
+  private ClusterMap startRemoval(Survey survey, RaftMember disk) {
+    Set<Endpoint> responding = Set.copyOf(survey.statuses().keySet());
+    if (has(Fault.COUNTS_SILENT_NODES)) {
+      nodes.forEach(any -> survey.statuses().putIfAbsent(any.address, any.status()));
+    }
+    ClusterMap next = Removal.start(survey, disk);
+    if (survey.isUp(disk.node())) {
+      SimulationChecker.onRemoval(survey.map(), next, responding);
+    }
+    return next;
+  }
+
+  private void onRemoved(ClusterMap map, RaftMember disk) {
+    if (!map.removed().contains(disk)) {
+      checker.onDiscarded(disk);
+    }
+    removing.remove(disk.node());
+    if (map.node(disk.node()).filter(other -> !other.member().equals(disk)).isEmpty()) {
+      shutDown(disk.node());
+    }
+    count("removal");
   }
 
   private void shutDown(Endpoint address) {
@@ -593,16 +794,33 @@ final class ClusterSimulation {
         .filter(
             node ->
                 survey.map().node(node).isPresent()
-                    || survey.groups().anyMatch(group -> survey.nodes(group).contains(node)))
+                    || survey
+                        .groups()
+                        .anyMatch(group -> survey.presumedNodes(group).contains(node)))
         .forEach(names::add);
     if (statuses.values().stream()
         .allMatch(node -> node.map().equals(coordinator.identity.map()))) {
       try {
-        execute(coordinator, survey, Recovery.of(survey, names, responding, tick));
+        execute(coordinator, survey, Recovery.of(survey, names, responding, stored(survey), tick));
       } catch (IllegalStateException refused) {
         count("refused recovery");
+        if (Boolean.getBoolean("dbg")) System.out.println(tick + " " + refused.getMessage()); // DBG
       }
     }
+  }
+
+  private Map<Endpoint, long[]> stored(Survey survey) {
+    Map<Endpoint, long[]> all = new HashMap<>();
+    for (Endpoint address : survey.statuses().keySet()) {
+      long[] bytes = hosts.get(address).disk.messages(survey.map().keys());
+      for (GroupStatus part : survey.statuses().get(address).parts()) {
+        if (has(Fault.RECOVERS_FROM_AN_EMPTY_REPLICA) && part.content().lastIndex() < 0) {
+          bytes[part.number()] = Long.MAX_VALUE;
+        }
+      }
+      all.put(address, bytes);
+    }
+    return all;
   }
 
   private void execute(SimulatedNode coordinator, Survey survey, Recovery recovery) {
@@ -610,12 +828,22 @@ final class ClusterSimulation {
     for (Recovery.Restart restart : recovery.restarts()) {
       ClusterMap.Group group = survey.map().group(restart.group());
       check(!hasIntactMajority(group), "a group with an intact majority is recovered", group);
+      ToLongFunction<Endpoint> messages =
+          node -> hosts.get(node).disk.messages(survey.map().keys())[group.number()];
+      check(
+          restart.source() == Source.COMPLETE
+              || messages.applyAsLong(restart.founder().node()) > 0
+              || survey.statuses().keySet().stream().mapToLong(messages).sum() == 0,
+          "a recovery prefers an empty replica to the last copy",
+          restart);
       nodes.stream()
-          .filter(node -> survey.members(group.number()).contains(node.self()))
+          .filter(node -> survey.presumedMembers(group.number()).contains(node.self()))
           .flatMap(node -> node.replica(group).stream())
           .filter(own -> own.applied >= own.catchUpEnd)
           .forEach(survivors::add);
     }
+    if (Boolean.getBoolean("dbg"))
+      System.out.println("RECOVERY " + recovery.restarts() + this); // DBG
     checker.onRecovery(recovery, survivors);
     named.addAll(lost);
     recoveries++;
@@ -638,6 +866,7 @@ final class ClusterSimulation {
   /** {@code herald cluster recover --standalone}, after which the node bootstraps a new cluster. */
   private void detach(SimulatedNode node) {
     if (checker.writes() > 0) {
+      Collections.swap(nodes, 0, nodes.indexOf(node)); // it must be a seed
       nodes.forEach(SimulatedNode::wipe);
       Arrays.setAll(node.disk.store, checker::acknowledged);
       node.disk.sync();
@@ -685,10 +914,13 @@ final class ClusterSimulation {
         .filter(
             group ->
                 !isPlaced(group, map.assignment().of(group.number()))
-                    || (map.keys().hasMessages(group.number())
-                        && !written.contains(group.number())))
+                    || (hasKeys(map.keys(), group.number()) && !written.contains(group.number())))
         .findFirst()
         .map(group -> "group " + group.number() + " is incomplete");
+  }
+
+  private boolean hasKeys(KeySpace space, int group) {
+    return IntStream.range(0, keys).anyMatch(key -> space.groupOf(key) == group);
   }
 
   private boolean isPlaced(ClusterMap.Group group, List<Endpoint> assigned) {

@@ -37,7 +37,7 @@ class PlacementTest {
   }
 
   private int remove(RaftMember member) {
-    cluster.map = Removal.of(cluster.survey(), member.node()).map();
+    cluster.map = Removal.start(cluster.survey(), member);
     int copied = cluster.settle();
     assertThat(cluster.replicas(member)).isZero();
     cluster.zones.remove(member);
@@ -152,6 +152,20 @@ class PlacementTest {
   }
 
   @Test
+  void fullDisksSplitGroupsThatAreTooLargeToMoveOrSaySo() {
+    cluster = new SurveyedCluster("---");
+    cluster.groupBytes = 330;
+    cluster.reserveBytes = 50;
+    assertThat(cluster.warnings()).hasSize(3).allMatch(text -> text.contains("is full"));
+    cluster.add("-");
+    cluster.foreignBytes.put(member(3), 650L);
+    cluster.decide(true);
+    assertThat(cluster.targets()).isEmpty();
+    assertThat(cluster.map.wantsSplit(cluster.map.keys().nextToSplit())).isTrue();
+    assertThat(cluster.warnings()).isEmpty();
+  }
+
+  @Test
   void anotherZoneIsNoReasonToFillADisk() {
     cluster = new SurveyedCluster("----");
     cluster.zones.replaceAll((member, none) -> member.equals(member(0)) ? "a" : "b");
@@ -204,7 +218,7 @@ class PlacementTest {
     cluster.lose(0, 3);
     assertThat(cluster.settle()).isZero();
     assertThat(cluster.warnings()).singleElement().asString().contains("2 of 6 nodes are down");
-    cluster.map = Removal.of(cluster.survey(), node(0)).map();
+    cluster.map = Removal.start(cluster.survey(), member(0));
     cluster.decide(true);
     assertThat(cluster.targets()).hasSize(3).doesNotContain(node(3));
   }
@@ -223,7 +237,7 @@ class PlacementTest {
   @Test
   void aMoveToASilentNodeGetsAnotherTarget() {
     cluster = new SurveyedCluster("-------");
-    cluster.map = Removal.of(cluster.survey(), node(0)).map();
+    cluster.map = Removal.start(cluster.survey(), member(0));
     cluster.decide(false);
     Endpoint target = cluster.targets().get(0);
     cluster.silences.put(target, Placement.CANCEL_AFTER);

@@ -1,5 +1,7 @@
 package io.herald.persistence.replicated.membership;
 
+import io.herald.cluster.membership.ClusterLayout.NodeState;
+import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Admission.Step;
 import io.herald.persistence.replicated.membership.ClusterSimulation.Fault;
@@ -34,6 +36,7 @@ import java.util.stream.IntStream;
  */
 final class SimulatedNode {
   static final long DISK_BYTES = 1_000_000;
+  static final String RETENTION = "retention-age";
   private static final long RESERVE_BYTES = 10_000;
   private static final int KEPT_ENTRIES = 4;
   private static final int CALM_TICKS = 4;
@@ -46,6 +49,8 @@ final class SimulatedNode {
     final Map<Integer, SimulatedReplica> quarantined = new TreeMap<>();
     Log[] store; // by key
     Log[] synced; // what survives a power failure
+    final Set<Endpoint> contactedBy = new HashSet<>(); // ground truth
+    DataSettings settings = DataSettings.NONE;
 
     Disk(RaftMember self, int keys) {
       identity = DiskIdentity.of(self, 0);
@@ -58,12 +63,22 @@ final class SimulatedNode {
       identity = original.identity;
       original.replicas.forEach((group, own) -> replicas.put(group, new SimulatedReplica(own)));
       quarantined.putAll(original.quarantined);
+      settings = original.settings;
       store = original.store.clone();
       sync();
     }
 
     void sync() {
       synced = store.clone();
+    }
+
+    /** The number of stored messages, by group. */
+    long[] messages(KeySpace keys) {
+      var counts = new long[keys.groups()];
+      for (int key = 0; key < store.length; key++) {
+        counts[keys.groupOf(key)] += store[key].length();
+      }
+      return counts;
     }
 
     boolean hasData() {
@@ -77,6 +92,7 @@ final class SimulatedNode {
   private final Random random;
   Disk disk;
   Optional<Disk> backup = Optional.empty();
+  Optional<String> retention = Optional.empty(); // its flag
   long foreignBytes; // of other files on its disk
   boolean isUp;
   int sentRequests; // for a status
@@ -171,6 +187,9 @@ final class SimulatedNode {
 
   void wipe() {
     isUp = false;
+    if (disk != null) {
+      cluster.onWipe();
+    }
     mount(new Disk(RaftMember.create(address, random), cluster.keys));
   }
 
@@ -227,6 +246,7 @@ final class SimulatedNode {
         && disk.quarantined.isEmpty()
         && !disk.hasData()
         && !(identity.claims().isEmpty() && map().hasRegistered(self()))) {
+      disk.sync();
       persist(identity.alone(random));
     }
     if (identity.cluster().isPresent()) {
@@ -234,6 +254,11 @@ final class SimulatedNode {
       new TreeSet<>(identity.claims().keySet()).forEach(this::releaseIfSuperseded);
     }
     disk.replicas.values().forEach(own -> own.start(self()));
+    disk.settings =
+        new DataSettings(
+            disk.settings.version(),
+            disk.settings.agreed(),
+            retention.map(age -> Map.of(RETENTION, age)).orElse(Map.of()));
     isUp = true;
     hasNews = true;
   }
@@ -267,14 +292,18 @@ final class SimulatedNode {
 
   /** See {@code Replicas.enter}. */
   private boolean enter() {
-    Map<Endpoint, NodeStatus> answers = pollAll();
     List<Endpoint> seeds = new ArrayList<>(cluster.seeds());
+    Map<Endpoint, NodeStatus> answers = pollTransitively(seeds);
+    answers.putAll(pollTransitively(Admission.contacts(status(), seeds, answers)));
     if (cluster.has(Fault.BEGINS_WITHOUT_ALL)) {
       seeds.removeIf(seed -> !seed.equals(address) && !answers.containsKey(seed));
     }
     Optional<Cluster> found = Admission.enter(status(), disk.hasData(), seeds, answers).cluster();
     if (found.isPresent()) {
       boolean isNew = answers.values().stream().allMatch(other -> other.cluster().isEmpty());
+      if (isNew && !disk.hasData() && !cluster.hasContactedTheSeeds()) {
+        return false;
+      }
       persist(
           identity
               .in(isNew ? cluster.onBootstrap(this, found.get()) : found.get())
@@ -321,9 +350,34 @@ final class SimulatedNode {
     if (isUp && random.nextInt(10) == 0) {
       makeDurable();
     }
+    if (isUp
+        && cluster.changesSettings()
+        && (disk.settings.version() == 0 || random.nextInt(4) == 0)) {
+      compareSettings();
+    }
     if (isUp && hasNews && !cluster.fails(2)) {
       announce();
     }
+  }
+
+  /** See {@code NodeAgreement}. */
+  private void compareSettings() {
+    Map<Endpoint, DataSettings> others = new HashMap<>();
+    cluster.reachedBy(this).stream()
+        .filter(other -> other.identity.cluster().equals(identity.cluster()))
+        .forEach(other -> others.put(other.address, other.disk.settings));
+    Set<Endpoint> members = map().activeNodes();
+    cluster.onComparison(members);
+    boolean isEveryone =
+        members.contains(address)
+            && members.stream()
+                .allMatch(
+                    node ->
+                        node.equals(address)
+                            || others.containsKey(node)
+                            || cluster.has(Fault.SILENT_NODES_AGREE));
+    disk.settings = disk.settings.among(others.values(), isEveryone);
+    cluster.checkRetention(disk.settings.inEffect().get(RETENTION));
   }
 
   /** Spares a large cluster from visiting every group on every node in every tick. */
@@ -376,19 +430,35 @@ final class SimulatedNode {
   }
 
   /** See {@code StatusExchange.pollTransitively}. */
-  Map<Endpoint, NodeStatus> pollAll() {
+  private Map<Endpoint, NodeStatus> pollTransitively(List<Endpoint> first) {
     Map<Endpoint, NodeStatus> answers = new LinkedHashMap<>();
-    for (SimulatedNode other : cluster.reachedBy(this)) {
-      boolean isEarly = cluster.has(Fault.ANSWERS_TOO_EARLY) && random.nextInt(3) == 0;
-      answers.put(
-          other.address,
-          isEarly
-              ? DiskIdentity.of(other.self(), 0)
-                  .status("herald", other.zone, Optional.empty(), List.of(), Set.of())
-              : other.status());
-      sentRequests++;
+    Set<Endpoint> asked = new HashSet<>(Set.of(address));
+    List<Endpoint> next = new ArrayList<>(first);
+    for (int i = 0; i < next.size(); i++) {
+      Optional<SimulatedNode> other =
+          asked.add(next.get(i)) ? cluster.reach(this, next.get(i)) : Optional.empty();
+      if (other.isPresent()) {
+        NodeStatus answer = statusOf(other.get());
+        answers.put(next.get(i), answer);
+        next.addAll(answer.nodes().distinct().sorted(Placement.BY_NAME).toList());
+      }
     }
     return answers;
+  }
+
+  /** Stands for a transitive poll by a node that knows the others. */
+  Map<Endpoint, NodeStatus> pollAll() {
+    Map<Endpoint, NodeStatus> answers = new LinkedHashMap<>();
+    cluster.reachedBy(this).forEach(other -> answers.put(other.address, statusOf(other)));
+    return answers;
+  }
+
+  private NodeStatus statusOf(SimulatedNode other) {
+    sentRequests++;
+    return cluster.has(Fault.ANSWERS_TOO_EARLY) && random.nextInt(3) == 0
+        ? DiskIdentity.of(other.self(), 0)
+            .status("herald", other.zone, Optional.empty(), List.of(), Set.of())
+        : other.status();
   }
 
   private void findNeighbors() {
@@ -403,6 +473,9 @@ final class SimulatedNode {
     schedule
         .due(peers, isController() ? peers : neighbors, cluster.nanos())
         .forEach(node -> ask(node, false, false));
+    cluster.seeds().stream()
+        .filter(seed -> !seed.equals(address) && !statuses.containsKey(seed))
+        .forEach(seed -> ask(seed, false, false));
   }
 
   void announce() {
@@ -427,8 +500,12 @@ final class SimulatedNode {
     if (other == null) {
       onSilence(node);
       return;
+    } else if (other.identity.cluster().isEmpty()
+        && identity.cluster().isPresent()
+        && other.disk.contactedBy.add(address)
+        && !cluster.has(Fault.FORGETS_CONTACTS)) {
+      other.persist(other.identity.contacted(List.of(address)));
     }
-
     onStatus(
         node,
         waits || cluster.tick - other.statusTick >= cluster.pollTicks
@@ -508,11 +585,27 @@ final class SimulatedNode {
     decide(
         () -> {
           ClusterMap next = plan(cluster.tick - calmSince >= CALM_TICKS).map();
+          if (cluster.has(Fault.BANS_BY_ESTIMATE)) {
+            next = next.without(presumedGone(next));
+          }
+          next.removed().stream()
+              .filter(disk -> !map().removed().contains(disk))
+              .forEach(cluster.checker::onDiscarded);
           Set<Endpoint> responding = new HashSet<>(statuses.keySet());
           responding.add(address);
           SimulationChecker.onPlan(map(), next, responding);
           return next;
         });
+  }
+
+  private List<RaftMember> presumedGone(ClusterMap planned) {
+    Survey survey = new Survey(planned, survey().statuses());
+    return planned.nodes().stream()
+        .filter(node -> node.state() == NodeState.LEAVING && !survey.isUp(node.address()))
+        .filter(
+            node -> survey.groups().noneMatch(any -> survey.involved(any).contains(node.address())))
+        .map(Assignment.Node::member)
+        .toList();
   }
 
   /** Proposes a map if this node is the controller and its last proposal has been applied. */

@@ -176,6 +176,29 @@ final class SimulationChecker {
     }
   }
 
+  /** Checks that a disk that is banned, or that the operator may wipe, has no last copy. */
+  void onDiscarded(RaftMember disk) {
+    for (ClusterMap.Group group : groups()) {
+      List<Entry> log = committed.getOrDefault(group.id(), List.of());
+      List<RaftMember> members =
+          log.isEmpty() ? group.founders() : log.get(log.size() - 1).configuration().members();
+      check(
+          !members.contains(disk) || members.size() > Placement.REPLICATION_FACTOR,
+          "a disk is discarded while group " + group.number() + " needs it",
+          disk);
+    }
+  }
+
+  /** Checks that a removal starts only if its replicas have somewhere to go. */
+  static void onRemoval(ClusterMap before, ClusterMap after, Set<Endpoint> responding) {
+    check(
+        after.activeNodes().equals(before.activeNodes())
+            || after.activeNodes().stream().filter(responding::contains).count()
+                >= Placement.REPLICATION_FACTOR,
+        "a removal leaves too few running nodes",
+        responding);
+  }
+
   /** Checks a decision of a controller that hears from the given nodes. */
   static void onPlan(ClusterMap before, ClusterMap after, Set<Endpoint> responding) {
     List<Assignment.Node> silent =

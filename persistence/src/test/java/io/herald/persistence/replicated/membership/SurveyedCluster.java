@@ -88,8 +88,26 @@ final class SurveyedCluster {
         content);
   }
 
+  /** A follower like the given one, with another content. */
+  static GroupStatus with(GroupStatus part, GroupStatus.Content content) {
+    return new GroupStatus(
+        part.number(),
+        part.id(),
+        part.self(),
+        -1,
+        false,
+        part.members(),
+        List.of(),
+        List.of(),
+        part.since(),
+        Map.of(),
+        content);
+  }
+
   DiskIdentity identity(RaftMember self) {
-    var own = new DiskIdentity(self, 0, Optional.of(cluster), Optional.of(map), Map.of(), Set.of());
+    var own =
+        new DiskIdentity(
+            self, 0, Optional.of(cluster), Optional.of(map), Map.of(), Set.of(), Optional.empty());
     for (ClusterMap.Group group : map.groups()) {
       own = members.get(group.number()).contains(self) ? own.joining(group) : own;
     }
@@ -131,8 +149,12 @@ final class SurveyedCluster {
     map = Placement.plan(survey(), silences, REPLACE_AFTER, isCalm).map();
   }
 
+  Placement.Plan plan() {
+    return Placement.plan(survey(), silences, REPLACE_AFTER, false);
+  }
+
   List<String> warnings() {
-    return Placement.plan(survey(), silences, REPLACE_AFTER, false).warnings();
+    return plan().warnings();
   }
 
   /** The target of each pending move of a replica with messages. */
@@ -145,7 +167,7 @@ final class SurveyedCluster {
         .flatMap(
             group ->
                 map.assignment().of(group).stream()
-                    .filter(node -> !survey.nodes(group).contains(node)))
+                    .filter(node -> !survey.presumedNodes(group).contains(node)))
         .toList();
   }
 

@@ -11,8 +11,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -44,7 +46,7 @@ public final class StatusExchange {
 
   /** The receiving side; may block. */
   public interface Service {
-    NodeStatus status(Poll poll);
+    NodeStatus status(Poll poll) throws IOException;
 
     /** Handles a JSON request of {@link #call}, possibly twice, and returns a record. */
     Object administer(ByteBuffer request) throws IOException;
@@ -118,12 +120,16 @@ public final class StatusExchange {
    * Omits those that do not respond.
    */
   public Map<Endpoint, NodeStatus> pollTransitively(Collection<Endpoint> nodes) {
-    Map<Endpoint, NodeStatus> answers = askAll(nodes.stream());
-    answers.putAll(
-        askAll(
-            answers.values().stream()
-                .flatMap(NodeStatus::nodes)
-                .filter(node -> !nodes.contains(node))));
+    Map<Endpoint, NodeStatus> answers = new HashMap<>();
+    Set<Endpoint> asked = new HashSet<>();
+    for (Collection<Endpoint> next = nodes; asked.addAll(next); ) {
+      answers.putAll(askAll(next.stream()));
+      next =
+          answers.values().stream()
+              .flatMap(NodeStatus::nodes)
+              .filter(node -> !asked.contains(node))
+              .toList();
+    }
     return answers;
   }
 

@@ -2,9 +2,12 @@ package io.herald.persistence.replicated.raft.workarounds;
 
 import java.io.IOException;
 import java.lang.reflect.Field;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.NotificationProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -16,6 +19,8 @@ import org.apache.ratis.util.AwaitToRun;
 
 /** Operations that rely on how Ratis is implemented. */
 public final class RatisInternals {
+  private static final long HAND_OVER_PAUSE_NANOS = Duration.ofMillis(10).toNanos();
+
   private RatisInternals() {}
 
   /** Runs client requests on the calling thread. The server would hand each one to a pool. */
@@ -62,5 +67,43 @@ public final class RatisInternals {
             .setNotification(
                 NotificationProto.newBuilder().setFirstAvailableTermIndex(next.toProto()));
     var unused = own.getRaftServer().installSnapshot(request.build());
+  }
+
+  /**
+   * Transfers leadership while a new member catches up, which Ratis refuses for as long as that
+   * takes. This sends the request that its own transfer would send (Ongaro's dissertation, section
+   * 3.10), and the target accepts it once it has all entries. The caller must have stopped writing.
+   *
+   * @return whether the target has become the leader in time
+   */
+  public static boolean handOver(Division own, RaftPeerId target, Duration timeout) {
+    long begun = System.nanoTime();
+    boolean isAccepted = false;
+    while (!target.equals(own.getInfo().getLeaderId())
+        && System.nanoTime() - begun < timeout.toNanos()) {
+      TermIndex last = own.getRaftLog().getLastEntryTermIndex();
+      if (!isAccepted && own.getInfo().isLeader() && last != null) {
+        isAccepted = startElection(own, target, last);
+      }
+      LockSupport.parkNanos(HAND_OVER_PAUSE_NANOS);
+    }
+    return target.equals(own.getInfo().getLeaderId());
+  }
+
+  private static boolean startElection(Division own, RaftPeerId target, TermIndex last) {
+    var request =
+        StartLeaderElectionRequestProto.newBuilder()
+            .setServerRequest(
+                ClientProtoUtils.toRaftRpcRequestProtoBuilder(own.getMemberId(), target))
+            .setLeaderLastEntry(last.toProto());
+    try {
+      return own.getRaftServer()
+          .getServerRpc()
+          .startLeaderElection(request.build())
+          .getServerReply()
+          .getSuccess();
+    } catch (IOException silent) {
+      return false;
+    }
   }
 }

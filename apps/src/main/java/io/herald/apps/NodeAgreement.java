@@ -1,0 +1,132 @@
+package io.herald.apps;
+
+import io.herald.cluster.membership.SharedState;
+import io.herald.config.DataSettings;
+import io.herald.config.Endpoint;
+import io.herald.config.LoadedSettings;
+import io.herald.config.Settings;
+import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.replicated.membership.Json;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Applies the rules of {@link DataSettings} on a node with a shared store, and keeps their state in
+ * {@code DIR/cluster-settings.json}. One thread calls {@link #received}; the other methods are
+ * thread-safe.
+ */
+final class NodeAgreement implements SharedState {
+  private static final Logger LOG = LoggerFactory.getLogger(NodeAgreement.class);
+  private static final String FILE = "cluster-settings.json";
+
+  private final Settings configured;
+  private final NodeStore store;
+  private final Endpoint self;
+  private final Executor blocking;
+  private volatile DataSettings state;
+  private volatile Settings inEffect;
+  private volatile List<String> warnings = List.of();
+  private Map<String, String> values;
+  private List<Object> inputs = List.of(); // of the last comparison
+  private CompletableFuture<Boolean> saved = CompletableFuture.completedFuture(false);
+
+  /** Reads the stored state; {@code self} is this node's cluster address. */
+  NodeAgreement(LoadedSettings loaded, NodeStore store, Endpoint self, Executor blocking)
+      throws IOException {
+    this.configured = loaded.settings();
+    this.store = store;
+    this.self = self;
+    this.blocking = blocking;
+    Path file = configured.node().dataPath().resolve(FILE);
+    DataSettings before =
+        Files.exists(file)
+            ? Json.read(ByteBuffer.wrap(Files.readAllBytes(file)), DataSettings.class)
+            : DataSettings.NONE;
+    DataSettings shared = store.agreedSettings().orElse(before);
+    state = new DataSettings(shared.version(), shared.agreed(), before.own()).restarted(loaded);
+    values = state.inEffect();
+    inEffect = DataSettings.apply(values, configured);
+  }
+
+  /** This node's settings with the cluster's values; the same instance until those change. */
+  Settings inEffect() {
+    return inEffect;
+  }
+
+  /** A sentence for the operator about each setting in which the nodes differ. */
+  List<String> warnings() {
+    return warnings;
+  }
+
+  @Override
+  public Optional<String> clusterId() {
+    return store.replication().map(replicas -> replicas.clusterId().orElse(""));
+  }
+
+  @Override
+  public Optional<DataSettings> settings() {
+    return Optional.of(state);
+  }
+
+  @Override
+  public void received(Map<Endpoint, DataSettings> others) {
+    Set<Endpoint> missing = new HashSet<>(store.members());
+    boolean isMember = missing.remove(self);
+    missing.removeAll(others.keySet());
+    boolean isEveryone = isMember && missing.isEmpty();
+    boolean mustSave = !saved.getNow(true);
+    if (!inputs.equals(List.of(others, isEveryone))) {
+      inputs = List.of(others, isEveryone);
+      DataSettings before = state;
+      state = before.among(others.values(), isEveryone);
+      mustSave |= !state.equals(before);
+      apply(others, isMember);
+    }
+    if (mustSave) {
+      saved = saved.thenApplyAsync(any -> save(state), blocking);
+    }
+  }
+
+  private void apply(Map<Endpoint, DataSettings> others, boolean isMember) {
+    Map<String, String> next = state.inEffect();
+    if (!next.equals(values)) {
+      values = next;
+      inEffect = DataSettings.apply(next, configured);
+    }
+    Map<String, DataSettings> nodes = new HashMap<>(Map.of(self.toString(), state));
+    others.forEach((node, its) -> nodes.put(node.toString(), its));
+    // A node that is still starting may be about to change the values.
+    List<String> found =
+        state.version() > 0 && (isMember || !others.isEmpty())
+            ? state.differences(nodes)
+            : List.of();
+    found.stream().filter(each -> !warnings.contains(each)).forEach(each -> LOG.warn("{}", each));
+    warnings = found;
+  }
+
+  /** A failure is retried with the next heartbeat. */
+  private boolean save(DataSettings latest) {
+    Path directory = configured.node().dataPath();
+    try {
+      store.agree(latest);
+      PrivateDirectory.replace(directory.resolve(FILE), Json.write(latest));
+      PrivateDirectory.sync(directory);
+      return true;
+    } catch (IOException | RuntimeException e) {
+      LOG.debug("Cannot store the cluster's settings yet", e);
+      return false;
+    }
+  }
+}

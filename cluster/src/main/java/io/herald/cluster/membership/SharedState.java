@@ -1,0 +1,27 @@
+package io.herald.cluster.membership;
+
+import io.herald.config.DataSettings;
+import io.herald.config.Endpoint;
+import java.util.Map;
+import java.util.Optional;
+
+/** What the nodes of a shared store compare in their heartbeats. No method may block. */
+public interface SharedState {
+  /** For independent nodes. */
+  SharedState NONE = new SharedState() {};
+
+  /**
+   * The ID of a replicated store's cluster, or an empty string until this node has joined one.
+   * Empty with the other stores.
+   */
+  default Optional<String> clusterId() {
+    return Optional.empty();
+  }
+
+  default Optional<DataSettings> settings() {
+    return Optional.empty();
+  }
+
+  /** Called periodically with the settings of the other nodes of this cluster that respond. */
+  default void received(Map<Endpoint, DataSettings> others) {}
+}
