@@ -40,6 +40,10 @@ public final class RaftFiles implements StateMachine.DataApi {
   private static final Pattern NAME = Pattern.compile("log_(?:inprogress_(\\d+)|(\\d+)-(\\d+))");
   private static final int CHUNK_BYTES = 1 << 20;
   private static final int SEGMENT_HEADER_BYTES = 8;
+  private static final int LENGTH_BYTES_MAX = 5;
+
+  /** The first byte of every entry, which is the Protobuf tag of its term. */
+  private static final byte TERM_TAG = 8;
 
   /** The Ratis file that stores this node's last vote, and Herald's backup of it. */
   private static final String VOTE = "raft-meta";
@@ -248,6 +252,30 @@ public final class RaftFiles implements StateMachine.DataApi {
       }
     }
     return Math.max(next - 1, durable);
+  }
+
+  /**
+   * Fails if an intact entry follows what {@link #read} takes for a torn tail. A power failure can
+   * cause that too, so only the last copy of a log should be checked.
+   */
+  public static void checkTail(Path group) throws IOException {
+    for (Segment open : segments(group).stream().filter(Segment::isOpen).toList()) {
+      ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(open.file()));
+      long next = open.first();
+      int end = Math.min(SEGMENT_HEADER_BYTES, bytes.limit());
+      for (; entry(bytes.position(end)) != null; next++) {
+        end = bytes.position();
+      }
+      for (int tag = end; tag < bytes.limit(); tag++) {
+        if (bytes.get(tag) == TERM_TAG) { // a checksum at every position would take too long
+          for (int begin = Math.max(end, tag - LENGTH_BYTES_MAX); begin < tag; begin++) {
+            if (entry(bytes.position(begin)) != null) {
+              throw new DamagedException(group, next);
+            }
+          }
+        }
+      }
+    }
   }
 
   /**

@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.zip.CRC32C;
@@ -111,6 +112,19 @@ class RaftFilesTest {
     assertThat(truncated).hasSameBinaryContentAs(segment("expected", 3));
   }
 
+  @Test
+  void aTornTailHasNoIntactEntryAfterIt() throws Exception {
+    Path open = segment("log_inprogress_5", 3);
+    byte[] bytes = Files.readAllBytes(open);
+    Files.write(open, Arrays.copyOf(bytes, bytes.length - 1));
+    RaftFiles.checkTail(group);
+
+    bytes[8 + 6] = 100; // the length of the second entry
+    Files.write(open, bytes);
+    assertThat(read(5)).containsExactly(5L);
+    assertThatThrownBy(() -> RaftFiles.checkTail(group)).hasMessageContaining("entry 6 cannot");
+  }
+
   private List<Long> read(long durable) throws IOException {
     return read(durable, -1);
   }
@@ -124,7 +138,7 @@ class RaftFilesTest {
   }
 
   private Path segment(String name, int entries) throws IOException {
-    byte[] entry = {1, 'x'}; // prefixed with its length
+    byte[] entry = {1, 8}; // its length, and the tag of a term
     var checksum = new CRC32C();
     checksum.update(entry);
     ByteBuffer file = ByteBuffer.allocate(8 + entries * 6).position(8);
