@@ -77,7 +77,16 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
    * @param revision of the topic when it had these channels; 0 if unknown
    */
   record Inspected(boolean exists, TopicState topic, Set<ChannelName> channels, long revision)
-      implements NodeMessage {}
+      implements NodeMessage {
+    /** What a partition that is not running has stored. */
+    static Inspected of(ManifestState manifest) {
+      return new Inspected(
+          manifest.exists(),
+          TopicState.NONE,
+          Set.copyOf(manifest.channels().keySet()),
+          manifest.revision());
+    }
+  }
 
   /** Stops the partition so that it can move to another node. */
   enum Leave implements Command {
@@ -268,15 +277,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
           return Behaviors.receiveMessage(
               reply -> {
                 if (reply instanceof EventKeeper.Recovered<ManifestState> read) {
-                  ManifestState manifest = read.state();
-                  inspect
-                      .replyTo()
-                      .tell(
-                          new Inspected(
-                              manifest.exists(),
-                              TopicState.NONE,
-                              Set.copyOf(manifest.channels().keySet()),
-                              manifest.revision()));
+                  inspect.replyTo().tell(Inspected.of(read.state()));
                 }
                 return Behaviors.stopped();
               });

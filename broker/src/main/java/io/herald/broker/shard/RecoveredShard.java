@@ -181,15 +181,19 @@ final class RecoveredShard {
   }
 
   private static TopicState logged(TopicName topic, TopicState stored, TopicState merged) {
-    if (stored.incarnation() != merged.incarnation()
-        || !stored.spec().equals(merged.spec())
-        || !stored.channels().equals(merged.channels())) {
+    if (hasLostChanges(stored, merged)) {
       LOG.warn(
           "topic {}: the recovery of its Raft group has lost changes, so it was rebuilt from its"
               + " partitions. Check its settings and those of its channels",
           topic);
     }
     return merged;
+  }
+
+  static boolean hasLostChanges(TopicState stored, TopicState merged) {
+    return stored.incarnation() != merged.incarnation()
+        || !stored.spec().equals(merged.spec())
+        || !stored.channels().equals(merged.channels());
   }
 
   /**
