@@ -52,8 +52,8 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
   @Option(
       names = "--accept-damage",
       description =
-          "With --standalone, use the readable part of damaged logs. Only for when no other node"
-              + " has intact logs.")
+          "With --standalone, use incomplete replicas and the readable part of damaged logs, and"
+              + " keep the Raft logs in raft.old. Only for when no other node has intact logs.")
   private boolean acceptsDamage;
 
   @Mixin private HttpOptions server;

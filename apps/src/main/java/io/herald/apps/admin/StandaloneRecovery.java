@@ -5,22 +5,35 @@ import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.shard.RecoveredStore;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.FileErrors;
-import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.replicated.disk.Detachment;
+import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 
-/** Converts the replicas of a stopped node into an embedded store. */
+/**
+ * Converts the replicas of a stopped node into an embedded store. The Raft logs are removed last,
+ * so no node can start after an interruption, and the conversion can be repeated.
+ */
 public final class StandaloneRecovery {
   /** The subdirectory of the data directory that holds the Raft logs. */
   public static final String RAFT_DIRECTORY = "raft";
+
+  private static final Map<String, String> CONFIG =
+      Map.of(
+          "akka.loglevel", "WARNING",
+          "akka.actor.provider", "local",
+          "akka.persistence.journal.plugin", "herald.persistence.embedded-journal",
+          "akka.persistence.snapshot-store.plugin", "herald.persistence.embedded-snapshot-store",
+          "herald.embedded-store.durability", "process");
 
   private final PrintStream out;
   private final Path dataPath;
@@ -38,11 +51,17 @@ public final class StandaloneRecovery {
       throw new NodeException(dataPath + " does not contain a replicated store");
     }
     try (DataDirectory directory = DataDirectory.open(dataPath)) {
-      long changes = detach(directory, copies);
-      out.println(
-          ("%s is complete (%s from the Raft log). Start the node without" + " --store=replicated.")
-              .formatted(dataPath, TextTable.count(changes, "change")));
-
+      Detachment.Outcome outcome;
+      try (var replica = new OpenStore(new EmbeddedStoreSetup(directory, Detachment.NO_OTHERS))) {
+        outcome = Detachment.run(replica.store(), copies, acceptsDamage);
+        outcome.damage().forEach(this::printDamage);
+        replica.store().repairReports().forEach(this::printDamage);
+      }
+      try (var embedded = new OpenStore(new EmbeddedStoreSetup(directory))) {
+        rebuildTopics(embedded);
+        Detachment.complete(embedded.store(), copies, acceptsDamage);
+      }
+      printSummary(outcome, copies);
     } catch (IllegalStateException refusal) {
       throw new NodeException(refusal.getMessage());
     } catch (IOException failure) {
@@ -50,28 +69,63 @@ public final class StandaloneRecovery {
     }
   }
 
-  private long detach(DataDirectory directory, Path copies) throws IOException {
-    ActorSystem<Void> system =
-        ActorSystem.create(
-            Behaviors.<Void>empty(),
-            "herald",
-            ActorSystemSetup.create(
-                BootstrapSetup.create(
-                    ConfigFactory.parseMap(
-                            Map.of(
-                                "akka.loglevel", "WARNING",
-                                "akka.actor.provider", "local",
-                                "herald.embedded-store.durability", "process"))
-                        .withFallback(ConfigFactory.load())),
-                new EmbeddedStoreSetup(directory, Detachment.NO_OTHERS)));
-    try {
-      EmbeddedStore store = EmbeddedStore.of(system);
-      long changes = Detachment.run(store, copies, acceptsDamage);
-      for (RepairReport repair : store.repairReports()) {
-        out.println("damage: " + repair);
-      }
-      return changes;
-    } finally {
+  private void rebuildTopics(OpenStore embedded) throws IOException, InterruptedException {
+    var topics =
+        new RecoveredStore(
+            embedded.system(),
+            damage -> {
+              Detachment.checkIsAccepted(acceptsDamage, damage);
+              printDamage(damage);
+            });
+    for (TopicName topic : topics.rebuild(embedded.store().ids())) {
+      out.println(
+          "Topic %s was rebuilt from its partitions. Check its settings and those of its channels."
+              .formatted(topic));
+    }
+    embedded.store().repairReports().forEach(this::printDamage);
+  }
+
+  private void printDamage(Object damage) {
+    out.println("damage: " + damage);
+  }
+
+  private void printSummary(Detachment.Outcome outcome, Path copies) {
+    List<String> absent = outcome.absentGroups().stream().map(String::valueOf).toList();
+    if (!absent.isEmpty()) {
+      out.println(
+          "This disk has no replica of Raft %s %s, whose partitions are empty or missing here."
+              .formatted(absent.size() == 1 ? "group" : "groups", String.join(", ", absent)));
+    }
+    if (acceptsDamage) {
+      out.println("The Raft logs are kept in " + Detachment.kept(copies) + ".");
+    }
+    out.println(
+        "%s %s (%s from the Raft log). Start the node without --store=replicated."
+            .formatted(
+                dataPath,
+                absent.isEmpty() && !acceptsDamage ? "is complete" : "may lack messages",
+                TextTable.count(outcome.changes(), "change")));
+  }
+
+  /** An actor system that runs only the store. */
+  private record OpenStore(ActorSystem<Void> system) implements AutoCloseable {
+    OpenStore(EmbeddedStoreSetup setup) {
+      this(
+          ActorSystem.create(
+              Behaviors.<Void>empty(),
+              "herald",
+              ActorSystemSetup.create(
+                  BootstrapSetup.create(
+                      ConfigFactory.parseMap(CONFIG).withFallback(ConfigFactory.load())),
+                  setup)));
+    }
+
+    EmbeddedStore store() {
+      return EmbeddedStore.of(system);
+    }
+
+    @Override
+    public void close() {
       system.terminate();
       system.getWhenTerminated().toCompletableFuture().join();
     }

@@ -88,7 +88,7 @@ public final class Restore {
         DISK.syncDirectory(data.path());
         deleteData(data);
         new Restore(data.path()).run(backup, progress);
-        DISK.syncDirectory(Files.write(data.path().resolve(RestoreMark.FILE), new byte[0]));
+        RestoreMark.write(data.path());
         data.declareFormat(DISK, DataDirectory.FORMAT);
         DISK.syncDirectory(data.path());
         Files.delete(mark);

@@ -10,14 +10,20 @@ import java.nio.file.attribute.FileTime;
 
 /**
  * The file {@code DIR/restored}, whose modification time is the time at which the store was
- * restored from a backup. {@link Restore} creates it. After restoring by any other means, the
- * operator must create it, because a node cannot distinguish a restore from a restart. The file is
- * never removed; each partition records that it has seen it.
+ * restored from a backup or a replica. Herald's commands create it. After restoring by any other
+ * means, the operator must create it, because a node cannot distinguish a restore from a restart.
+ * The file is never removed; each partition records that it has seen it.
  */
 public final class RestoreMark {
   static final String FILE = "restored";
 
   private RestoreMark() {}
+
+  /** Durably records that a store has just been restored. */
+  public static void write(Path dataDirectory) throws IOException {
+    PrivateDirectory.replace(dataDirectory.resolve(FILE), new byte[0]);
+    PrivateDirectory.sync(dataDirectory);
+  }
 
   /**
    * The time of the last restore, in milliseconds since 1970; 0 if there was none.

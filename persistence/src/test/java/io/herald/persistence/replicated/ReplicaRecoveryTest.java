@@ -129,6 +129,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
           .hasMessageContaining("--accept-damage");
       assertThat(data.resolve("raft")).isDirectory();
       Detachment.run(alone.store(), data.resolve("raft"), true);
+      Detachment.complete(alone.store(), data.resolve("raft"), true);
       assertThat(data.resolve("raft")).doesNotExist();
       assertThat(alone.read(ID)).containsExactly("one");
     }

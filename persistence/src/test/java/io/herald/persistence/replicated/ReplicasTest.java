@@ -1,6 +1,8 @@
 package io.herald.persistence.replicated;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
 import io.herald.cluster.leadership.Leadership;
@@ -11,6 +13,8 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
+import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.testkit.Await;
@@ -62,8 +66,20 @@ class ReplicasTest extends ThreeMachines {
         Files.copy(file, copy);
       }
     }
+    Path group = DiskIdentity.read(raft).directories(raft).get(new KeySpace(4, 4).groupOf(ID));
+    Path open =
+        LiveFiles.below(group)
+            .filter(file -> file.toString().contains("inprogress"))
+            .findAny()
+            .orElseThrow();
+    String intact = Files.readString(open, ISO_8859_1);
     try (Machine alone = Machine.alone(raft.getParent())) {
-      assertThat(Detachment.run(alone.store(), raft, false)).isGreaterThanOrEqualTo(2);
+      Files.writeString(open, intact.replace("one", "bad"), ISO_8859_1);
+      assertThatThrownBy(() -> Detachment.run(alone.store(), raft, false))
+          .hasMessageContainingAll("cannot be read", "--accept-damage");
+      Files.writeString(open, intact, ISO_8859_1);
+      assertThat(Detachment.run(alone.store(), raft, false).changes()).isGreaterThanOrEqualTo(2);
+      Detachment.complete(alone.store(), raft, false);
       assertThat(alone.read(ID)).containsExactly("one", "two");
       assertThat(raft).doesNotExist();
     }

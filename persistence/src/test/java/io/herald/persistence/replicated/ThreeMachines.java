@@ -251,7 +251,9 @@ abstract class ThreeMachines {
   void assertAlone(int machine, String... expected) throws IOException {
     Path data = directory.resolve("node" + machine);
     try (Machine alone = Machine.alone(data)) {
-      Detachment.run(alone.store(), data.resolve("raft"), false);
+      assertThat(Detachment.run(alone.store(), data.resolve("raft"), false).absentGroups())
+          .isEmpty();
+      Detachment.complete(alone.store(), data.resolve("raft"), false);
       assertThat(data.resolve("raft")).doesNotExist();
       assertThat(alone.read(ID)).containsExactly(expected);
     }

@@ -6,6 +6,7 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Replication;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.AppliedState;
@@ -14,14 +15,18 @@ import io.herald.persistence.replicated.raft.GroupState;
 import io.herald.persistence.replicated.raft.StoredEntry;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import io.herald.persistence.topic.TopicState;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -30,7 +35,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Converts a stopped node's replica into a standalone store. Applies any Raft log entries that may
- * not be in the store yet, then deletes the Raft log.
+ * not be in the store yet, then removes the Raft logs.
  */
 public final class Detachment {
   private static final Logger LOG = LoggerFactory.getLogger(Detachment.class);
@@ -59,7 +64,17 @@ public final class Detachment {
   private final Path directory;
   private final StoredIdentity identity;
   private final boolean acceptsDamage;
+  private final Set<String> damage = new LinkedHashSet<>();
   private long changes;
+
+  /**
+   * What {@link #run} has done and found.
+   *
+   * @param changes the number of changes that were applied
+   * @param absentGroups the groups of which the disk has no replica
+   * @param damage describes the accepted damage to the Raft directory
+   */
+  public record Outcome(long changes, List<Integer> absentGroups, List<String> damage) {}
 
   private Detachment(
       EmbeddedStore store, Path directory, StoredIdentity identity, boolean acceptsDamage) {
@@ -70,23 +85,55 @@ public final class Detachment {
   }
 
   /**
-   * Detaches the replica. Can be retried after a failure or interruption.
+   * Applies the Raft logs. Can be repeated until {@link #complete} has succeeded.
    *
    * @param store opened with {@link #NO_OTHERS}
    * @param directory contains the Raft logs
-   * @param acceptsDamage whether to use the readable parts of damaged logs
-   * @return number of changes that were applied
-   * @throws IllegalStateException with a message for the operator, if this replica is incomplete
+   * @param acceptsDamage whether to use incomplete replicas and the readable parts of damaged logs
+   * @throws IllegalStateException with a message for the operator, if a replica is incomplete
    */
-  public static long run(EmbeddedStore store, Path directory, boolean acceptsDamage)
+  public static Outcome run(EmbeddedStore store, Path directory, boolean acceptsDamage)
       throws IOException {
-    var identity = new StoredIdentity(directory, DiskIdentity.read(directory), () -> {});
-    var detachment = new Detachment(store, directory, identity, acceptsDamage);
-    detachment.run();
-    Path old = directory.resolveSibling(directory.getFileName() + ".old");
-    RaftFiles.deleteAll(old); // left over from an earlier run
-    RaftFiles.deleteAll(Files.move(directory, old));
-    return detachment.changes;
+    if (acceptsDamage && Files.exists(kept(directory))) {
+      throw new IllegalStateException(
+          kept(directory) + " is left from an earlier recovery. Move it elsewhere first");
+    }
+    DiskIdentity own;
+    try {
+      own = DiskIdentity.read(directory);
+    } catch (AccessDeniedException notDamage) {
+      throw notDamage;
+    } catch (IOException unreadable) { // only the claims tell which entries may be applied
+      String reason = "the Raft logs cannot be applied, because membership.json is unreadable";
+      checkIsAccepted(acceptsDamage, reason);
+      begin(directory);
+      return new Outcome(0, List.of(), List.of(reason));
+    }
+    var identity = new StoredIdentity(directory, own, () -> {});
+    return new Detachment(store, directory, identity, acceptsDamage).run();
+  }
+
+  /**
+   * Removes the Raft logs after {@link #run}, so that a node can use the store. The store counts as
+   * restored, because other replicas may have had later messages, whose IDs must not be reused.
+   *
+   * @param keepsLogs whether to move them to {@link #kept} instead of deleting them
+   */
+  public static void complete(EmbeddedStore store, Path directory, boolean keepsLogs)
+      throws IOException {
+    sync(store);
+    RestoreMark.write(store.dataDirectory().path());
+    if (keepsLogs) {
+      Files.move(directory, kept(directory));
+    } else {
+      RaftFiles.deleteAll(directory);
+    }
+    PrivateDirectory.sync(store.dataDirectory().path());
+  }
+
+  /** Where the Raft logs are kept if they may have entries that could not be applied. */
+  public static Path kept(Path directory) {
+    return directory.resolveSibling(directory.getFileName() + ".old");
   }
 
   /**
@@ -101,7 +148,7 @@ public final class Detachment {
     if (identity.current().feedsRecovery(group)) {
       detachment.checkSpace(group);
       detachment.replay(group);
-      detachment.sync();
+      sync(store);
     }
     RaftFiles.deleteAll(detachment.files(group));
     PrivateDirectory.sync(directory);
@@ -113,26 +160,37 @@ public final class Detachment {
     return Files.exists(directory.resolve(BEGUN));
   }
 
-  private void run() throws IOException {
-    List<Integer> groups = groups();
-    for (int group : groups) { // finds gaps before anything is changed
-      read(files(group), applied(files(group)), entry -> {});
-    }
+  private static void begin(Path directory) throws IOException {
     Files.write(directory.resolve(BEGUN), new byte[0]);
     PrivateDirectory.sync(directory);
+  }
+
+  private Outcome run() throws IOException {
+    List<Integer> absent = absentGroups();
+    List<Integer> groups = groups(absent);
+    for (int group : groups) { // finds gaps before anything is changed
+      read(files(group), applied(files(group)), entry -> {});
+      try {
+        RaftFiles.checkTail(files(group));
+      } catch (RaftFiles.DamagedException damaged) {
+        accept(damaged);
+      }
+    }
+    begin(directory);
     applyAll(groups);
     store.damaged().keySet().forEach(store::reportDamage);
     if (acceptsDamage && !store.damaged().isEmpty()) {
       store.damaged().keySet().forEach(store::accept);
       applyAll(groups); // reapplies the changes that these logs rejected
     }
-    sync();
-    if (!store.damaged().isEmpty()) {
+    sync(store);
+    if (!acceptsDamage && !store.damaged().isEmpty()) {
       throw new IllegalStateException(
           ("this replica is damaged: %s. If no other node has a better one, add"
                   + " --accept-damage")
               .formatted(String.join(", ", store.damaged().keySet())));
     }
+    return new Outcome(changes, absent, List.copyOf(damage));
   }
 
   /** The Raft log is deleted after its replay, so entries that did not fit would be lost. */
@@ -152,7 +210,7 @@ public final class Detachment {
     }
   }
 
-  private void sync() throws IOException {
+  private static void sync(EmbeddedStore store) throws IOException {
     store.syncAll();
     if (!store.health().isHealthy()) {
       throw new IOException(store.health().reason());
@@ -165,13 +223,33 @@ public final class Detachment {
   }
 
   /**
-   * The groups whose replicas together have all keys; empty if the cluster was never bootstrapped.
+   * The groups of which this disk has neither a Raft log nor partitions. The states of topics do
+   * not count, because an interrupted conversion may have rebuilt them.
    */
-  private List<Integer> groups() throws IOException {
+  private List<Integer> absentGroups() throws IOException {
+    DiskIdentity own = identity.current();
+    List<String> ids = store.ids().stream().filter(id -> !TopicState.isTopic(id)).toList();
+    List<Integer> absent = new ArrayList<>();
+    for (int group = 0; group < own.directories(directory).size(); group++) {
+      int holder = own.covering(group).orElse(group);
+      if (identity.map().keys().hasMessages(group)
+          && !own.founds(holder)
+          && Files.notExists(files(holder))
+          && ids.stream().noneMatch(id -> own.owns(holder, id))) {
+        absent.add(group);
+      }
+    }
+    return absent;
+  }
+
+  /** The groups whose replicas have this disk's keys; empty if it never had a cluster. */
+  private List<Integer> groups(List<Integer> absent) throws IOException {
     DiskIdentity own = identity.current();
     List<Integer> groups = new ArrayList<>();
     for (int group = 0; group < own.directories(directory).size(); group++) {
-      if (own.keysFor(group).hasMessages(group) && own.covering(group).isEmpty()) {
+      if (own.keysFor(group).hasMessages(group)
+          && own.covering(group).isEmpty()
+          && !absent.contains(group)) {
         if (!acceptsDamage && !own.founds(group) && !own.recovering().contains(group)) {
           checkIsComplete(own, group);
         }
@@ -183,12 +261,8 @@ public final class Detachment {
 
   private void checkIsComplete(DiskIdentity own, int number) throws IOException {
     Path group = files(number);
-    if (Files.notExists(group)) {
-      throw new IllegalStateException(
-          ("this node has no replica of Raft group %d. Use a node that is in sync in all groups,"
-                  + " or add --accept-damage to serve only the groups that this one has")
-              .formatted(number));
-    } else if (!own.directories(directory).contains(group)
+    if (Files.notExists(group)
+        || !own.directories(directory).contains(group)
         || own.superseded(number)
         || !isMember(own.self(), group)
         || applied(group).isCatchingUp()) {
@@ -243,7 +317,7 @@ public final class Detachment {
     try {
       StoredEntry.readAll(group, applied, -1, entries);
     } catch (RaftFiles.DamagedException damaged) {
-      checkIsAccepted(damaged);
+      accept(damaged);
     }
   }
 
@@ -251,16 +325,21 @@ public final class Detachment {
     try {
       return AppliedState.read(group);
     } catch (RaftFiles.DamagedException damaged) {
-      checkIsAccepted(damaged);
+      accept(damaged);
       return AppliedState.initial();
     }
   }
 
-  private void checkIsAccepted(RaftFiles.DamagedException damaged) {
+  private void accept(RaftFiles.DamagedException damaged) {
+    checkIsAccepted(acceptsDamage, damaged.getMessage());
+    damage.add(damaged.getMessage());
+  }
+
+  /** Throws an {@link IllegalStateException} for the operator, unless damage is accepted. */
+  public static void checkIsAccepted(boolean acceptsDamage, String damage) {
     if (!acceptsDamage) {
       throw new IllegalStateException(
-          damaged.getMessage() + ". If no other node has a better replica, add --accept-damage",
-          damaged);
+          damage + ". If no other node has a better replica, add --accept-damage");
     }
   }
 
