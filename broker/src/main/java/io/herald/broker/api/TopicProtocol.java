@@ -51,7 +51,8 @@ public final class TopicProtocol {
   /**
    * A partition reports which state of the topic it has.
    *
-   * @param absent the paused ephemeral channels of that state that it does not have
+   * @param absent the paused ephemeral channels of that state that it does not have, and the
+   *     durable ones that it agrees to mark as unused or, if that state has marked them, to delete
    */
   public record Converged(int partition, long incarnation, long revision, Set<ChannelName> absent)
       implements Command, NodeMessage {}

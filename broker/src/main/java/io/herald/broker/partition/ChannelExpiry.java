@@ -1,7 +1,6 @@
 package io.herald.broker.partition;
 
 import io.herald.broker.request.Reconfiguration.ConfigChange;
-import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Count;
@@ -19,32 +18,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out the steps of {@link UnusedChannel} by asking the topic to change.
+ * Carries out the steps of {@link UnusedChannel}. A consumer may subscribe to a single partition,
+ * so any partition may unmark a channel, but the topic marks or deletes it only if all report it.
  *
  * @param topic sends a request to the topic. If it is lost, the next check repeats it
  */
 record ChannelExpiry(PartitionId id, TopicStats stats, Consumer<TopicRequest> topic) {
   private static final Logger LOG = LoggerFactory.getLogger(ChannelExpiry.class);
 
-  void check(ChannelName name, ChannelSettings settings, UnusedChannel unused, long nowMillis) {
+  /** Returns whether this partition agrees to mark the channel, or to delete it if it is marked. */
+  boolean check(ChannelName name, ChannelSettings settings, UnusedChannel unused, long nowMillis) {
     ChannelStats seen = stats.channel(name);
     UnusedChannel.Step step =
         unused.next(settings, seen.clientCount() > 0, nowMillis, NodeClock::mayExpire);
-    warnOfExpiry(name, settings, seen.partition(id.index()), step, nowMillis);
-    switch (step) {
-      case NONE -> {}
-      case MARK -> storeUnusedSince(name, Instant.ofEpochMilli(nowMillis));
-      case UNMARK -> storeUnusedSince(name, Instant.EPOCH);
-      case DELETE -> {
-        LOG.warn(
-            "topic {}: deleting channel {} because of its expire-unused setting; it has"
-                + " had no consumer since {}",
-            id.topic(),
-            name,
-            settings.unusedSince());
-        topic.accept(new DeleteChannel(name));
-      }
+    if (id.index() == 0) {
+      warnOfExpiry(name, settings, seen.partition(0), step, nowMillis);
     }
+    if (step == UnusedChannel.Step.UNMARK) {
+      topic.accept(new ConfigChange(Optional.of(name), ChannelSettings.unusedSince(Instant.EPOCH)));
+    }
+    return step == UnusedChannel.Step.MARK || step == UnusedChannel.Step.DELETE;
   }
 
   /** Warns in the log and the console that a channel is about to expire. */
@@ -67,9 +60,5 @@ record ChannelExpiry(PartitionId id, TopicStats stats, Consumer<TopicRequest> to
           Instant.ofEpochMilli(expiresAt));
     }
     counts.set(Count.EXPIRES, TimeUnit.MILLISECONDS.toNanos(expiresAt));
-  }
-
-  private void storeUnusedSince(ChannelName name, Instant time) {
-    topic.accept(new ConfigChange(Optional.of(name), ChannelSettings.unusedSince(time)));
   }
 }

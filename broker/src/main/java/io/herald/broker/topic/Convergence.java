@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Tracks which state of a topic each of its partitions has reported. Not thread-safe. */
 final class Convergence {
@@ -79,10 +80,20 @@ final class Convergence {
 
   /** The paused ephemeral channels that no partition has. */
   List<ChannelName> vanished(TopicState topic) {
-    return topic.pausedEphemeral().stream()
+    return reportedByAll(topic.pausedEphemeral().stream(), topic);
+  }
+
+  /** The durable channels that all partitions have found unused under this state. */
+  List<ChannelName> unused(TopicState topic) {
+    return reportedByAll(topic.channels().stream(), topic);
+  }
+
+  private List<ChannelName> reportedByAll(Stream<ChannelName> channels, TopicState topic) {
+    int[] indexes = topic.spec().indexes();
+    return channels
         .filter(
             channel ->
-                IntStream.of(topic.spec().indexes())
+                IntStream.of(indexes)
                     .allMatch(
                         index ->
                             !lags(index, topic) && reports.get(index).absent().contains(channel)))

@@ -54,6 +54,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.config.ChannelSettings;
 import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.lookup.announce.Listing;
@@ -65,6 +66,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -669,7 +671,36 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       resendLater(0);
     } else if (!report.absent().isEmpty()) {
       unpauseVanished();
+      expireUnused();
     }
+  }
+
+  /** If this is skipped or fails, the partitions repeat their reports. */
+  private void expireUnused() {
+    if (!kept.isWriting()) {
+      List<TopicEvent> events = convergence.unused(current).stream().map(this::expiryStep).toList();
+      if (!events.isEmpty()) {
+        kept.persist(events, () -> {}, this::readStored);
+      }
+    }
+  }
+
+  private TopicEvent expiryStep(ChannelName channel) {
+    Instant since = current.settings(channel).unusedSince();
+    if (since.equals(Instant.EPOCH)) {
+      Instant now = Instant.ofEpochMilli(NodeClock.millis());
+      return new TopicEvent.ChannelConfigured(
+          channel, SettingValues.of(ChannelSettings.unusedSince(now)));
+    }
+    getContext()
+        .getLog()
+        .warn(
+            "topic {}: deleting channel {} because of its expire-unused setting; it has had no"
+                + " consumer since {}",
+            name,
+            channel,
+            since);
+    return new TopicEvent.ChannelDeleted(channel);
   }
 
   /** A new ephemeral channel must not inherit the pause of one that has lost its consumers. */

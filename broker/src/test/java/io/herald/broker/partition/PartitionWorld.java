@@ -91,6 +91,7 @@ public final class PartitionWorld implements AutoCloseable {
   private TopicState state = TopicState.NONE;
   private Ownership ownership = SoleLeader.INSTANCE;
   private ActorRef<TopicProtocol.Command> toTopic; // the probe, without reports
+  private volatile Set<ChannelName> absent = Set.of();
   private long lastToken;
   private boolean isOrdered;
 
@@ -313,7 +314,9 @@ public final class PartitionWorld implements AutoCloseable {
         kit.spawn(
             Behaviors.receiveMessage(
                 command -> {
-                  if (!(command instanceof TopicProtocol.Converged)) {
+                  if (command instanceof TopicProtocol.Converged report) {
+                    absent = report.absent();
+                  } else {
                     topic.ref().tell(command);
                   }
                   return Behaviors.same();
@@ -427,6 +430,12 @@ public final class PartitionWorld implements AutoCloseable {
       }
     }
     return asked;
+  }
+
+  /** The channels that the partition's last report has named as absent or unused. */
+  Set<ChannelName> reportedUnused() {
+    askedOfTopic();
+    return absent;
   }
 
   /** Runs the partition's periodic work now, and waits until its channels run. */

@@ -93,10 +93,15 @@ class UnusedChannelTest {
       consumer.leave();
       Instant left = Instant.now().truncatedTo(ChronoUnit.MILLIS).plusMillis(1);
       configure(world, "1ms", left);
-      Await.until(
-          "the channel goes", () -> world.expectAskedOfTopic().equals(new DeleteChannel(NAME)));
+      Await.until("the channel has expired", () -> world.reportedUnused().contains(NAME));
       assertThat(world.stats("c").value(Count.EXPIRES))
           .isEqualTo(Duration.ofMillis(left.toEpochMilli() + 1).toNanos());
+      world.housekeep();
+      assertThat(world.askedOfTopic())
+          .as("one partition cannot decide")
+          .doesNotContain(new DeleteChannel(NAME));
+      world.subscribe("c", 60_000);
+      assertThat(world.reportedUnused()).isEmpty();
     }
   }
 

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Reconfiguration.ConfigChange;
-import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.stats.Count;
 import io.herald.config.NodeClock;
 import io.herald.persistence.journal.RestoreMark;
@@ -129,7 +128,7 @@ class WrongClockTest {
     pass(Duration.ofMinutes(2));
     pass(Duration.ofHours(2));
     world.publish("after");
-    assertThat(world.askedOfTopic()).doesNotContain(new DeleteChannel(UNUSED));
+    assertThat(world.reportedUnused()).isEmpty();
     assertThat(world.subscribe("c", LONG).ready(9).consume(3))
         .containsExactly("before", "during", "after");
     assertThat(stored()).isEqualTo(3);
@@ -156,7 +155,7 @@ class WrongClockTest {
     pass(AGE.minusHours(2));
     restart(Duration.ZERO);
     pass(Duration.ofHours(2));
-    assertThat(world.askedOfTopic()).contains(new DeleteChannel(UNUSED));
+    assertThat(world.reportedUnused()).contains(UNUSED);
   }
 
   @Test

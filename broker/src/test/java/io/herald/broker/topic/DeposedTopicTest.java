@@ -14,14 +14,25 @@ import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
+import io.herald.broker.request.Reconfiguration.ExpandTopic;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
+import io.herald.broker.request.TopicRequest;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -116,6 +127,46 @@ class DeposedTopicTest {
     }
   }
 
+  @Test
+  void aChannelExpiresOnlyIfAllPartitionsReportItUnderTheSameState(@TempDir Path directory) {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
+      TestProbe<PartitionProtocol.Command> states = world.kit.createTestProbe();
+      var topic =
+          spawn(world, new RevocableOwnership(7), world.kit.createTestProbe(), states.ref());
+      var channel = new ChannelName("c");
+      Consumer<TopicRequest> ask =
+          request -> topic.tell(new TopicProtocol.Ask(request, world.kit.system().ignoreRef()));
+      BiConsumer<Integer, TopicState> report =
+          (index, state) ->
+              topic.tell(
+                  new TopicProtocol.Converged(
+                      index, state.incarnation(), state.revision(), Set.of(channel)));
+      ask.accept(new CreateChannel(channel, List.of()));
+      ask.accept(new ExpandTopic(2, false));
+      TopicState unmarked = next(states, state -> state.partitions() == 2);
+      report.accept(0, unmarked);
+      report.accept(1, unmarked);
+      TopicState marked = next(states, state -> state.revision() > unmarked.revision());
+      assertThat(marked.settings(channel).unusedSince()).isAfter(Instant.EPOCH);
+
+      report.accept(0, marked); // partition 1 is silent
+      ask.accept(new PauseTopic(true));
+      TopicState paused = next(states, TopicState::paused);
+      assertThat(paused.channels()).contains(channel);
+      report.accept(0, paused);
+      report.accept(1, paused);
+      next(states, state -> state.channels().isEmpty());
+    }
+  }
+
+  private static TopicState next(
+      TestProbe<PartitionProtocol.Command> states, Predicate<TopicState> isWanted) {
+    return Await.until(
+        "the state",
+        () -> states.expectMessageClass(PartitionProtocol.Converge.class, TIMEOUT).topic(),
+        isWanted::test);
+  }
+
   private enum Closed implements PartitionProtocol.Command {
     INSTANCE
   }
@@ -160,7 +211,8 @@ class DeposedTopicTest {
 
     @Override
     public void startPartitions(TopicState state) {
-      topic.tell(new TopicProtocol.PartitionReady(0));
+      IntStream.of(state.spec().indexes())
+          .forEach(index -> topic.tell(new TopicProtocol.PartitionReady(index)));
     }
 
     @Override
