@@ -27,11 +27,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -55,20 +57,30 @@ final class RecoveredShard {
   private final ActorRef<ShardHost.Command> host;
   private final long recoveredMillis;
   private final LogLimit listLog = new LogLimit(Duration.ofMinutes(1));
-  private final CompletableFuture<Inventory> inventory = new CompletableFuture<>();
+  private final Supplier<Set<Integer>> unavailableShards;
+  private volatile CompletableFuture<Inventory> inventory = new CompletableFuture<>();
+  private volatile Runnable listing;
 
-  /** What the store and the lookup registry had of the shard's topics after the election. */
+  /**
+   * What the store and the lookup registry had of the shard's topics after the election.
+   *
+   * @param omitted the shards that were unavailable, so their partitions may be missing
+   */
   private record Inventory(
-      Map<TopicName, List<PartitionId>> partitions, Map<TopicName, TopicSpec> announced) {}
+      Map<TopicName, List<PartitionId>> partitions,
+      Map<TopicName, TopicSpec> announced,
+      Set<Integer> omitted) {}
 
   RecoveredShard(
       ActorSystem<?> system,
       TopicContext shared,
       ActorRef<ShardHost.Command> host,
+      Supplier<Set<Integer>> unavailableShards,
       long recoveredMillis) {
     this.system = system;
     this.shared = shared;
     this.host = host;
+    this.unavailableShards = unavailableShards;
     this.recoveredMillis = recoveredMillis;
   }
 
@@ -82,16 +94,19 @@ final class RecoveredShard {
       CurrentPersistenceIdsQuery store,
       Predicate<TopicName> isInShard,
       Consumer<Set<TopicName>> missing) {
+    listing = () -> start(store, isInShard, missing);
+    CompletableFuture<Inventory> result = inventory;
+    Set<Integer> before = unavailableShards.get();
     var unused =
         store
             .currentPersistenceIds()
             .filter(id -> TopicState.isTopic(id) || PartitionId.isManifest(id))
             .filter(id -> isInShard.test(new TopicName(TopicOrPartition.of(id).topic())))
             .runWith(Sink.seq(), system)
-            .thenAccept(ids -> missing.accept(listed(ids, isInShard)))
+            .thenAccept(ids -> missing.accept(listed(ids, isInShard, before)))
             .whenComplete(
                 (done, failure) -> {
-                  if (!inventory.isDone()) {
+                  if (!result.isDone()) {
                     String ending = listLog.suffix(System.nanoTime());
                     if (ending != null) {
                       LOG.warn(
@@ -101,16 +116,16 @@ final class RecoveredShard {
                     }
                     system
                         .scheduler()
-                        .scheduleOnce(
-                            LIST_RETRY_DELAY,
-                            () -> start(store, isInShard, missing),
-                            system.executionContext());
+                        .scheduleOnce(LIST_RETRY_DELAY, listing, system.executionContext());
                   }
                 });
   }
 
   /** Completes the inventory, and returns the missing topics. */
-  private Set<TopicName> listed(List<String> ids, Predicate<TopicName> isInShard) {
+  private Set<TopicName> listed(
+      List<String> ids, Predicate<TopicName> isInShard, Set<Integer> unavailableBefore) {
+    Set<Integer> omitted = new HashSet<>(unavailableShards.get());
+    omitted.addAll(unavailableBefore);
     Map<TopicName, List<PartitionId>> partitions =
         ids.stream()
             .filter(PartitionId::isManifest)
@@ -119,23 +134,40 @@ final class RecoveredShard {
             .collect(Collectors.groupingBy(PartitionId::topic));
     Map<TopicName, TopicSpec> announced = new HashMap<>(shared.listener().announcedTopics());
     announced.keySet().removeIf(isInShard.negate());
-    inventory.complete(new Inventory(partitions, announced));
+    inventory.complete(new Inventory(partitions, announced, omitted));
     Set<TopicName> missing = new HashSet<>(partitions.keySet());
     missing.addAll(announced.keySet());
     ids.stream().filter(TopicState::isTopic).map(TopicState::topicName).forEach(missing::remove);
     return missing;
   }
 
-  void stop() {
+  synchronized void stop() {
     inventory.cancel(false);
+    inventory = CompletableFuture.failedFuture(new CancellationException());
+  }
+
+  private synchronized void listAgain(CompletableFuture<Inventory> outdated) {
+    if (inventory.equals(outdated)) {
+      inventory = new CompletableFuture<>();
+      listing.run();
+    }
   }
 
   /** See {@link io.herald.broker.topic.Topic.Host#reconcile}. */
   CompletionStage<TopicState> reconcile(TopicName topic, TopicState stored) {
-    return inventory.thenCompose(
+    CompletableFuture<Inventory> latest = inventory;
+    return latest.thenCompose(
         known -> {
-          Map<PartitionId, Inspected> found = new ConcurrentHashMap<>();
           TopicSpec announced = known.announced().getOrDefault(topic, TopicSpec.UNSPECIFIED);
+          Optional<String> reason =
+              shared.directory().unavailableReason(topic, announced.indexes());
+          if (reason.isPresent()) { // a new incarnation would hide that partition forever
+            return CompletableFuture.failedStage(BrokerException.notStored(reason.get()));
+          } else if (!unavailableShards.get().containsAll(known.omitted())) {
+            listAgain(latest);
+            return reconcile(topic, stored);
+          }
+          Map<PartitionId, Inspected> found = new ConcurrentHashMap<>();
           List<PartitionId> listed = known.partitions().getOrDefault(topic, List.of());
           return CompletableFuture.allOf(
                   candidates(topic, stored, listed, announced).stream()

@@ -41,6 +41,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -325,7 +326,10 @@ public final class Shards implements Topics.Router {
     public void elected(int shard, Ownership ownership) {
       led.add(shard);
       if (ownership.recoveredMillis() > 0) {
-        recovered.put(shard, new RecoveredShard(system, shared, host, ownership.recoveredMillis()));
+        recovered.put(
+            shard,
+            new RecoveredShard(
+                system, shared, host, this::unavailableShards, ownership.recoveredMillis()));
       }
       host.tell(new ShardHost.Elected(shard, ownership));
       loader.tell(new TopicLoader.Leads(shard, true));
@@ -337,6 +341,13 @@ public final class Shards implements Topics.Router {
                 topic -> shardOf(TopicOrPartition.of(topic)) == shard,
                 topics -> loader.tell(new TopicLoader.Missing(topics)));
       }
+    }
+
+    private Set<Integer> unavailableShards() {
+      return IntStream.range(0, leadership.shards())
+          .filter(shard -> unavailableReason(shard).isPresent())
+          .boxed()
+          .collect(Collectors.toSet());
     }
 
     @Override

@@ -92,6 +92,7 @@ public final class PartitionWorld implements AutoCloseable {
   private Ownership ownership = SoleLeader.INSTANCE;
   private ActorRef<TopicProtocol.Command> toTopic; // the probe, without reports
   private volatile Set<ChannelName> absent = Set.of();
+  private TopicListener listener = new TopicListener() {};
   private long lastToken;
   private boolean isOrdered;
 
@@ -214,7 +215,7 @@ public final class PartitionWorld implements AutoCloseable {
                           isLost.test(((MessagesAppended) event.event()).batch().baseOffset()));
             },
             NodeArchive.none(new ArchiveStats()),
-            new TopicListener() {},
+            listener,
             anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
             loops(kit.system().settings().config()),
             () -> 0);
@@ -243,6 +244,12 @@ public final class PartitionWorld implements AutoCloseable {
   /** Gives the node an archive, effective from the next start. */
   public void archiveIn(NodeArchive archive) {
     replace(archive, shared.restoredMillis());
+  }
+
+  /** Gives the node a lookup registry, effective from the next start. */
+  public void listener(TopicListener registry) {
+    listener = registry;
+    replace(shared.archive(), shared.restoredMillis());
   }
 
   /** Gives the node a disk and its keeper, effective from the next start. */
@@ -281,7 +288,7 @@ public final class PartitionWorld implements AutoCloseable {
             reserve,
             shared.history(),
             archive,
-            shared.listener(),
+            listener,
             shared.knownChannels(),
             shared.loops(),
             restoredMillis);

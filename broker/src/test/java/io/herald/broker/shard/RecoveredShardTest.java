@@ -1,8 +1,15 @@
 package io.herald.broker.shard;
 
+import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.stream.javadsl.Source;
+import io.herald.broker.partition.PartitionWorld;
+import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.partition.TopicListener;
 import io.herald.broker.shard.PartitionEntity.Inspected;
+import io.herald.cluster.routing.ShardHost;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
@@ -10,10 +17,15 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArraySet;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class RecoveredShardTest {
   private static final long RECOVERED = 1_800_000_000_000L;
@@ -84,6 +96,48 @@ class RecoveredShardTest {
         .containsExactlyInAnyOrder(id(8, 0), id(8, 1), id(8, 2));
     assertThat(RecoveredShard.candidates(topic, TopicState.NONE, List.of(), TopicSpec.of(3)))
         .isEmpty();
+  }
+
+  @Test
+  void aLostTopicWaitsForItsPartitionInAnUnavailableShard(@TempDir Path directory) {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
+      TopicName topic = id(7, 1).topic();
+      world.listener(
+          new TopicListener() {
+            @Override
+            public Map<TopicName, TopicSpec> announcedTopics() {
+              return Map.of(topic, TopicSpec.of(2));
+            }
+          });
+      Set<Integer> down = new CopyOnWriteArraySet<>(Set.of(1));
+      world
+          .shared
+          .directory()
+          .unavailableReasons(
+              key -> Optional.of("no quorum").filter(any -> down.contains(key.partition())));
+      TestProbe<ShardHost.Command> host = world.kit.createTestProbe();
+      var shard =
+          new RecoveredShard(
+              world.kit.system(), world.shared, host.ref(), () -> Set.copyOf(down), RECOVERED);
+      shard.start(
+          () -> down.isEmpty() ? Source.single(id(7, 1).manifestPersistenceId()) : Source.empty(),
+          any -> true,
+          missing -> {});
+      assertThat(shard.reconcile(topic, TopicState.NONE))
+          .failsWithin(TIMEOUT)
+          .withThrowableThat()
+          .withMessageContaining("no quorum");
+      assertThat(shard.reconcile(new TopicName("new"), TopicState.NONE)).succeedsWithin(TIMEOUT);
+
+      down.clear();
+      CompletionStage<TopicState> rebuilt = shard.reconcile(topic, TopicState.NONE);
+      for (ShardHost.Command asked : host.receiveSeveralMessages(2, TIMEOUT)) {
+        ((PartitionEntity.Inspect) ((ShardHost.Envelope) asked).command())
+            .replyTo()
+            .tell(manifest(2));
+      }
+      assertThat(rebuilt).succeedsWithin(TIMEOUT).extracting(TopicState::incarnation).isEqualTo(7L);
+    }
   }
 
   private static Inspected manifest(long revision) {
