@@ -491,6 +491,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private void onRecovered() {
     if (!name.isEphemeral() && kept.state().predates(ownership.recoveredMillis())) {
       getContext().pipeToSelf(host.reconcile(kept.state()), Reconciled::new);
+    } else if (host.isLocal() && DamagedTopic.isDamaged(shared, name, kept.state())) {
+      getContext()
+          .pipeToSelf(
+              DamagedTopic.repair(getContext(), shared, name, kept.state()), Reconciled::new);
     } else {
       resumeStored();
     }

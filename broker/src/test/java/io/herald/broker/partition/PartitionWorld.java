@@ -581,5 +581,10 @@ public final class PartitionWorld implements AutoCloseable {
     public boolean isDamaged(String persistenceId) {
       return store.isDamaged(persistenceId);
     }
+
+    @Override
+    public boolean hasSkippedEvents(String persistenceId) {
+      return store.hasSkippedEvents(persistenceId);
+    }
   }
 }

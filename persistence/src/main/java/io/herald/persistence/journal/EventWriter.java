@@ -38,6 +38,9 @@ public interface EventWriter {
    */
   boolean isDamaged(String persistenceId);
 
+  /** Whether a read of this log has found damage on this node, and may have skipped events. */
+  boolean hasSkippedEvents(String persistenceId);
+
   /** Completes when all acknowledged writes survive a power loss, whatever the durability. */
   default CompletableFuture<Done> sync() {
     return CompletableFuture.completedFuture(Done.getInstance());
@@ -71,6 +74,12 @@ public interface EventWriter {
       @Override
       public boolean isDamaged(String persistenceId) {
         return store.isAccepted(persistenceId);
+      }
+
+      @Override
+      public boolean hasSkippedEvents(String persistenceId) {
+        return store.repairReports().stream()
+            .anyMatch(each -> persistenceId.equals(each.persistenceId()));
       }
 
       @Override
