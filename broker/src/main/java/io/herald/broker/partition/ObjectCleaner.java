@@ -176,8 +176,9 @@ final class ObjectCleaner {
   }
 
   /**
-   * An orphan of an archived segment may be its last copy, for example after the node has used
-   * another archive for a while. It is deleted only after the recorded object has been read.
+   * An orphan may be the last copy of its segment, for example after the node has used another
+   * archive for a while, or the manifest has lost a record. It is deleted only after the recorded
+   * object, or else the local copy, has been read.
    */
   private void resolveNext(Queue<String> orphans, ArchiveAudit audit) {
     while (!orphans.isEmpty() && log.tiering().isRunning()) {
@@ -185,11 +186,21 @@ final class ObjectCleaner {
       long offset = ObjectKeys.baseOffset(key);
       Segment segment = log.manifest().segmentFor(offset);
       boolean isNeeded = segment != null && segment.baseOffset() == offset;
-      if (!isNeeded || !segment.hasObject()) {
-        if (!isNeeded || !log.tiering().isLeftOut(segment)) { // else the local copy is damaged
-          obsolete.add(key);
-        }
+      if (!isNeeded) {
+        obsolete.add(key);
         continue;
+      }
+      Runnable next = () -> resolveNext(orphans, audit);
+      if (!segment.hasObject()) {
+        log.when(
+            archive.verifyLocal(log.id, segment),
+            (done, failure) -> {
+              if (failure == null) {
+                obsolete.add(key);
+              }
+              next.run();
+            });
+        return;
       }
       var orphan =
           new ArchivedCopy(
@@ -198,7 +209,6 @@ final class ObjectCleaner {
               audit.listed().get(key),
               false,
               archive.id());
-      Runnable next = () -> resolveNext(orphans, audit);
       log.when(
           archive.verify(log.id, segment),
           (done, failure) -> verified(segment, orphan, failure, next));

@@ -26,6 +26,9 @@ final class FaultyArchive implements SegmentArchive {
   /** A read starts only when this completes. */
   volatile CompletableFuture<Done> readsStart = NOW;
 
+  /** An upload starts only when this completes. */
+  volatile CompletableFuture<Done> uploadsStart = NOW;
+
   /** An upload is reported only when this completes, although its object exists. */
   volatile CompletableFuture<Done> uploadsEnd = NOW;
 
@@ -101,7 +104,8 @@ final class FaultyArchive implements SegmentArchive {
     CompletableFuture<Done> end = uploadsEnd;
     return isDown
         ? CompletableFuture.failedStage(outage())
-        : real.upload(persistenceId, segment, key)
+        : uploadsStart
+            .thenCompose(go -> real.upload(persistenceId, segment, key))
             .whenComplete((uploaded, failure) -> uploads.incrementAndGet())
             .thenCombine(end, (uploaded, done) -> uploaded);
   }

@@ -229,6 +229,22 @@ class TieringTest {
     assertDeliversAll();
   }
 
+  /** As if the manifest had lost the records of an upload and an eviction. */
+  @Test
+  void aSweepSparesAnOrphanWhoseSegmentIsNotOnTheDisk() throws Exception {
+    archive.uploadsEnd = new CompletableFuture<>();
+    publish();
+    Await.until("both uploads are stored", () -> archive.uploads.get() == 2);
+    List<Path> orphans = objects();
+    world.shared.purge().purge(world.id.segmentPersistenceId(1)).toCompletableFuture().join();
+    world.close();
+    open(1);
+    archive.uploadsStart = new CompletableFuture<>(); // a failed upload would protect it too
+    world.start(false, "c");
+    Await.until("the sweep", () -> Files.notExists(orphans.get(1)));
+    assertThat(orphans.get(0)).exists();
+  }
+
   @Test
   void aRecoveredPartitionKeepsItsObjectsAndThoseOfTheMessagesThatItHasLost() throws Exception {
     publishAndEvict();
