@@ -5,6 +5,7 @@ import com.github.luben.zstd.ZstdInputStream;
 import io.herald.tools.pipe.Item;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -23,6 +24,8 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A tar archive that any tar can read at any time, even while it is being written. Each write ends
@@ -36,6 +39,7 @@ import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
  * A crash during a write can leave half an entry, which {@link #repair} removes.
  */
 final class TarArchive implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(TarArchive.class);
   private static final int END_BYTES = 1_024;
 
   /** The size of a part, which is buffered entirely in memory. */
@@ -199,7 +203,15 @@ final class TarArchive implements AutoCloseable {
       if (!isWhole(path, compression)) {
         Path copy = Path.of(path + ".repaired");
         Files.deleteIfExists(copy);
-        copyWhole(path, copy, compression);
+        if (!copyWhole(path, copy, compression)) {
+          Path kept =
+              Files.move(path, Path.of(path + "." + System.currentTimeMillis() + ".damaged"));
+          LOG.warn(
+              "{} is unreadable before its end. The entries up to there form the archive,"
+                  + " and the original is kept as {}",
+              path,
+              kept);
+        }
         Files.move(copy, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
       }
       return true;
@@ -219,12 +231,18 @@ final class TarArchive implements AutoCloseable {
     }
   }
 
-  private static void copyWhole(Path from, Path to, Compression compression) throws IOException {
-    try (TarArchive copy = create(to, compression)) {
+  /** Copies the readable entries, and returns whether only a torn end is left out. */
+  private static boolean copyWhole(Path from, Path to, Compression compression) throws IOException {
+    try (TarArchive copy = create(to, compression);
+        WatchedInput file = new WatchedInput(Files.newInputStream(from))) {
       List<Entry> entries = new ArrayList<>();
       long bytes = 0;
-      try (TarArchiveInputStream tar = read(from, compression)) {
+      try (TarArchiveInputStream tar = read(file, compression)) {
         for (TarArchiveEntry next = tar.getNextEntry(); next != null; next = tar.getNextEntry()) {
+          if (!next.isCheckSumOK()) { // a wrong size would look like a torn end
+            copy.append(entries);
+            return false;
+          }
           byte[] body = tar.readAllBytes();
           entries.add(new Entry(next.getName(), next.getLastModifiedTime().toInstant(), body));
           bytes += body.length;
@@ -234,16 +252,44 @@ final class TarArchive implements AutoCloseable {
             bytes = 0;
           }
         }
-      } catch (IOException end) {
-        // A partial entry; its message was never acknowledged.
+      } catch (IOException unreadable) {
+        // At the end of the file, this is a partial entry, whose message was never acknowledged.
       }
       copy.append(entries);
+      return file.isExhausted;
+    }
+  }
+
+  /** Records whether its reader has needed more bytes than there are. */
+  private static final class WatchedInput extends FilterInputStream {
+    private boolean isExhausted;
+
+    WatchedInput(InputStream in) {
+      super(in);
+    }
+
+    @Override
+    public int read(byte[] target, int offset, int length) throws IOException {
+      int count = super.read(target, offset, length);
+      isExhausted |= count < 0;
+      return count;
+    }
+
+    @Override
+    public long skip(long bytes) throws IOException {
+      long skipped = super.skip(bytes);
+      isExhausted |= skipped < bytes;
+      return skipped;
     }
   }
 
   /** Opens an archive for reading, even if it is incomplete. */
   static TarArchiveInputStream read(Path path, Compression compression) throws IOException {
-    return new TarArchiveInputStream(
-        compression.unpack(new BufferedInputStream(Files.newInputStream(path))));
+    return read(Files.newInputStream(path), compression);
+  }
+
+  private static TarArchiveInputStream read(InputStream file, Compression compression)
+      throws IOException {
+    return new TarArchiveInputStream(compression.unpack(new BufferedInputStream(file)));
   }
 }

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
@@ -66,6 +67,27 @@ class TarOutputTest {
           .hasSizeGreaterThanOrEqualTo(safe.floorEntry((long) cut).getValue())
           .isEqualTo(IntStream.range(0, left.size()).mapToObj(TarOutputTest::body).toList());
     }
+    assertThat(directory.toFile().list()).as("seed %d", seed).containsExactly("a.tar");
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void anArchiveThatIsDamagedBeforeItsEndIsKept(Compression compression) throws Exception {
+    Path path = directory.resolve("a.tar");
+    int second;
+    try (TarArchive archive = TarArchive.create(path, compression)) {
+      archive.append(entries(0, 5));
+      second = (int) archive.size();
+      archive.append(entries(5, 50));
+    }
+    byte[] all = Files.readAllBytes(path);
+    all[second + (compression == Compression.NONE ? 126 : 0)] ^=
+        1; // an entry's size, or a magic number
+    Files.write(path, all);
+    assertThat(TarArchive.repair(path, compression)).isTrue();
+    assertThat(bodies(path, compression)).hasSize(5);
+    assertThat(directory.toFile().listFiles())
+        .anySatisfy(file -> assertThat(file).hasBinaryContent(all));
   }
 
   @Test
@@ -149,7 +171,8 @@ class TarOutputTest {
     try (TarArchive archive = TarArchive.create(part, Compression.GZIP)) {
       archive.append(entries(0, 10));
     }
-    Files.write(part, new byte[] {1, 2, 3}, StandardOpenOption.APPEND);
+    byte[] torn = Arrays.copyOf(Files.readAllBytes(part), 3); // the start of a gzip member
+    Files.write(part, torn, StandardOpenOption.APPEND);
     new NumberedInput(0, i -> "")
         .moveTo(NumberedInput.with(new TarOutput(), "--output-dir=" + directory));
     assertThat(files()).containsExactly(directory.resolve("old.tar.gz"));
