@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -602,11 +603,37 @@ final class CommitLog {
       return body;
     }
 
+    /**
+     * Whether a later group follows the point where {@link #next} has returned null, so that damage
+     * has ended the reading. A cleared file has only stale groups.
+     */
+    boolean hasUnreachableGroups() throws IOException {
+      var header = ByteBuffer.allocate(HEADER_BYTES);
+      file.readFully(header, 0);
+      if (Arrays.equals(header.array(), new byte[HEADER_BYTES])) {
+        return false;
+      }
+      var chunk = ByteBuffer.allocate(WriteBuffer.BYTES);
+      for (long at = position; at < file.bytes(); at += chunk.capacity() - HEADER_BYTES) {
+        int last = file.readFully(chunk.clear(), at) - HEADER_BYTES;
+        for (int n = 0; n <= last; n++) {
+          if (isGroupHeader(chunk, n) && chunk.getLong(n + 8) > number) {
+            return true;
+          }
+        }
+      }
+      return false;
+    }
+
+    private static boolean isGroupHeader(ByteBuffer bytes, int at) {
+      return bytes.getInt(at) == Group.MAGIC
+          && bytes.getInt(at + CHECKED_BYTES) == checksum(bytes.slice(at, HEADER_BYTES));
+    }
+
     private ByteBuffer body() throws IOException {
       var header = ByteBuffer.allocate(HEADER_BYTES);
       if (file.readFully(header, position) < HEADER_BYTES
-          || header.getInt(0) != Group.MAGIC
-          || header.getInt(CHECKED_BYTES) != checksum(header)
+          || !isGroupHeader(header, 0)
           || header.getLong(8) != number) {
         return null;
       }

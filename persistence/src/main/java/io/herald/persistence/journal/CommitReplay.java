@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.Incident;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -31,6 +32,7 @@ final class CommitReplay {
   private final int openFilesMax;
   private final Map<Path, Storage.File> targets = new HashMap<>();
   private final Set<Path> skipped = new HashSet<>();
+  private final Set<Path> damaged = new HashSet<>(); // commit files
   private Path only; // null means all log files
   private long end = Long.MAX_VALUE;
   private long batches;
@@ -48,12 +50,26 @@ final class CommitReplay {
   void run() throws IOException {
     List<Source> sources = replayAll();
     for (Source source : sources) {
-      Files.delete(source.path());
+      if (damaged.contains(source.path())) {
+        keep(source.path());
+      } else {
+        Files.delete(source.path());
+      }
     }
     if (!sources.isEmpty()) {
       storage.syncDirectory(data.commit());
       LOG.info("Restored {} batches ({} bytes) from the commit log", batches, bytes);
     }
+  }
+
+  /** Renames the file, because a later replay could overwrite newer events. */
+  private static void keep(Path path) throws IOException {
+    Path kept = Files.move(path, Path.of(path + "." + System.currentTimeMillis() + ".damaged"));
+    Incident.DISK_DAMAGE.report();
+    LOG.warn(
+        "Found damaged data: the commit log is unreadable before its end, so acknowledged writes"
+            + " may be lost. The file is kept as {}; delete it if you do not need them",
+        kept);
   }
 
   /** Restores one log file from the commit log, up to a position in the file. */
@@ -73,6 +89,9 @@ final class CommitReplay {
       sources.sort(Comparator.comparingLong(source -> source.groups().firstGroup()));
       for (Source source : sources) {
         replay(source.groups());
+        if (only == null && source.groups().hasUnreachableGroups()) {
+          damaged.add(source.path());
+        }
       }
       finishTargets();
     } finally {

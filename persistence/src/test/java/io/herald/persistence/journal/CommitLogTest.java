@@ -18,6 +18,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The commit log: one fsync shared by many logs, and recovery after a crash. */
 final class CommitLogTest {
@@ -155,6 +157,25 @@ final class CommitLogTest {
     try (var store = open(root.resolve("b"), new Storage.Disk())) {
       check(store, 2);
     }
+    assertThat(commitFiles(root.resolve("b"))).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"HERALDCL", "HGRP", "payload 2"})
+  void aCommitFileWithGroupsBehindDamageIsKept(String damaged) throws IOException {
+    var storage = new PowerCutStorage(root.resolve("a"));
+    try (var store = open(root.resolve("a"), storage)) {
+      for (long nr = 1; nr <= 3; nr++) {
+        store.write("log-0", nr, payload(nr)).join();
+      }
+      storage.copyDurable(store.store().dataDirectory().path(), root.resolve("b"));
+    }
+    Path file = commitFiles(root.resolve("b")).get(0);
+    byte[] bytes = Files.readAllBytes(file);
+    bytes[new String(bytes, java.nio.charset.StandardCharsets.ISO_8859_1).indexOf(damaged)] ^= 1;
+    Files.write(file, bytes);
+    open(root.resolve("b"), new Storage.Disk()).close();
+    assertThat(commitFiles(root.resolve("b"))).singleElement().asString().endsWith(".damaged");
   }
 
   /** Changes a byte of the last payload in the commit log. */
