@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,7 +30,9 @@ import org.slf4j.LoggerFactory;
  */
 final class NodeAgreement implements SharedState {
   private static final Logger LOG = LoggerFactory.getLogger(NodeAgreement.class);
-  private static final String FILE = "cluster-settings.json";
+
+  /** A node that is starting needs some time to hear from all others. */
+  private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final Settings configured;
   private final NodeStore store;
@@ -38,6 +41,7 @@ final class NodeAgreement implements SharedState {
   private volatile DataSettings state;
   private volatile Settings inEffect;
   private volatile List<String> warnings = List.of();
+  private final long startedNanos = System.nanoTime();
   private Map<String, String> values;
   private List<Object> inputs = List.of(); // of the last comparison
   private CompletableFuture<Boolean> saved = CompletableFuture.completedFuture(false);
@@ -49,7 +53,7 @@ final class NodeAgreement implements SharedState {
     this.store = store;
     this.self = self;
     this.blocking = blocking;
-    Path file = configured.node().dataPath().resolve(FILE);
+    Path file = configured.node().dataPath().resolve(DataSettings.FILE);
     DataSettings before =
         Files.exists(file)
             ? Json.read(ByteBuffer.wrap(Files.readAllBytes(file)), DataSettings.class)
@@ -87,24 +91,29 @@ final class NodeAgreement implements SharedState {
     missing.removeAll(others.keySet());
     boolean isEveryone = isMember && missing.isEmpty();
     boolean mustSave = !saved.getNow(true);
-    if (!inputs.equals(List.of(others, isEveryone))) {
-      inputs = List.of(others, isEveryone);
+    Set<Endpoint> overdue = System.nanoTime() - startedNanos > PATIENCE_NANOS ? missing : Set.of();
+    if (!inputs.equals(List.of(others, isEveryone, overdue))) {
+      inputs = List.of(others, isEveryone, overdue);
       DataSettings before = state;
       state = before.among(others.values(), isEveryone);
       mustSave |= !state.equals(before);
-      apply(others, isMember);
+      apply();
+      warn(others, isMember, overdue);
     }
     if (mustSave) {
       saved = saved.thenApplyAsync(any -> save(state), blocking);
     }
   }
 
-  private void apply(Map<Endpoint, DataSettings> others, boolean isMember) {
+  private void apply() {
     Map<String, String> next = state.inEffect();
     if (!next.equals(values)) {
       values = next;
       inEffect = DataSettings.apply(next, configured);
     }
+  }
+
+  private void warn(Map<Endpoint, DataSettings> others, boolean isMember, Set<Endpoint> overdue) {
     Map<String, DataSettings> nodes = new HashMap<>(Map.of(self.toString(), state));
     others.forEach((node, its) -> nodes.put(node.toString(), its));
     // A node that is still starting may be about to change the values.
@@ -112,6 +121,13 @@ final class NodeAgreement implements SharedState {
         state.version() > 0 && (isMember || !others.isEmpty())
             ? state.differences(nodes)
             : List.of();
+    if (state.version() == 0 && !overdue.isEmpty()) {
+      found =
+          List.of(
+              ("No message expires, and settings that keep less than the defaults do not apply,"
+                      + " until these nodes have been started with this version or removed: %s")
+                  .formatted(overdue.stream().map(Endpoint::toString).sorted().toList()));
+    }
     found.stream().filter(each -> !warnings.contains(each)).forEach(each -> LOG.warn("{}", each));
     warnings = found;
   }
@@ -121,7 +137,7 @@ final class NodeAgreement implements SharedState {
     Path directory = configured.node().dataPath();
     try {
       store.agree(latest);
-      PrivateDirectory.replace(directory.resolve(FILE), Json.write(latest));
+      PrivateDirectory.replace(directory.resolve(DataSettings.FILE), Json.write(latest));
       PrivateDirectory.sync(directory);
       return true;
     } catch (IOException | RuntimeException e) {

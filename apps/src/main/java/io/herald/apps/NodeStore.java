@@ -90,7 +90,7 @@ interface NodeStore extends AutoCloseable {
     return Set.of();
   }
 
-  /** The cluster's settings, if the store keeps them for nodes that have no data of their own. */
+  /** The cluster's settings, if the store keeps them for nodes with new data directories. */
   default Optional<DataSettings> agreedSettings() throws IOException {
     return Optional.empty();
   }

@@ -56,6 +56,9 @@ public record BrokerSettings(
     SocketApi transport,
     boolean busyPoll,
     Duration drainTimeout) {
+  /** The stored size of a deduplication key at most: 16 bytes, and deltas of offset and time. */
+  public static final int DEDUP_KEY_BYTES = 24;
+
   private static final int PORT_MAX = 65_535;
   private static final int NODE_ID_MAX = 1023;
   private static final int FRAME_BYTES_MAX = 1 << 30;
@@ -323,7 +326,7 @@ public record BrokerSettings(
 
   /** An upper bound for the stored size of a partition's deduplication keys, in bytes. */
   public int dedupKeysBytesMax() {
-    return 24 * dedupKeysMax; // 16 bytes for the key, the rest for the offset and time deltas
+    return DEDUP_KEY_BYTES * dedupKeysMax;
   }
 
   /**

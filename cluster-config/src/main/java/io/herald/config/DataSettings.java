@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * <ul>
  *   <li>A node that does not set one inherits it.
  *   <li>A value that keeps more applies as soon as one node sets it.
- *   <li>A value that keeps less applies once all members have it.
+ *   <li>A value that keeps less applies once all members set it.
  * </ul>
  *
  * <p>Each node stores an instance and sends it with its heartbeats. Values are in configuration
@@ -33,6 +33,9 @@ import java.util.stream.Stream;
  * @param own the values that this node sets, and the defaults of those that it has set before
  */
 public record DataSettings(long version, Map<String, String> agreed, Map<String, String> own) {
+  /** The file in the data directory that has a node's instance, as JSON. */
+  public static final String FILE = "cluster-settings.json";
+
   public static final DataSettings NONE = new DataSettings(0, Map.of(), Map.of());
 
   /** Each node accepts delays up to its own limit, so the leaders must expect its default too. */
@@ -106,9 +109,9 @@ public record DataSettings(long version, Map<String, String> agreed, Map<String,
       String mine = valueOf(setting);
       boolean lowers =
           isEveryone
-              && !set.isEmpty()
-              && !mine.equals(highest)
-              && all.stream().allMatch(each -> each.valueOf(setting).equals(mine));
+              && set.size() == all.size()
+              && set.stream().allMatch(mine::equals)
+              && !mine.equals(highest);
       isNew |= lowers;
       next.put(name, lowers ? mine : highest);
     }
@@ -136,6 +139,16 @@ public record DataSettings(long version, Map<String, String> agreed, Map<String,
     }
     long number = ((Number) value).longValue();
     return number == 0 ? Long.MAX_VALUE : number;
+  }
+
+  /** The flags that give a single node the cluster's values, where those are not the defaults. */
+  public List<String> flags() {
+    return ALL.stream()
+        .filter(
+            each ->
+                !agreed.getOrDefault(each.name(), each.defaultText()).equals(each.defaultText()))
+        .map(each -> "--" + each.name() + "=" + agreed.get(each.name()))
+        .toList();
   }
 
   /** A node's settings with the values of {@link #inEffect}. */
@@ -183,7 +196,7 @@ public record DataSettings(long version, Map<String, String> agreed, Map<String,
       if (!differing.isEmpty()) {
         sentences.add(
             ("The cluster uses --%s=%s, although %s. A value that keeps less data applies once all"
-                    + " nodes are running with it")
+                    + " nodes are running with that flag")
                 .formatted(setting.name(), value, differing));
       }
     }

@@ -45,6 +45,9 @@ class DataSettingsTest {
         .anyMatch(text -> text.contains("--retention-age=720h, although d has 72h"));
     nodes.subList(0, 3).clear();
     assertThat(agree(true)).isEqualTo(before);
+    start(1, "--retention-age=72h");
+    assertThat(agree(true)).as("a default is not a vote").isEqualTo(before);
+    assertThat(nodes.get(0).flags()).hasSize(3).contains("--retention-age=720h");
   }
 
   @Test
@@ -63,7 +66,7 @@ class DataSettingsTest {
     assertThat(agree(true).store().retentionAge()).hasHours(1);
 
     startThree();
-    assertThat(agree(true)).as("the flags are gone").isEqualTo(Settings.defaults());
+    assertThat(agree(true).store().retentionAge()).as("the flags are gone").hasDays(3);
   }
 
   @Test

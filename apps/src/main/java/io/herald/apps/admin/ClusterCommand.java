@@ -90,7 +90,8 @@ public final class ClusterCommand extends CommandGroup {
     List<String> nodes = List.copyOf(all.keySet());
     Map<String, String> shown = new HashMap<>();
     int blockedPolls = 0;
-    while (all.values().stream().anyMatch(each -> each.remainingReplicas() > 0)) {
+    while (all.values().stream()
+        .anyMatch(each -> each.remainingReplicas() > 0 || !each.warnings().isEmpty())) {
       List<String> warnings =
           all.values().stream().flatMap(each -> each.warnings().stream()).distinct().toList();
       blockedPolls = warnings.isEmpty() ? 0 : blockedPolls + 1;
@@ -140,12 +141,11 @@ public final class ClusterCommand extends CommandGroup {
   /** Only reads, so that it neither undoes a cancellation nor removes a node's successor. */
   private static RemovalProgress poll(NodeClient client, RemovalProgress last)
       throws NodeException {
-    if (last.remainingReplicas() == 0) {
+    if (last.disk().isEmpty()) {
       return last;
     }
     try {
-      RequestTarget target =
-          RequestTarget.of("/cluster/removal").with("disk", last.disk().orElse(""));
+      RequestTarget target = RequestTarget.of("/cluster/removal").with("disk", last.disk().get());
       return client.read(client.get(target), RemovalProgress.class);
     } catch (NodeException failure) {
       if (failure.isUnavailable() || failure.isOutcomeUnknown()) {

@@ -6,14 +6,17 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.shard.RecoveredStore;
+import io.herald.config.DataSettings;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.replicated.disk.Detachment;
+import io.herald.persistence.replicated.membership.Json;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -62,6 +65,7 @@ public final class StandaloneRecovery {
         Detachment.complete(embedded.store(), copies, acceptsDamage);
       }
       printSummary(outcome, copies);
+      printSettings();
     } catch (IllegalStateException refusal) {
       throw new NodeException(refusal.getMessage());
     } catch (IOException failure) {
@@ -105,6 +109,17 @@ public final class StandaloneRecovery {
                 dataPath,
                 absent.isEmpty() && !acceptsDamage ? "is complete" : "may lack messages",
                 TextTable.count(outcome.changes(), "change")));
+  }
+
+  /** The node may have inherited them, and would delete its history without them. */
+  private void printSettings() throws IOException {
+    Path file = dataPath.resolve(DataSettings.FILE);
+    if (Files.exists(file)) {
+      var flags = Json.read(ByteBuffer.wrap(Files.readAllBytes(file)), DataSettings.class).flags();
+      if (!flags.isEmpty()) {
+        out.println("To keep the settings of its cluster, add " + String.join(" ", flags));
+      }
+    }
   }
 
   /** An actor system that runs only the store. */

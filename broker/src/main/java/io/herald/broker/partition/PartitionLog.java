@@ -24,6 +24,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.config.BrokerSettings;
 import io.herald.config.HeapBudget;
 import io.herald.config.Incident;
 import io.herald.config.NodeClock;
@@ -407,7 +408,16 @@ final class PartitionLog {
         .keys()
         .from(keysFrom)
         .and(segmentState.keys())
-        .newest(keyWindow.keysMax(), keyWindow.fromMillis(NodeClock.millis()));
+        // Another node may have raised the limit beyond what this one can store.
+        .newest(
+            Math.min(keyWindow.keysMax(), eventBytesMax() / BrokerSettings.DEDUP_KEY_BYTES),
+            keyWindow.fromMillis(NodeClock.millis()));
+  }
+
+  private int eventBytesMax() {
+    return writer == null
+        ? shared.plugins().eventBytesMax()
+        : writer.eventBytesMax(id.manifestPersistenceId());
   }
 
   /** Applies the memory budget to the keys; called after they were added to the window. */
@@ -647,10 +657,7 @@ final class PartitionLog {
     long bytes =
         MessagesAppended.bytesMax(
             append.count(), append.bodyBytes(), append.deferrals(), append.metadata().headers());
-    int limit =
-        writer == null
-            ? shared.plugins().eventBytesMax()
-            : writer.eventBytesMax(id.manifestPersistenceId());
+    int limit = eventBytesMax();
     if (bytes <= limit) {
       return null;
     }

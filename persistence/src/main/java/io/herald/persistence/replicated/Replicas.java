@@ -126,9 +126,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private volatile int archiveId;
   private volatile boolean lacksArchive;
   private volatile boolean mayJoin;
+  private volatile ClusterLayout awaited = ClusterLayout.NONE; // until this node has a cluster
   private volatile Optional<DiskStatus> diskStatus = Optional.empty(); // as last measured
   private volatile String obstacle = "Waiting for the other nodes";
   private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1)); // joining thread only
+  private final LogLimit archiveLog = new LogLimit(Duration.ofHours(1)); // monitoring thread only
   private int joins; // joining thread only
   private long measuredNanos = System.nanoTime(); // monitoring thread only
   private long watchedNanos = System.nanoTime(); // watcher thread only
@@ -411,9 +413,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     boolean isNew =
         entry.cluster().isPresent()
             && answers.values().stream().allMatch(other -> other.cluster().isEmpty());
-    long listenNanos = TimeUnit.MILLISECONDS.toNanos(settings.usualSilenceMillis());
-    boolean mayBootstrap = startup.mayBootstrap(isNew, listenNanos, System.nanoTime());
+
+    boolean mayBootstrap = startup.mayBootstrap(isNew, settings.members(), System.nanoTime());
     if (entry.cluster().isEmpty() || (isNew && !mayBootstrap)) {
+      awaited = Survey.layoutAmong(answers);
       obstacle = isNew ? "Checking that no running cluster includes the seeds" : entry.reason();
       return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
     }
@@ -604,6 +607,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         new HashMap<>(Map.of(settings.self(), activity()));
     statuses.trusted().forEach((node, status) -> responding.put(node, status.activity()));
     lacksArchive = Survey.withoutArchive(responding).contains(settings.self());
+    if (lacksArchive && !contacts.isStarting() && archiveLog.allows(System.nanoTime())) {
+      LOG.warn(
+          "This node has not read the --archive that the other nodes use, so it hands its topics to them");
+    }
     // A seed that returns with an empty disk must hear from this node before it bootstraps.
     statuses.request(
         settings.members().stream().filter(seed -> !responding.containsKey(seed)).toList());
@@ -743,7 +750,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   /** The nodes and groups, from statuses that are a few seconds old. Does not block. */
   public ClusterLayout layout() {
     if (leadership.shards() == 0) {
-      return ClusterLayout.NONE;
+      return awaited;
     }
     Survey all = survey();
     Map<Endpoint, Duration> silences = statuses.silences();

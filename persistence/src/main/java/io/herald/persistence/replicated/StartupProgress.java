@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
+import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import java.time.Duration;
 import java.util.List;
@@ -29,6 +30,12 @@ final class StartupProgress {
   /** A node that cannot transfer leadership within this time starts anyway. */
   static final long BALANCING_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
 
+  /** A request to a seed's former address can block the next one for this long. */
+  private static final Duration LISTENING = Duration.ofSeconds(3);
+
+  /** The same if the other nodes must also notice that a seed's name has a new address. */
+  private static final Duration LISTENING_WITH_DNS = Duration.ofSeconds(15);
+
   /**
    * This node's view of one Raft group.
    *
@@ -55,10 +62,12 @@ final class StartupProgress {
    * Whether this node has been able to bootstrap for so long that a running cluster would have
    * contacted one of the seeds.
    */
-  boolean mayBootstrap(boolean isAble, long listenNanos, long nanos) {
+  boolean mayBootstrap(boolean isAble, List<Endpoint> seeds, long nanos) {
+    boolean hasNames =
+        seeds.stream().anyMatch(seed -> !seed.host().matches("[0-9.]+|.*:.*|localhost"));
     long since = listeningSinceNanos.orElse(nanos);
     listeningSinceNanos = isAble ? OptionalLong.of(since) : OptionalLong.empty();
-    return isAble && nanos - since >= listenNanos;
+    return isAble && nanos - since >= (hasNames ? LISTENING_WITH_DNS : LISTENING).toNanos();
   }
 
   /** Reports all groups, in order, and returns whether this node may now be admitted. */

@@ -33,8 +33,8 @@ import java.util.stream.Stream;
  * @param map this node's copy; present exactly if the cluster is
  * @param claims by group, from before a replica's files are created until its data is deleted
  * @param recovering the groups that a recovery restarts on this node, until they have a claim
- * @param contactedBy while this disk has no cluster, the nodes of a cluster that have contacted it
- *     or that it knew
+ * @param contactedBy the nodes of a cluster that contacted this disk before it had one, or that it
+ *     knew under an earlier ID
  */
 public record DiskIdentity(
     RaftMember self,
@@ -146,7 +146,7 @@ public record DiskIdentity(
         Optional.of(initial),
         founded,
         Set.of(),
-        Optional.empty());
+        contactedBy);
   }
 
   /**
@@ -178,7 +178,7 @@ public record DiskIdentity(
         parts,
         quarantined,
         NodeStatus.Activity.NONE,
-        contactedBy);
+        contactedBy.filter(nodes -> !belongs));
   }
 
   /**

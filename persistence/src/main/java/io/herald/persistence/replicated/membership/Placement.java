@@ -69,6 +69,7 @@ public final class Placement {
   private final Map<Endpoint, Integer> counts = new HashMap<>(); // of replicas with messages
   private final Map<Endpoint, Long> incomingBytes = new HashMap<>(); // only targets of moves
   private final Set<String> zones = new HashSet<>();
+  private final List<Endpoint> withoutArchive;
   private final List<String> warnings = new ArrayList<>();
   private final Map<Integer, String> obstacles = new HashMap<>();
 
@@ -88,6 +89,9 @@ public final class Placement {
     this.led = survey.groups().mapToObj(group -> survey.leader(group).isPresent()).toList();
     this.bytes = survey.groups().mapToLong(survey::bytes).toArray();
     this.members = survey.groups().mapToObj(survey::presumedNodes).toList();
+    Map<Endpoint, NodeStatus.Activity> all = new HashMap<>();
+    survey.statuses().forEach((node, status) -> all.put(node, status.activity()));
+    this.withoutArchive = Survey.withoutArchive(all);
   }
 
   /**
@@ -213,7 +217,7 @@ public final class Placement {
     return Stream.concat(replicas.stream(), members.stream()).anyMatch(all -> all.contains(node));
   }
 
-  /** A disk that has left is banned for good, so every group must confirm that it is surplus. */
+  /** A disk that has left is banned permanently, so every group must confirm that it is surplus. */
   private boolean hasLeft(Assignment.Node node) {
     return node.state() == NodeState.LEAVING
         && isSilentFor(node.address(), Duration.ZERO)
@@ -304,10 +308,8 @@ public final class Placement {
 
   /** A node without contacts is starting, and may not have tried its archive yet. */
   private void checkArchives() {
-    Map<Endpoint, NodeStatus.Activity> all = new HashMap<>();
-    survey.statuses().forEach((node, status) -> all.put(node, status.activity()));
-    for (Endpoint node : Survey.withoutArchive(all)) {
-      if (all.get(node).contacts() > 0) {
+    for (Endpoint node : withoutArchive) {
+      if (survey.statuses().get(node).activity().contacts() > 0) {
         warnings.add(
             ("Node %s has not read the --archive that the other nodes use, so it leads no Raft group"
                     + " that another node can lead. Give all nodes the same --archive")
@@ -345,7 +347,12 @@ public final class Placement {
       block(
           group,
           "The replica of Raft group %d on %s cannot be rebuilt: no other node %shas room for it. Add a node"
-              .formatted(group, node, target(group).isPresent() ? "in a suitable zone " : ""));
+              .formatted(
+                  group,
+                  node,
+                  target(group).isPresent()
+                      ? "in a suitable zone "
+                      : withoutArchive.isEmpty() ? "" : "with the cluster's --archive "));
     }
   }
 
@@ -373,7 +380,15 @@ public final class Placement {
         && (members.get(group).contains(node)
             || (count(node) + weight(group) <= REPLICAS_MAX
                 && isHealthy(node)
+                && !losesArchive(group, node)
                 && writableBytes(node) > bytes[group]));
+  }
+
+  /** After any one failure, a group must still have a replica that can read evicted messages. */
+  private boolean losesArchive(int group, Endpoint node) {
+    return weight(group) > 0
+        && withoutArchive.contains(node)
+        && replicas.get(group).stream().anyMatch(withoutArchive::contains);
   }
 
   private boolean isHealthy(Endpoint node) {

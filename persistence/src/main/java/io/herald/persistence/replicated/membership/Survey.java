@@ -6,6 +6,7 @@ import io.herald.config.Endpoint;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -126,15 +127,21 @@ public final class Survey {
   }
 
   /**
-   * The running nodes that have not read the archive that most nodes have read. Their topics could
-   * not deliver evicted messages, so they lead only if no other replica can.
+   * The running nodes that have not read the archive that most replicas have read. Their topics
+   * could not deliver evicted messages, so they lead only if no other replica can.
    */
   public static List<Endpoint> withoutArchive(Map<Endpoint, NodeStatus.Activity> nodes) {
     Map<Integer, Long> readers =
         nodes.values().stream()
-            .map(NodeStatus.Activity::archiveId)
-            .filter(id -> id != 0)
-            .collect(Collectors.groupingBy(id -> id, Collectors.counting()));
+            .filter(node -> node.archiveId() != 0)
+            .collect(
+                Collectors.groupingBy(
+                    NodeStatus.Activity::archiveId,
+                    Collectors.summingLong(
+                        node ->
+                            node.leaders().keySet().stream()
+                                .filter(group -> group != KeySpace.METADATA)
+                                .count())));
     long most = readers.values().stream().max(Comparator.naturalOrder()).orElse(0L);
     return nodes.keySet().stream()
         .filter(
@@ -242,6 +249,13 @@ public final class Survey {
                           ? ""
                           : ". Start another node with an empty data directory"));
     }
+    List<Endpoint> down =
+        map.nodes().stream().map(Assignment.Node::address).filter(node -> !isUp(node)).toList();
+    if (members(group).isEmpty() && !down.isEmpty()) { // it may have been moving
+      return Optional.of(
+          "Raft group %d has no quorum: no replica is online, and its data may be on any node that is down. %s"
+              .formatted(group, advice(down)));
+    }
     List<Endpoint> surviving = addresses(members.stream().filter(each -> canVote(each, group)));
     List<Endpoint> missing = addresses(members.stream().filter(each -> !canVote(each, group)));
     return Optional.of(
@@ -269,6 +283,35 @@ public final class Survey {
         ? "Their disks are new or damaged. If the old disks are lost, run " + command
         : "Restart or reconnect %s. If the data there is lost permanently, run %s"
             .formatted(Admission.names(down, " or "), command);
+  }
+
+  /**
+   * The nodes and groups of the cluster that a node is waiting to join, for the operator.
+   *
+   * @param answers of the nodes that it has asked
+   */
+  public static ClusterLayout layoutAmong(Map<Endpoint, NodeStatus> answers) {
+    return answers.values().stream()
+        .filter(answer -> answer.cluster().isPresent() && answer.map().isPresent())
+        .findFirst()
+        .map(
+            first -> {
+              Map<Endpoint, NodeStatus> members = new HashMap<>(answers);
+              members.values().removeIf(other -> !other.clusterId().equals(first.clusterId()));
+              return new Survey(first.map().orElseThrow(), members).layout();
+            })
+        .orElse(ClusterLayout.NONE);
+  }
+
+  private ClusterLayout layout() {
+    return new ClusterLayout(
+        map.nodes().stream().map(node -> layout(node, Duration.ZERO)).toList(),
+        groups()
+            .mapToObj(
+                group ->
+                    layout(group, leader(group).map(part -> part.self().node()), problem(group)))
+            .toList(),
+        List.of());
   }
 
   /** A group's replicas, for the operator. */

@@ -52,65 +52,65 @@ final class ClusterSimulation {
   /** Past or potential bugs. The simulation must find each of them. */
   enum Fault {
     /** Two empty nodes bootstrap a cluster without the third, which is only offline. */
-    BEGINS_WITHOUT_ALL(0),
+    BEGINS_WITHOUT_ALL(2),
     /** A node reports its status before checking its disk, as if the disk were empty. */
-    ANSWERS_TOO_EARLY(10),
+    ANSWERS_TOO_EARLY(12),
     /** A replica that was stopped during a catch-up counts as damaged. */
-    AN_INTERRUPTED_CATCH_UP_IS_DAMAGE(40),
+    AN_INTERRUPTED_CATCH_UP_IS_DAMAGE(63),
     /** Damage in one group takes all of a node's replicas out of their groups. */
-    DAMAGE_TAKES_THE_WHOLE_DISK(14),
+    DAMAGE_TAKES_THE_WHOLE_DISK(0),
     /** The Raft log is truncated at an unreadable entry, and the replica stays a member. */
-    DAMAGE_IS_CUT_OFF(3),
+    DAMAGE_IS_CUT_OFF(0),
     /** A disk that was restored from a backup resumes from the time of the backup. */
-    BACKUPS_COUNT(6),
+    BACKUPS_COUNT(29),
     /** A node leaves before a majority have agreed that it may. */
-    LEAVES_TOO_EARLY(3),
+    LEAVES_TOO_EARLY(0),
     /** A vote does not survive a crash. */
-    FORGETS_VOTES(0),
+    FORGETS_VOTES(1),
     /** Ratis without {@code VoteHandler}: no vote until a replica learns that it is a member. */
-    JOINING_REPLICAS_DO_NOT_VOTE(3),
+    JOINING_REPLICAS_DO_NOT_VOTE(7),
     /**
      * Ratis without {@code VoteHandler}: no vote for a candidate outside the voter's configuration.
      */
-    UNKNOWN_CANDIDATES_GET_NO_VOTE(1010),
+    UNKNOWN_CANDIDATES_GET_NO_VOTE(124),
     /**
      * Actual Ratis behavior, which differs from the model: see "Known gaps" in docs/reliability.md.
      */
-    LEAVING_MEMBERS_DO_NOT_STAND(123),
+    LEAVING_MEMBERS_DO_NOT_STAND(216),
     /** A replica replays changes of keys that a split has passed to another group. */
-    APPLIES_FOREIGN_KEYS(15),
+    APPLIES_FOREIGN_KEYS(74),
     /** A node joins a group whose keys its replica of the parent still has. */
-    JOINS_WHILE_COVERED(28),
+    JOINS_WHILE_COVERED(37),
     /** A replica that has skipped a split through a snapshot bootstraps the child. */
-    FOUNDS_AFTER_A_SNAPSHOT(28),
+    FOUNDS_AFTER_A_SNAPSHOT(128),
     /** The store is not fsynced before a split. */
-    SPLITS_WITHOUT_SYNC(0),
+    SPLITS_WITHOUT_SYNC(18),
     /** A leader accepts writes while its split is being committed. */
     WRITES_DURING_A_SPLIT(0),
     /** A recovery does not record the lost disks as removed. */
-    LOST_DISKS_MAY_RETURN(10),
+    LOST_DISKS_MAY_RETURN(5),
     /** A group acknowledges writes while it has one member. */
     ACKNOWLEDGES_ALONE(0),
     /** A recovery believes the operator that a responding node is lost. */
     RECOVERS_DESPITE_A_RESPONSE(33),
     /** A recovery starts from the store without applying the rest of the Raft log. */
-    RECOVERS_WITHOUT_THE_LOG(4),
+    RECOVERS_WITHOUT_THE_LOG(0),
     /** Nodes are replaced even if a third of them is silent. */
-    REPAIRS_DURING_AN_OUTAGE(0),
+    REPAIRS_DURING_AN_OUTAGE(2),
     /** A surplus member is removed without checking the replicas that stay. */
     REMOVES_WITHOUT_CHECKING(0),
     /** A silent node is banned if the groups are merely presumed not to need it. */
     BANS_BY_ESTIMATE(0),
     /** A recovery takes an empty replica for fully copied. */
-    RECOVERS_FROM_AN_EMPTY_REPLICA(0),
+    RECOVERS_FROM_AN_EMPTY_REPLICA(83),
     /** A removal counts a silent node among those that stay. */
-    COUNTS_SILENT_NODES(0),
+    COUNTS_SILENT_NODES(4),
     /** Empty seeds bootstrap although a running cluster has contacted them. */
-    FORGETS_CONTACTS(0),
+    FORGETS_CONTACTS(6),
     /** A removal is polled by repeating it, for whichever disk has the address. */
-    REMOVES_BY_ADDRESS(0),
+    REMOVES_BY_ADDRESS(16),
     /** A shorter retention applies once the nodes that respond have it. */
-    SILENT_NODES_AGREE(0);
+    SILENT_NODES_AGREE(16);
 
     /** The first seed that exposed this fault at the time of writing. */
     final long seed;
@@ -146,6 +146,7 @@ final class ClusterSimulation {
   private boolean isPublishing = true;
   private int addresses;
   private int replicasMax;
+  private String clusterId = "";
   private int seedsMax = 3;
   private boolean changesSettings;
   private Duration acceptedRetention = Duration.ofDays(30); // the shortest that all have had
@@ -276,22 +277,6 @@ final class ClusterSimulation {
   }
 
   void checkRetention(String age) {
-    if (Boolean.getBoolean("dbg2"))
-      System.out.println(
-          tick
-              + " "
-              + age
-              + " "
-              + acceptedRetention
-              + nodes.stream()
-                  .map(
-                      n ->
-                          n.address.host()
-                              + n.retention
-                              + n.disk.settings.version()
-                              + n.disk.settings.agreed().get("retention-age")
-                              + n.identity.map().map(m -> m.activeNodes().size()))
-                  .toList()); // DBG
     check(GoDuration.parse(age).compareTo(acceptedRetention) >= 0, "the retention is cut", age);
   }
 
@@ -325,6 +310,7 @@ final class ClusterSimulation {
     forgetCluster();
     Cluster actual = isUpgraded ? new Cluster(cluster.id(), 3, cluster.founders(), 0) : cluster;
     checker.onBootstrap(actual, first.disk.store);
+    clusterId = actual.id();
     return actual;
   }
 
@@ -365,27 +351,6 @@ final class ClusterSimulation {
   void run(int ticks) {
     for (int i = 0; i < ticks; i++) {
       tick++;
-      if (Integer.getInteger("key") != null) {
-        int k = Integer.getInteger("key");
-        System.out.println(
-            tick
-                + " ack "
-                + checker.acknowledged(k).serial()
-                + " "
-                + nodes.stream()
-                    .map(
-                        n ->
-                            n.address.host()
-                                + (n.isUp ? "" : "!")
-                                + " "
-                                + n.disk.store[k].length()
-                                + "/"
-                                + n.disk.store[k].serial()
-                                + n.identity.claims().keySet().stream().sorted().toList()
-                                + n.identity.recovering()
-                                + n.disk.quarantined.keySet())
-                    .toList());
-      } // DBG
       List<SimulatedNode> order = new ArrayList<>(hosts.values());
       Collections.shuffle(order, random);
       for (SimulatedNode node : order) {
@@ -659,6 +624,8 @@ final class ClusterSimulation {
       if (node.disk.identity.rejection().isPresent()) {
         shutDown(node.address);
         count("rejection");
+      } else if (node.identity.cluster().filter(own -> !own.id().equals(clusterId)).isPresent()) {
+        node.wipe(); // it had no data when its cluster was abandoned
       }
     }
     if (!isFaulty && nodes.stream().allMatch(node -> node.status().cluster().isEmpty())) {
@@ -804,7 +771,6 @@ final class ClusterSimulation {
         execute(coordinator, survey, Recovery.of(survey, names, responding, stored(survey), tick));
       } catch (IllegalStateException refused) {
         count("refused recovery");
-        if (Boolean.getBoolean("dbg")) System.out.println(tick + " " + refused.getMessage()); // DBG
       }
     }
   }
@@ -842,8 +808,6 @@ final class ClusterSimulation {
           .filter(own -> own.applied >= own.catchUpEnd)
           .forEach(survivors::add);
     }
-    if (Boolean.getBoolean("dbg"))
-      System.out.println("RECOVERY " + recovery.restarts() + this); // DBG
     checker.onRecovery(recovery, survivors);
     named.addAll(lost);
     recoveries++;

@@ -41,6 +41,21 @@ class RemovalTest {
   }
 
   @Test
+  void aMoveToNodesWithoutTheArchiveIsBlocked() {
+    var cluster = new SurveyedCluster("---");
+    cluster.add("---");
+    IntStream.range(0, 6)
+        .forEach(number -> cluster.archives.put(member(number), number < 3 ? 1 : 2));
+    cluster.decide(false);
+    IntStream.range(0, 3).forEach(number -> remove(cluster, number));
+    cluster.settle();
+    assertThat(cluster.members.get(1))
+        .filteredOn(each -> cluster.archives.get(each) == 1)
+        .hasSize(2);
+    assertThat(progress(cluster, member(2)).obstacles().toString()).contains("--archive");
+  }
+
+  @Test
   void aNewDiskAtTheSameAddressIsNotRemoved() {
     var cluster = new SurveyedCluster("----");
     remove(cluster, 0);
@@ -98,6 +113,8 @@ class RemovalTest {
     cluster.decide(false);
     assertThat(cluster.map.removed()).isEmpty();
     assertThat(remove(cluster, 1)).isOne();
+    assertThat(progress(cluster, member(1)).obstacles().toString())
+        .contains("reconnect %s, %s or %s".formatted(node(1), node(2), node(3)));
   }
 
   @Test

@@ -21,6 +21,7 @@ final class SurveyedCluster {
   final Map<RaftMember, String> zones = new LinkedHashMap<>();
   final Map<Endpoint, Duration> silences = new HashMap<>();
   final Map<RaftMember, Long> foreignBytes = new HashMap<>();
+  final Map<RaftMember, Integer> archives = new HashMap<>(); // their IDs
   final List<List<RaftMember>> members = new ArrayList<>(); // by group
   private final Cluster cluster;
   ClusterMap map;
@@ -137,11 +138,18 @@ final class SurveyedCluster {
     }
     long free = DISK_BYTES - foreignBytes.getOrDefault(self, 0L) - replicas(self) * groupBytes;
     return own.status(
-        "herald",
-        zones.get(self),
-        Optional.of(new DiskStatus(DISK_BYTES, Math.max(0, free), reserveBytes, true, false)),
-        parts,
-        Set.of());
+            "herald",
+            zones.get(self),
+            Optional.of(new DiskStatus(DISK_BYTES, Math.max(0, free), reserveBytes, true, false)),
+            parts,
+            Set.of())
+        .with(activity(self, parts));
+  }
+
+  private NodeStatus.Activity activity(RaftMember self, List<GroupStatus> parts) {
+    Map<Integer, KnownLeader> leaders = new HashMap<>();
+    parts.forEach(part -> leaders.put(part.number(), new KnownLeader(self, 1)));
+    return new NodeStatus.Activity(leaders, 1, Set.of(), "", false, archives.getOrDefault(self, 0));
   }
 
   /** Runs one round of the controller. */
