@@ -73,7 +73,7 @@ class DataFilesTest {
         "data/archive-owner.tmp data",
         "archive/.+/topic=t/.+/.upload-.+ archive/.+/topic=t/[^/]+/0 archive",
         "backups/file.+part backups",
-        "restored/journal/.+.log restored/restored restored"
+        "restored/journal/.+.log restored/restored.tmp restored"
       })
   void filesAreFsyncedAndThenTheirNames(String paths) {
     String[] inOrder = ("fsync /" + paths.replace(" ", ",fsync /")).split(",", -1);

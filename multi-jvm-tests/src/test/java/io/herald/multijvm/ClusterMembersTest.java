@@ -116,6 +116,8 @@ class ClusterMembersTest {
     Await.until(
         "node 2 is lost", LIMIT, () -> status(member(0, 2)), status -> status.equals("lost"));
     assertThat(metric(0, "herald_cluster_unreachable_members")).isEqualTo("1.0");
+    JsonNode overview = new HttpProbe(nodes.get(0).console()).get("/view/overview").json();
+    assertThat(overview.at("/silent/0/name").asText()).isEqualTo("node2");
     assertThat(remove("node2")).isEqualTo(200);
     expectMembers(0, 1);
     assertThat(remove("node2")).as("no node knows it").isEqualTo(404);

@@ -41,7 +41,6 @@ class MonitoringTest {
       Set.of("herald_lease_renewal_failures_total", "herald_leases_lost_total");
   static final Set<String> SHARED_STORE =
       Set.of(
-          "herald_in_sync_replicas",
           "herald_disk_slow",
           "herald_raft_group_unavailable",
           "herald_raft_group_failures_tolerated",
@@ -113,7 +112,6 @@ class MonitoringTest {
       consumer.sub(BROKER.topic(), "channel");
       Set<String> absent =
           Set.of(
-              "herald_in_sync_replicas",
               "herald_disk_slow",
               "herald_raft_group_unavailable",
               "herald_raft_group_failures_tolerated",

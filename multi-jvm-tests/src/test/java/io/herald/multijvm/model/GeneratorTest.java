@@ -35,7 +35,6 @@ class GeneratorTest {
           Map.entry("/message/trace/enable", "sets trace-one-in, which is generated"),
           Map.entry("/message/trace/disable", "sets trace-one-in, which is generated"),
           Map.entry("/topic/tombstone", "changes only the responses of /lookup"),
-          Map.entry("/cluster/removal", "is polled by the step /cluster/remove"),
           Map.entry("/cluster/removal/cancel", "moves no messages by itself; see MembershipTest"),
           Map.entry("/cluster/drain", "stops a node gracefully, as the restart step does"));
 

@@ -143,18 +143,24 @@ public final class Admission {
               + names(missing, " and ")
               + ": a new cluster needs a response from every seed");
     }
-    List<Endpoint> silent =
-        Stream.concat(own.nodes(), others.values().stream().flatMap(NodeStatus::nodes))
-            .filter(node -> !node.equals(own.self().node()) && !others.containsKey(node))
+    List<Endpoint> uncertain =
+        Stream.of(
+                own.nodes(),
+                others.keySet().stream(),
+                others.values().stream().flatMap(NodeStatus::nodes))
+            .flatMap(nodes -> nodes)
+            .filter(node -> !node.equals(own.self().node()))
+            // An unregistered node with a claim may have part of a replica.
+            .filter(node -> !others.containsKey(node) || !others.get(node).claims().isEmpty())
             .distinct()
             .sorted(Placement.BY_NAME)
             .toList();
-    if (!silent.isEmpty()) {
+    if (!uncertain.isEmpty()) {
       return Entry.waiting(
           ("Waiting for %s, whose cluster includes this node's seeds. To abandon that cluster and"
                   + " bootstrap a new one, stop all of its nodes, and then give the seeds new data"
                   + " directories")
-              .formatted(names(silent, " or ")));
+              .formatted(names(uncertain, " or ")));
     }
     List<RaftMember> founders =
         seeds.stream()
