@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -239,14 +240,27 @@ class ReplicaRecoveryTest extends ThreeMachines {
     store(id, 1, "one");
     stop(2);
     addMachine();
-    assertThat(machines[3].replicas().whenComplete()).succeedsWithin(LIMIT);
+    addMachine();
+    for (int i = 3; i < 5; i++) {
+      assertThat(machines[i].replicas().whenComplete()).succeedsWithin(LIMIT);
+    }
     // The group keeps four members while one of those that should stay is offline.
     removeUntil(3, members.get(1), "\\d+");
-    lead(3, id);
+    int joined =
+        Await.until(
+                "a new machine has a replica",
+                LIMIT,
+                () ->
+                    IntStream.of(3, 4)
+                        .filter(i -> machines[i].store().highestSequenceNrs().containsKey(id))
+                        .findFirst(),
+                OptionalInt::isPresent)
+            .orElseThrow();
+    lead(joined, id);
     lead(0, id);
     store(id, 2, "two");
     var isLonger = new AtomicBoolean();
-    String newest = disk(3);
+    String newest = disk(joined);
     try (var lost =
         new LostEntries(
             List.of(disk(1), newest),
