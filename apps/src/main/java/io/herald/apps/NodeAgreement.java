@@ -32,7 +32,7 @@ final class NodeAgreement implements SharedState {
   private static final Logger LOG = LoggerFactory.getLogger(NodeAgreement.class);
 
   /** A node that is starting needs some time to hear from all others. */
-  private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long OVERDUE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final Settings configured;
   private final NodeStore store;
@@ -76,7 +76,7 @@ final class NodeAgreement implements SharedState {
 
   @Override
   public Optional<String> clusterId() {
-    return store.replication().map(replicas -> replicas.clusterId().orElse(""));
+    return store.replication().map(replicas -> replicas.expectedClusterId().orElse(""));
   }
 
   @Override
@@ -91,7 +91,7 @@ final class NodeAgreement implements SharedState {
     missing.removeAll(others.keySet());
     boolean isEveryone = isMember && missing.isEmpty();
     boolean mustSave = !saved.getNow(true);
-    Set<Endpoint> overdue = System.nanoTime() - startedNanos > PATIENCE_NANOS ? missing : Set.of();
+    Set<Endpoint> overdue = System.nanoTime() - startedNanos > OVERDUE_NANOS ? missing : Set.of();
     if (!inputs.equals(List.of(others, isEveryone, overdue))) {
       inputs = List.of(others, isEveryone, overdue);
       DataSettings before = state;

@@ -32,6 +32,9 @@ import io.herald.config.Settings;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
+import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
@@ -47,6 +50,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import javax.net.ssl.SSLContext;
@@ -173,6 +177,7 @@ class GossipTest {
     }
     flags.add("--lookup-http-address=" + lookup);
     flags.add("--cluster-address=" + addresses.get(1));
+    flags.add("--data-path=" + dataOfFounder(1));
     try (Fork node = Fork.main(directory, Main.class, flags.toArray(String[]::new))) {
       Await.until("they are in contact", node::errors, any -> !seed.view.reachable().isEmpty());
       var unused = gossipMayStart.completeOnTimeout(null, 5, TimeUnit.SECONDS);
@@ -181,6 +186,20 @@ class GossipTest {
     } finally {
       gossipMayStart.complete(null);
     }
+  }
+
+  /** A node gossips only once it knows its cluster. */
+  private Path dataOfFounder(int index) throws IOException {
+    Path data = directory.resolve("founder");
+    DataDirectory.open(data).close();
+    List<RaftMember> founders =
+        IntStream.range(0, 3)
+            .mapToObj(each -> RaftMember.parse(each + "@" + addresses.get(each)))
+            .toList();
+    DiskIdentity.of(founders.get(index), 0)
+        .in(new DiskIdentity.Cluster("herald/0", 4, founders, 0))
+        .write(Files.createDirectory(data.resolve("raft")));
+    return data;
   }
 
   private static String topicsAt(String address) {

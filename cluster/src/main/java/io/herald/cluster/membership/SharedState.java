@@ -11,8 +11,8 @@ public interface SharedState {
   SharedState NONE = new SharedState() {};
 
   /**
-   * The ID of a replicated store's cluster, or an empty string until this node has joined one.
-   * Empty with the other stores.
+   * The ID of a replicated store's cluster, or an empty string until this node has found one. Empty
+   * with the other stores.
    */
   default Optional<String> clusterId() {
     return Optional.empty();

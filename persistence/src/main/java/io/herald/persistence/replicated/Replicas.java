@@ -126,6 +126,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private volatile int archiveId;
   private volatile boolean lacksArchive;
   private volatile boolean mayJoin;
+  private volatile Optional<String> awaitedId = Optional.empty(); // of the cluster to join
   private volatile ClusterLayout awaited = ClusterLayout.NONE; // until this node has a cluster
   private volatile Optional<DiskStatus> diskStatus = Optional.empty(); // as last measured
   private volatile String obstacle = "Waiting for the other nodes";
@@ -417,6 +418,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     boolean mayBootstrap = startup.mayBootstrap(isNew, settings.members(), System.nanoTime());
     if (entry.cluster().isEmpty() || (isNew && !mayBootstrap)) {
       awaited = Survey.layoutAmong(answers);
+      awaitedId =
+          answers.values().stream()
+              .flatMap(other -> other.cluster().stream())
+              .map(Cluster::id)
+              .filter(any -> !entry.isRefused())
+              .findFirst();
       obstacle = isNew ? "Checking that no running cluster includes the seeds" : entry.reason();
       return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
     }
@@ -830,6 +837,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   @Override
   public Optional<String> clusterId() {
     return identity.current().cluster().map(Cluster::id);
+  }
+
+  /** Like {@link #clusterId}, or else that of the cluster that this node is waiting to join. */
+  public Optional<String> expectedClusterId() {
+    return clusterId().or(() -> awaitedId);
   }
 
   /**
