@@ -36,8 +36,9 @@ record LeaderTransfers(
     RaftMember preferred = preferredLeader(group, all);
     return preferred.node().equals(self)
         || !contacts.isAsWellConnected(preferred.node())
-        || leadership.tryTransfer(
-            group.number(), List.of(preferred), false, "that balances the leaders")
+        || (!group.group().isAddingMember() // balancing can wait for a copy
+            && leadership.tryTransfer(
+                group.number(), List.of(preferred), false, "that balances the leaders"))
         || !group.group().isResponsive(preferred);
   }
 

@@ -52,6 +52,29 @@ class ReplicaMembersTest extends ThreeMachines {
     store(expected.size() + 1, "last");
   }
 
+  /** The leader no longer knows the term of that snapshot, so Ratis sends no entries after it. */
+  @Test
+  void aFollowerCatchesUpFromTheSnapshotAfterWhichTheLeadersLogStarts() throws Exception {
+    lead(0);
+    stop(1);
+    List<String> expected = new ArrayList<>();
+    while (expected.size() < 10) {
+      expected.add(expected.size() + "x".repeat(500_000));
+      store(expected.size(), expected.get(expected.size() - 1));
+      machines[0].replicas().makeDurable(); // also purges the Raft log
+    }
+    awaitEvents(machines[2], expected.toArray(String[]::new));
+    machines[2].replicas().makeDurable();
+    stop(2);
+
+    start(1);
+    expected.add("last");
+    storeOn(1, ID, expected.size(), "last");
+    machines[1].replicas().makeDurable();
+    start(2);
+    awaitEvents(machines[2], expected.toArray(String[]::new));
+  }
+
   @Test
   void aStandaloneStoreIsReplicatedToTwoNewMachines() throws Exception {
     storeOn(0, ID, 1, "one");

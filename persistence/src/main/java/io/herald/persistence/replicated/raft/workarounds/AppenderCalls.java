@@ -94,6 +94,11 @@ public final class AppenderCalls {
       CheckedFunction<InstallSnapshotRequestProto, InstallSnapshotReplyProto, IOException> send)
       throws IOException {
     TermIndex first = appender.shouldNotifyToInstallSnapshot();
+    if (first != null && first.getIndex() > 0 && appender.getPrevious(first.getIndex()) == null) {
+      // Ratis cannot send this entry, so a snapshot that ends just before it is too old.
+      first = TermIndex.valueOf(first.getTerm(), first.getIndex() + 1);
+    }
+
     var request = first == null ? null : appender.newInstallSnapshotNotificationRequest(first);
     if (request == null || !appender.isRunning()) { // a deposed leader's request has the new term
       throw new IOException("the follower no longer needs a snapshot from this node");
