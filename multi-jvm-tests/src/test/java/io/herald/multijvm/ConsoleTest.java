@@ -772,7 +772,7 @@ class ConsoleTest {
       Page page = browser.open(node.console(), "");
       page.getByPlaceholder("Token").fill("wrong");
       button(page, "Log in").click();
-      assertThat(page.getByPlaceholder("Token")).isVisible();
+      assertThat(page.locator("input[name=token]:invalid")).isVisible();
       Await.until("the refusal is audited", () -> !node.logged("POST /login").isEmpty());
       page.getByPlaceholder("Token").fill(token);
       button(page, "Log in").click();
