@@ -69,8 +69,9 @@ public interface Broker {
       Cancellation cancellation);
 
   /**
-   * Publishes a later part of a request that is too large to be stored at once. It counts against
-   * the topic's publish limit but is not rejected by it, or such a request could never complete.
+   * Publishes a later part of a request that is too large to be stored at once. The topic's publish
+   * limit rejects it only if the parts together are oversized while another publisher's oversized
+   * batch is being paid off. Otherwise, such a request could never complete.
    *
    * @param partition as for {@link #publishTo}; if negative, the key applies as in {@link #publish}
    */

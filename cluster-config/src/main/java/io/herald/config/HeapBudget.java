@@ -5,6 +5,7 @@ import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -401,22 +402,32 @@ public final class HeapBudget {
   private static final class Line {
     final Pool pool;
     final long limit;
-    final Map<String, Queue<Reservation>> byOwner = new LinkedHashMap<>(); // in the order of turns
+    final Map<String, Deque<Reservation>> byOwner = new LinkedHashMap<>(); // in the order of turns
     volatile int waiting;
+    long heldBytes; // by those that wait for more
 
     Line(Pool pool, long limit) {
       this.pool = pool;
       this.limit = limit;
     }
 
-    void add(Reservation reservation) {
-      byOwner.computeIfAbsent(reservation.budget.owner, any -> new ArrayDeque<>()).add(reservation);
+    void add(Reservation reservation, boolean isFirst) {
+      Deque<Reservation> queue =
+          byOwner.computeIfAbsent(reservation.budget.owner, any -> new ArrayDeque<>());
+      if (isFirst) {
+        queue.addFirst(reservation);
+      } else {
+        queue.addLast(reservation);
+      }
+      heldBytes += reservation.bytes;
+      pool.hasWaiters = true;
       count(1);
     }
 
     void remove(Reservation reservation) {
       Queue<Reservation> queue = byOwner.get(reservation.budget.owner);
       if (queue != null && queue.remove(reservation)) {
+        heldBytes -= reservation.bytes;
         count(-1);
         if (queue.isEmpty()) {
           byOwner.remove(reservation.budget.owner);
@@ -433,12 +444,11 @@ public final class HeapBudget {
       for (Reservation next = next(); next != null; next = next()) {
         String owner = next.budget.owner;
         remove(next);
-        Queue<Reservation> rest = byOwner.remove(owner);
+        Deque<Reservation> rest = byOwner.remove(owner);
         if (rest != null) {
           byOwner.put(owner, rest);
         }
-        pool.charge(owner, next.bytes);
-        next.isAdmitted = true;
+        next.admit();
         admitted.add(next);
       }
     }
@@ -448,7 +458,7 @@ public final class HeapBudget {
       boolean hasTurn = true;
       for (Queue<Reservation> queue : byOwner.values()) {
         Reservation first = queue.element();
-        if ((hasTurn && fits(first.bytes)) || first.budget.isGuaranteed(first.bytes)) {
+        if ((hasTurn && fits(first.missing)) || first.budget.isGuaranteed(first.missing)) {
           return first;
         }
         hasTurn = false;
@@ -512,14 +522,14 @@ public final class HeapBudget {
      * @param admitted runs on any thread; not called if the memory is available immediately
      */
     public Reservation enter(long wanted, Runnable admitted) {
-      Reservation reservation = new Reservation(this, share(wanted), admitted);
+      Reservation reservation = new Reservation(this, admitted);
       synchronized (budget.pool) {
-        reservation.isAdmitted = tryTake(reservation.bytes);
+        reservation.isAdmitted = reservation.covers(wanted);
         if (reservation.isAdmitted) {
           return reservation;
         }
-        line.add(reservation);
-        line.pool.hasWaiters = true;
+        reservation.missing = share(wanted);
+        line.add(reservation, false);
       }
       budget.reportShortage();
       line.pool.serve(); // memory may have been released just before this client joined the queue
@@ -576,15 +586,21 @@ public final class HeapBudget {
   public static final class Reservation implements AutoCloseable {
     private final WaitQueue queue;
     private final HeapBudget budget;
-    private final Runnable admitted;
-    private long bytes;
+    private Runnable admitted;
+    private long bytes; // charged
+    private long missing; // charged at its admission
     private volatile boolean isAdmitted;
 
-    private Reservation(WaitQueue queue, long bytes, Runnable admitted) {
+    private Reservation(WaitQueue queue, Runnable admitted) {
       this.queue = queue;
       this.budget = queue.budget;
-      this.bytes = bytes;
       this.admitted = admitted;
+    }
+
+    private void admit() {
+      budget.pool.charge(budget.owner, missing);
+      bytes += missing;
+      isAdmitted = true;
     }
 
     /** Whether the memory is reserved. */
@@ -602,6 +618,38 @@ public final class HeapBudget {
       return isReserved;
     }
 
+    /** Releases what exceeds {@code wanted} bytes. */
+    public void shrink(long wanted) {
+      long excess = Math.max(0, bytes - wanted);
+      bytes -= excess;
+      budget.add(-excess);
+    }
+
+    /**
+     * Waits for a larger size, ahead of its owner's clients that have not started. Meanwhile, it
+     * keeps only the {@code held} bytes that are in use.
+     *
+     * @param onAdmitted runs on any thread
+     * @return false, without waiting, if such clients would hold more than a quarter of the
+     *     capacity, because they could then wait for each other forever
+     */
+    public boolean awaitGrowth(long wanted, long held, Runnable onAdmitted) {
+      synchronized (budget.pool) {
+        long kept = Math.min(bytes, held);
+        if (queue.line.heldBytes + kept > queue.line.limit / 4) {
+          return false;
+        }
+        budget.pool.charge(budget.owner, kept - bytes);
+        bytes = kept;
+        missing = Math.max(0, queue.share(wanted) - kept);
+        admitted = onAdmitted;
+        isAdmitted = false;
+        queue.line.add(this, true);
+      }
+      budget.pool.serve();
+      return true;
+    }
+
     /** Leaves the queue; does nothing if the memory is already reserved. */
     private void stopWaiting() {
       if (!isAdmitted) {
@@ -613,11 +661,10 @@ public final class HeapBudget {
     @Override
     public void close() {
       synchronized (budget.pool) {
-        if (isAdmitted) {
-          budget.pool.charge(budget.owner, -bytes);
-        } else {
+        if (!isAdmitted) {
           queue.line.remove(this);
         }
+        budget.pool.charge(budget.owner, -bytes);
         bytes = 0;
       }
       budget.pool.serve();

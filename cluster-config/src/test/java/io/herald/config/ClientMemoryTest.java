@@ -93,6 +93,22 @@ class ClientMemoryTest {
   }
 
   @Test
+  void aReservationThatMustGrowGoesFirstAndCannotDeadlock() {
+    Reservation first = memory.publishes().enter(450 * KIB, () -> {});
+    Reservation second = memory.publishes().enter(450 * KIB, () -> {});
+    Reservation waiting = memory.publishes().enter(400 * KIB, () -> {});
+
+    assertThat(first.awaitGrowth(700 * KIB, 200 * KIB, () -> {})).isTrue();
+    assertThat(memory.bytes()).isEqualTo(650 * KIB);
+    assertThat(second.awaitGrowth(700 * KIB, 400 * KIB, () -> {})).isFalse();
+    second.close();
+
+    assertThat(List.of(first.isAdmitted(), waiting.isAdmitted())).containsExactly(true, false);
+    first.shrink(100 * KIB);
+    assertThat(memory.bytes()).isEqualTo(500 * KIB);
+  }
+
+  @Test
   void aReservationGrowsOnlyIfNoClientIsWaiting() {
     Reservation place = memory.publishes().enter(400 * KIB, () -> {});
     assertThat(place.covers(450 * KIB)).isTrue();

@@ -5,10 +5,9 @@ import akka.http.javadsl.model.headers.RawHeader;
 import io.herald.broker.Broker;
 import io.herald.broker.limit.PublishLimitException;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.config.BrokerSettings;
-import io.herald.config.ClientMemory;
-import io.herald.config.HeapBudget;
 import io.herald.http.access.Caller;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -26,32 +25,34 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongConsumer;
 
 /**
  * POST /v1/logs. Each service in a request publishes separately, so that its limit does not affect
  * the others (decision 72).
  */
 final class OtlpRoute {
-  /** The limit for a request's messages, as a multiple of --max-body-size. */
-  private static final int EXPANSION_MAX = 16;
+  /** The limit of the OpenTelemetry Collector's receiver, for which senders size their batches. */
+  private static final int BODY_BYTES_MAX = 20 << 20;
 
-  /** The size of the frames that a reservation assumes: a multiple of the body, with a maximum. */
-  private static final int EXPECTED_EXPANSION = 8;
+  /** How long a conversion runs before other requests may use its thread. */
+  private static final long SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-  private static final int EXPECTED_FRAME_BYTES_MAX = 4 << 20;
   private static final int SHOWN_MAX = 64;
 
   /** Of several errors, the response reports an unknown outcome first, and the longest wait. */
   private static final Comparator<HttpError> PRECEDENCE =
-      Comparator.comparingInt(HttpError::status).thenComparingLong(HttpError::retryAfterSeconds);
+      Comparator.<HttpError, Boolean>comparing(error -> error.status() != 429)
+          .thenComparingInt(HttpError::status)
+          .thenComparingLong(HttpError::retryAfterSeconds);
 
   private final HttpRuntime runtime;
   private final Broker broker;
@@ -75,26 +76,34 @@ final class OtlpRoute {
                         415,
                         "UNSUPPORTED_MEDIA_TYPE",
                         "Content-Type must be application/x-protobuf or application/json"));
-    long bytesMax = Math.min(limits.maxBodySize(), runtime.memory().bytesMax() / 3);
+    long allowed = Math.max(BODY_BYTES_MAX, limits.maxBodySize());
+    long bytesMax = Math.min(allowed, runtime.memory().bytesMax() / 3);
     HttpError tooBig =
-        bytesMax < limits.maxBodySize()
+        bytesMax < allowed
             ? HttpError.tooBigForMemory()
-            : tooBig("the body exceeds " + bytesMax + " bytes (--max-body-size)");
-    long bytes = exchange.expectedBytes(bytesMax);
-    if (bytes > bytesMax) {
+            : new HttpError(
+                413,
+                "BODY_TOO_BIG",
+                "the body exceeds " + bytesMax + " bytes; send smaller batches");
+    long expected = exchange.expectedBytes(bytesMax);
+    if (expected > bytesMax) {
       throw tooBig;
     }
-    long frameBytes = Math.min(EXPECTED_EXPANSION * bytes, EXPECTED_FRAME_BYTES_MAX);
     return exchange.spend(
         runtime.memory().publishes(),
-        bytes + ClientMemory.ofPublish(bytes, 0) + frameBytes,
+        heapBytes(expected),
         reservation ->
             exchange
-                .body(bytesMax, tooBig)
-                .thenApplyAsync(
-                    body -> new Export(exchange, topic, body, convert(body, encoding, reservation)),
-                    exchange.decoder())
-                .thenComposeAsync(export -> export.publish(encoding), runtime.executor()));
+                .body(bytesMax, tooBig, this::heapBytes)
+                .thenCompose(
+                    body -> {
+                      reservation.shrink(heapBytes(body.length));
+                      return new Export(exchange, topic, encoding, body).run();
+                    }));
+  }
+
+  private long heapBytes(long bodyBytes) {
+    return LogMessages.heapBytes(bodyBytes, limits.maxMsgSize());
   }
 
   private static TopicName topic(Exchange exchange) {
@@ -119,78 +128,99 @@ final class OtlpRoute {
     return broker.stats().traffic().find(topic);
   }
 
-  private static HttpError tooBig(String reason) {
-    return new HttpError(413, "BODY_TOO_BIG", reason + "; send smaller batches");
-  }
-
-  private LogMessages convert(
-      byte[] body, OtlpEncoding encoding, HeapBudget.Reservation reservation) {
-    LongConsumer onGrowth =
-        bytes -> {
-          if (bytes > runtime.memory().bytesMax()) {
-            throw HttpError.tooBigForMemory();
-          }
-          if (!reservation.covers(bytes)) {
-            throw HttpError.lowOnMemory();
-          }
-        };
-    try {
-      return LogMessages.of(
-          body,
-          encoding,
-          limits.maxMsgSize(),
-          (long) EXPANSION_MAX * limits.maxBodySize(),
-          onGrowth);
-    } catch (LogMessages.TooLargeException tooLarge) {
-      throw tooBig(tooLarge.getMessage());
-    } catch (IOException malformed) {
-      throw new HttpError(400, "BAD_BODY", "not an OTLP logs request: " + malformed.getMessage());
-    }
-  }
-
-  /** The publishes of one request. Its batches are numbered across all services. */
+  /**
+   * One request, which alternates between converting a round of records and storing it. Its batches
+   * are numbered across all rounds and services.
+   */
   private final class Export {
     private final Exchange exchange;
     private final TopicName topic;
-    private final LogMessages messages;
+    private final OtlpEncoding encoding;
+    private final byte[] body;
+    private final Executor decoder;
     private final Lazy<String> key;
+    private final CompletableFuture<Void> ended = new CompletableFuture<>();
+    private LogMessages messages; // null before the first step
+    private int batches;
 
-    // Guarded by this.
-    private final BitSet stored;
+    // Guarded by this while a round is being stored.
+    private BitSet stored = new BitSet();
+    private final Map<Integer, Boolean> isWithinLimit =
+        new HashMap<>(); // by hash: names can be long
     private Object incarnation; // null until the topic is open
     private long firstId = MessageId.NONE;
     private Throwable failure; // null = none
     private String failedService;
 
-    Export(Exchange exchange, TopicName topic, byte[] body, LogMessages messages) {
+    Export(Exchange exchange, TopicName topic, OtlpEncoding encoding, byte[] body) {
       this.exchange = exchange;
       this.topic = topic;
-      this.messages = messages;
+      this.encoding = encoding;
+      this.body = body;
+      this.decoder = exchange.decoder();
       this.key = new Lazy<>(() -> PartialExports.key(topic, sender(exchange), body));
-      this.incarnation = incarnation(topic);
-      this.stored = partial.take(key, incarnation, System.nanoTime());
     }
 
-    CompletionStage<HttpResponse> publish(OtlpEncoding encoding) {
-      List<CompletableFuture<Void>> services = new ArrayList<>();
-      int batches = 0;
-      for (Map.Entry<String, List<LogMessages.Batch>> each : messages.byService().entrySet()) {
-        String service = each.getKey();
-        CompletableFuture<Void> inOrder = CompletableFuture.completedFuture(null);
-        int first = batches;
-        for (LogMessages.Batch batch : each.getValue()) {
-          int number = batches++;
-          if (!isStored(number)) {
-            inOrder =
-                inOrder
-                    .thenCompose(done -> send(service, batch, number == first))
-                    .thenAcceptAsync(published -> onStored(number, published), runtime.executor());
-          }
+    CompletionStage<HttpResponse> run() {
+      decoder.execute(this::proceed);
+      return ended.thenApplyAsync(done -> response(), runtime.executor());
+    }
+
+    private void proceed() {
+      try {
+        if (exchange.cancellation().isCanceled()) {
+          onFailed("", Cancellation.error());
+          ended.complete(null);
+        } else if (convert()) {
+          var unused = store().whenComplete((done, any) -> onRoundEnded());
+        } else {
+          decoder.execute(this::proceed);
         }
-        services.add(inOrder.whenComplete((done, cause) -> onEnded(service, cause)));
+      } catch (IOException malformed) {
+        String before = stored.isEmpty() ? "" : "; the records before that are stored";
+        ended.completeExceptionally(
+            new HttpError(
+                400, "BAD_BODY", "not an OTLP logs request: " + malformed.getMessage() + before));
+      } catch (RuntimeException bug) {
+        ended.completeExceptionally(bug);
       }
-      return CompletableFuture.allOf(services.toArray(CompletableFuture<?>[]::new))
-          .handleAsync((done, any) -> response(encoding), runtime.executor());
+    }
+
+    /** Converts records for one time slice, and returns whether a round is ready. */
+    private boolean convert() throws IOException {
+      long began = System.nanoTime();
+      if (messages == null) {
+        messages = new LogMessages(body, encoding, limits.maxMsgSize());
+        incarnation = incarnation(topic);
+        stored = partial.take(key, incarnation, began);
+      }
+      while (!messages.step()) {
+        if (System.nanoTime() - began > SLICE_NANOS) {
+          return false;
+        }
+      }
+      return true;
+    }
+
+    /** Publishes the round, except for the services that are over their limit. */
+    private synchronized CompletableFuture<Void> store() {
+      List<CompletableFuture<Void>> all = new ArrayList<>();
+      messages
+          .takeRound()
+          .forEach(
+              (service, batch) -> {
+                int number = batches++;
+                Boolean isAllowed = isWithinLimit.get(service.hashCode()); // null = not yet known
+                if (!stored.get(number) && (isAllowed == null || isAllowed)) {
+                  all.add(
+                      send(service, batch, isAllowed == null)
+                          .handleAsync(
+                              (published, cause) -> onSent(service, number, published, cause),
+                              runtime.executor())
+                          .toCompletableFuture());
+                }
+              });
+      return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
     }
 
     private CompletionStage<Published> send(String service, List<byte[]> batch, boolean isFirst) {
@@ -201,41 +231,49 @@ final class OtlpRoute {
           : broker.publishRest(topic, partitionKey, -1, batch, 0, from, exchange.cancellation());
     }
 
-    private synchronized boolean isStored(int batch) {
-      return stored.get(batch);
+    private synchronized Void onSent(
+        String service, int batch, Published published, Throwable cause) {
+      isWithinLimit.merge(service.hashCode(), cause == null, Boolean::logicalAnd);
+      if (cause == null) {
+        stored.set(batch);
+        incarnation = incarnation == null ? incarnation(topic) : incarnation;
+        firstId = batch == 0 ? published.firstId() : firstId;
+      } else {
+        onFailed(service, cause);
+      }
+      return null;
     }
 
-    private synchronized void onStored(int batch, Published published) {
-      stored.set(batch);
-      incarnation = incarnation == null ? incarnation(topic) : incarnation;
-      firstId = batch == 0 ? published.firstId() : firstId;
-    }
-
-    private synchronized void onEnded(String service, Throwable cause) {
-      if (cause != null
-          && (failure == null
-              || PRECEDENCE.compare(HttpError.of(cause), HttpError.of(failure)) > 0)) {
+    private synchronized void onFailed(String service, Throwable cause) {
+      if (failure == null || PRECEDENCE.compare(HttpError.of(cause), HttpError.of(failure)) > 0) {
         failure = cause;
         failedService = service;
       }
     }
 
-    private synchronized HttpResponse response(OtlpEncoding encoding) {
+    /** Only a publish limit is specific to a service. Other failures would repeat in each round. */
+    private synchronized void onRoundEnded() {
+      if (messages.isDone() || (failure != null && HttpError.of(failure).status() != 429)) {
+        ended.complete(null);
+      } else {
+        decoder.execute(this::proceed);
+      }
+    }
+
+    private synchronized HttpResponse response() {
       if (failure != null) {
         throw failed();
       }
-      String reason =
-          messages.rejected()
-              + " of the records are nested too deeply, or exceed "
-              + limits.maxMsgSize()
-              + " bytes as JSON (--max-msg-size)";
-      HttpResponse ok = Responses.otlp(encoding, encoding.response(messages.rejected(), reason));
+      String warning = messages.warning();
+      HttpResponse ok = Responses.otlp(encoding, encoding.response(messages.rejected(), warning));
       if (firstId != MessageId.NONE) {
         ok = ok.addHeader(RawHeader.create("Herald-Message-Id", MessageId.toString(firstId)));
       }
-      return messages.rejected() == 0
+      return warning.isEmpty()
           ? ok
-          : ok.addAttribute(Responses.REJECTION, new HttpError(413, "MSG_TOO_BIG", reason))
+          : ok.addAttribute(
+                  Responses.REJECTION,
+                  new HttpError(messages.isTooLarge() ? 413 : 400, "BAD_BODY", warning))
               .addAttribute(Responses.TOPIC, topic.value());
     }
 

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
+import java.util.zip.DeflaterOutputStream;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -41,7 +42,7 @@ class CompressedBodiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"gzip", "X-Gzip", "zstd", "identity", "identity, gzip"})
+  @ValueSource(strings = {"gzip", "X-Gzip", "deflate", "zstd", "identity", "identity, gzip"})
   void everyPublishEndpointDecodesItsBody(String coding) throws IOException {
     byte[] binary = ByteBuffer.allocate(11).putInt(1).putInt(3).put(bytes("e\nf")).array();
 
@@ -54,7 +55,7 @@ class CompressedBodiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"gzip", "zstd"})
+  @ValueSource(strings = {"gzip", "deflate", "zstd"})
   void aChunkedBodyMayHaveSeveralMembersOrFrames(String coding) throws IOException {
     byte[] body =
         join(encode(coding, bytes("a\nb")), encode(coding, bytes("")), encode(coding, bytes("c")));
@@ -72,6 +73,14 @@ class CompressedBodiesTest {
   }
 
   @Test
+  void deflateMayLackItsWrapper() throws IOException {
+    byte[] zlib = encode("deflate", bytes("a"));
+    post(PUB, "deflate", Arrays.copyOfRange(zlib, 2, zlib.length - 4));
+
+    assertThat(stored()).containsExactly("a");
+  }
+
+  @Test
   void optionalGzipFieldsAndSkippableFramesAreSkipped() throws IOException {
     byte[] plain = encode("gzip", bytes("a"));
     // extra field, name, comment and header checksum
@@ -83,12 +92,12 @@ class CompressedBodiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"br", "deflate", "snappy", "utf-8", "gzip, gzip"})
+  @ValueSource(strings = {"br", "snappy", "utf-8", "gzip, gzip"})
   void otherEncodingsAreRejected(String coding) {
     for (String target : List.of(PUB, MPUB, "/topic/apply?topic=t")) {
       Reply reply = post(target, coding, bytes("{}"));
       expect(reply, 415, "UNSUPPORTED_ENCODING");
-      assertThat(reply.headers()).containsEntry("accept-encoding", "gzip, zstd");
+      assertThat(reply.headers()).containsEntry("accept-encoding", "gzip, deflate, zstd");
     }
     assertThat(stored()).isEmpty();
   }
@@ -101,7 +110,7 @@ class CompressedBodiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"gzip", "zstd"})
+  @ValueSource(strings = {"gzip", "deflate", "zstd"})
   void aTruncatedOrCorruptBodyStoresNothing(String coding) throws IOException {
     byte[] one = encode(coding, bytes("a\nb\n"));
     byte[] two = join(one, one);
@@ -116,7 +125,7 @@ class CompressedBodiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"gzip", "zstd"})
+  @ValueSource(strings = {"gzip", "deflate", "zstd"})
   void aBodyOfSeveralPublishesIsVerifiedBeforeTheFirst(String coding) throws IOException {
     List<String> lines = IntStream.range(0, 700).mapToObj(n -> n + "x".repeat(10_000)).toList();
     byte[] body = encode(coding, bytes(String.join("\n", lines)));
@@ -132,7 +141,7 @@ class CompressedBodiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"gzip", "zstd"})
+  @ValueSource(strings = {"gzip", "deflate", "zstd"})
   void theLimitsApplyToTheDecodedSize(String coding) throws IOException {
     byte[] incompressible = new byte[MIB];
     new Random(1).nextBytes(incompressible);
@@ -145,7 +154,7 @@ class CompressedBodiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"gzip", "zstd"})
+  @ValueSource(strings = {"gzip", "deflate", "zstd"})
   void aBombIsStoppedAtTheLimit(String coding) throws IOException {
     byte[] fourGibibytes = repeat(encode(coding, bytes("bomb...\n".repeat(MIB / 8))), 4096);
 
@@ -154,7 +163,7 @@ class CompressedBodiesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"gzip", "zstd"})
+  @ValueSource(strings = {"gzip", "deflate", "zstd"})
   void inputWithoutOutputIsLimitedByItsOwnSize(String coding) throws IOException {
     byte[] empty = encode(coding, new byte[0]);
 
@@ -173,7 +182,7 @@ class CompressedBodiesTest {
   }
 
   @Test
-  void decodedBytesAreChargedToTheMemoryBudget() throws IOException {
+  void decodedBytesAreChargedToTheMemoryBudget() throws Exception {
     try (TestNode narrow = TestNode.narrow("")) {
       HttpProbe probe = narrow.probe();
       String gzip = "Content-Encoding: gzip";
@@ -181,10 +190,12 @@ class CompressedBodiesTest {
       expect(probe.send("POST", MPUB, encode("gzip", new byte[MIB]), gzip), 413, "has memory for");
 
       narrow.runtime.memory().budget().add(700_000);
-      expect(probe.send("POST", PUB, body, gzip), 503, "low on memory");
+      FutureTask<Reply> waiting = new FutureTask<>(() -> probe.send("POST", PUB, body, gzip));
+      new Thread(waiting).start();
+      Await.until("the request waits", () -> narrow.runtime.memory().publishes().waiting() == 1);
       narrow.runtime.memory().budget().add(-700_000);
 
-      expect(probe.send("POST", PUB, body, gzip), 200, "OK");
+      expect(waiting.get(), 200, "OK");
       assertThat(narrow.broker.publishes).hasSize(1);
       Await.until("the memory is released", () -> narrow.runtime.memory().bytes() == 0);
     }
@@ -194,7 +205,7 @@ class CompressedBodiesTest {
   @ValueSource(strings = {"gzip", "identity"})
   void batchesOfLogLinesTakeTurnsWhenMemoryIsShort(String coding) throws Exception {
     StringBuilder lines = new StringBuilder();
-    new Random(1).longs(2000).forEach(n -> lines.append(n).append(" x".repeat(40)).append('\n'));
+    new Random(1).longs(8000).forEach(n -> lines.append(n).append(" x").append('\n'));
     byte[] body = encode(coding, bytes(lines.toString()));
     try (TestNode narrow = TestNode.narrow("")) {
       ClientMemory memory = narrow.runtime.memory();
@@ -237,7 +248,9 @@ class CompressedBodiesTest {
     try (OutputStream out =
         coding.equals("zstd")
             ? new ZstdOutputStream(encoded).setChecksum(true)
-            : new GZIPOutputStream(encoded)) {
+            : coding.equals("deflate")
+                ? new DeflaterOutputStream(encoded)
+                : new GZIPOutputStream(encoded)) {
       out.write(plain);
     }
     return encoded.toByteArray();

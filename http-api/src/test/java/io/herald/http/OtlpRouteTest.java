@@ -16,13 +16,20 @@ import io.herald.protocol.otlp.OtlpEncoding;
 import io.herald.testkit.Await;
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsPartialSuccess;
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsServiceResponse;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -142,7 +149,7 @@ class OtlpRouteTest {
             "404 NOT_FOUND", post("/v1/traces", bad, type),
             "405 METHOD_NOT_ALLOWED",
                 node.probe().send("PUT", OWN, bad, type, callers.header("shop")),
-            "413 BODY_TOO_BIG", post(OWN, new byte[(5 << 20) + 1], type),
+            "413 BODY_TOO_BIG", post(OWN, new byte[(20 << 20) + 1], type),
             "415 UNSUPPORTED_ENCODING", post(OWN, bad, type, "Content-Encoding: br"));
 
     for (Map.Entry<String, Reply> each : replies.entrySet()) {
@@ -224,14 +231,56 @@ class OtlpRouteTest {
   }
 
   @Test
-  void aSmallRequestThatExpandsBeyondTheMemoryIsRejected() throws Exception {
-    try (TestNode small = TestNode.narrow("")) {
-      Reply reply =
-          small.probe().send("POST", OWN, request(Collections.nCopies(20_000, ""), "a"), PROTOBUF);
+  void aBodyOfAnotherShapeGetsAWarningAndIsCounted() throws Exception {
+    Reply reply = post(PATH, "{\"message\":1}".getBytes(UTF_8), JSON, "Herald-Topic: second");
 
-      assertThat(status(reply, OtlpEncoding.PROTOBUF)).startsWith("413 ").contains("memory");
-      assertThat(small.broker.publishes).isEmpty();
+    assertThat(reply.code() + reply.text()).startsWith("200").contains("ignored content");
+    Await.until(
+        "it is counted",
+        () -> node.probe().send("GET", "/metrics", new byte[0], callers.header("monitor")).text(),
+        page -> page.contains("reason=\"invalid\",topic=\"second\"} 1"));
+  }
+
+  @Test
+  void aBatchAboveTheLimitOfNsqIsStoredInOrder() {
+    List<String> bodies =
+        IntStream.range(0, 8192).mapToObj(n -> n + " " + "x".repeat(700)).toList();
+
+    assertThat(post(OWN, request(bodies, "a"), PROTOBUF).code()).isEqualTo(200);
+
+    assertThat(
+            node.broker.publishes.stream()
+                .flatMap(each -> each.bodies().stream())
+                .map(each -> new String(each, UTF_8).split("\"", -1)[3])
+                .toList()
+                .equals(bodies))
+        .isTrue();
+  }
+
+  /** The bodies compress far better than a reservation assumes, and expand again as JSON. */
+  @Test
+  void everyRequestFinishesWhenThereIsMemoryForFew() throws Exception {
+    ByteArrayOutputStream body = new ByteArrayOutputStream();
+    try (GZIPOutputStream gzip = new GZIPOutputStream(body)) {
+      gzip.write(request(Collections.nCopies(5000, "x"), "a"));
+    }
+    ExecutorService senders = Executors.newCachedThreadPool();
+    try (TestNode small = TestNode.narrow("")) {
+      Callable<Integer> send =
+          () ->
+              small
+                  .probe()
+                  .send("POST", OWN, body.toByteArray(), PROTOBUF, "Content-Encoding: gzip")
+                  .code();
+
+      for (Future<Integer> status : senders.invokeAll(Collections.nCopies(4, send))) {
+        assertThat(status.get()).isEqualTo(200);
+      }
+      assertThat(small.broker.publishes.stream().mapToInt(each -> each.bodies().size()).sum())
+          .isEqualTo(20_000);
       Await.until("the memory is released", () -> small.runtime.memory().bytes() == 0);
+    } finally {
+      senders.shutdown();
     }
   }
 }

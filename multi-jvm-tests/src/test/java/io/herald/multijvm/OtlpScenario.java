@@ -166,7 +166,7 @@ abstract class OtlpScenario extends ClientScenario {
 
     for (int attempt = 0; attempt < 3; attempt++) {
       HttpProbe.Response limited = postMixed();
-      assertThat(limited.status()).as(limited.text()).isEqualTo(429);
+      assertThat(limited.status()).as(limited.text()).isEqualTo(503);
       assertThat(limited.header("Retry-After")).isPresent();
       assertThat(limited.text()).contains("service loud");
       assertThat(stored()).isEqualTo(FLOOD + 1);

@@ -95,16 +95,32 @@ final class FairShare {
    */
   long millisUntil(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
-    double share = share(account);
-    double missing = debt(account) - Math.max(0, share * PublishLimiter.BURST_MILLIS - cost);
+    double missing =
+        debt(account) - Math.max(0, share(account) * PublishLimiter.BURST_MILLIS - cost);
+    return millisUntil(account, cost, missing);
+  }
+
+  /**
+   * Like {@link #millisUntil}, for a later part of a request. It need not wait for the earlier
+   * parts to be repaid, but counts as one publish with them if that makes it oversized.
+   */
+  long millisUntilRest(Account own, boolean isNew, double cost) {
+    Account account = payer(own, isNew, cost);
+    return account.isOversized && debt(account) > 0
+        ? 0
+        : millisUntil(account, debt(account) + cost, 0);
+  }
+
+  private long millisUntil(Account account, double cost, double missing) {
+    double unsaved = 0;
     if (isOversized(account, cost) && oversized > 0) {
       if (oversized >= OVERSIZED_MAX) {
         return Long.MAX_VALUE;
       }
       // It must have saved up, or every publisher could exceed the limit by a huge batch at once.
-      missing = Math.max(missing, cost - (repaid - account.publishedAt));
+      unsaved = cost - (repaid - account.publishedAt);
     }
-    return (long) Math.ceil(Math.max(0, missing) / share);
+    return (long) Math.ceil(Math.max(0, Math.max(missing, unsaved)) / share(account));
   }
 
   /** How long the publisher's share takes to cover this cost. */
@@ -115,7 +131,7 @@ final class FairShare {
   /** Charges a publish that has been allowed. */
   void use(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
-    boolean isOversized = isOversized(account, cost);
+    boolean isOversized = isOversized(account, debt(account) + cost);
     remove(account);
     account.repaidAt = Math.max(Math.nextUp(repaid), repaid + debt(account) + cost);
     account.publishedAt = repaid;

@@ -73,16 +73,20 @@ final class Group {
    * Like {@link #millisUntil}, for a publish of one of the members that share this limit.
    *
    * @param member null if there is no room to track it
+   * @param isRest whether it is a later part of a request
    */
-  long millisUntilAllowed(Group member, Part part, long now) {
+  long millisUntilAllowed(Group member, Part part, boolean isRest, long now) {
     if (members == null) {
       members = new FairShare(now);
     }
     members.advance(now);
     members.speed(rate.partOf(limit));
+    boolean isNew = GroupTable.isNew(member, now);
     return Math.min(
         millisUntil(0, now),
-        members.millisUntil(accountOf(member), GroupTable.isNew(member, now), cost(part)));
+        isRest
+            ? members.millisUntilRest(accountOf(member), isNew, cost(part))
+            : members.millisUntil(accountOf(member), isNew, cost(part)));
   }
 
   /** How long a member's share takes to cover a publish; 0 unless the buckets are empty. */

@@ -82,9 +82,9 @@ final class PublishLimiter {
   /**
    * Counts the publish and returns 0 if it is allowed; otherwise, the milliseconds to wait.
    *
-   * @param isForced whether it is allowed even above the limit
+   * @param isRest whether it is a later part of a request, which does not wait for the earlier ones
    */
-  long tryUse(Demand demand, boolean isForced, long now) {
+  long tryUse(Demand demand, boolean isRest, long now) {
     if (!elsewhere.isEmpty() && now - elsewhereMillis > USAGE_VALID_MILLIS) {
       elsewhere = Map.of();
     }
@@ -93,9 +93,9 @@ final class PublishLimiter {
     long wait = 0;
     for (int n = 0; n < claims.length; n++) {
       claims[n] = claim(parts.get(n), demand, now);
-      wait = Math.max(wait, millisUntil(claims[n], now));
+      wait = Math.max(wait, millisUntil(claims[n], isRest, now));
     }
-    if (wait > 0 && !isForced) {
+    if (wait > 0) {
       return wait;
     }
     for (Claim claim : claims) {
@@ -140,17 +140,18 @@ final class PublishLimiter {
     return !rule.by().equals(LimitBy.PUBLISHER);
   }
 
-  private long millisUntil(Claim claim, long now) {
+  private long millisUntil(Claim claim, boolean isRest, long now) {
     Group group = claim.group();
-    long forNewNames = claim.isNew() ? newNames.millisUntilAllowed(group, claim.part(), now) : 0;
+    long forNewNames =
+        claim.isNew() ? newNames.millisUntilAllowed(group, claim.part(), isRest, now) : 0;
     if (group == null) {
       return forNewNames;
     }
     group.shareWith(elsewhere.getOrDefault(group.name, List.of()));
     long wait =
         isShared()
-            ? group.millisUntilAllowed(claim.member(), claim.part(), now)
-            : group.millisUntil(0, now);
+            ? group.millisUntilAllowed(claim.member(), claim.part(), isRest, now)
+            : isRest ? 0 : group.millisUntil(0, now);
     if (wait > 0) {
       group.limited();
     }

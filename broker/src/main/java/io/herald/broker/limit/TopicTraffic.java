@@ -37,7 +37,7 @@ public final class TopicTraffic {
     BEGUN,
     /** It must reject the publish. */
     IMPOSSIBLE,
-    /** It can neither hold nor reject the publish, because an earlier part of it is stored. */
+    /** It must reject the publish, of which an earlier part is stored. */
     TOO_LATE
   }
 
@@ -97,11 +97,11 @@ public final class TopicTraffic {
    */
   public synchronized Verdict admit(Demand demand, String address, Waiting waiting) {
     long now = millis.getAsLong();
-    boolean isForced =
+    boolean isRest =
         waiting == Waiting.TOO_LATE
             && limiter != null
             && limiter.rule().whenLimited() != WhenLimited.OVERFLOW;
-    long wait = limiter == null ? 0 : limiter.tryUse(demand, isForced, now);
+    long wait = limiter == null ? 0 : limiter.tryUse(demand, isRest, now);
     if (wait == 0) {
       return Verdict.ADMIT;
     }
@@ -109,7 +109,8 @@ public final class TopicTraffic {
     log(demand.publisher(), now);
     Kind kind =
         switch (limiter.rule().whenLimited()) {
-          case WAIT -> waiting == Waiting.IMPOSSIBLE ? Kind.REFUSE : Kind.WAIT;
+          case WAIT ->
+              waiting == Waiting.POSSIBLE || waiting == Waiting.BEGUN ? Kind.WAIT : Kind.REFUSE;
           case REFUSE -> Kind.REFUSE;
           case OVERFLOW -> Kind.OVERFLOW;
         };

@@ -183,6 +183,20 @@ class PublishTrafficTest {
     assertThat(publish(topic, "a", 1).retryAfterSeconds()).isEqualTo(20);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"wait", "refuse"})
+  void aSmallFirstPartDoesNotLetAnOversizedRequestThrough(String action) {
+    TopicTraffic topic = limit(node, "publish-rate=100", "when-limited=" + action);
+    List<Kind> rests = new ArrayList<>();
+    for (String name : List.of("a", "b", "c")) {
+      assertThat(publish(topic, name, 1).kind()).isEqualTo(Kind.ADMIT);
+      rests.add(topic.admit(demand(name, 5000, Headers.NONE), "h:1", Waiting.TOO_LATE).kind());
+    }
+    rests.add(topic.admit(demand("a", 5000, Headers.NONE), "h:1", Waiting.TOO_LATE).kind());
+
+    assertThat(rests).containsExactly(Kind.ADMIT, Kind.REFUSE, Kind.REFUSE, Kind.ADMIT);
+  }
+
   @Test
   void overflowDoesNotUseTheLimit() {
     TopicTraffic topic = limit(node, "publish-rate=10", "when-limited=overflow");

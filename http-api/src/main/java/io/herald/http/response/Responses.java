@@ -38,7 +38,8 @@ public final class Responses {
   public static final AttributeKey<String> TOPIC = AttributeKey.create("topic", String.class);
 
   private static final HttpHeader NSQ = RawHeader.create("X-NSQ-Content-Type", "nsq; version=1.0");
-  private static final HttpHeader ENCODINGS = RawHeader.create("Accept-Encoding", "gzip, zstd");
+  private static final HttpHeader ENCODINGS =
+      RawHeader.create("Accept-Encoding", "gzip, deflate, zstd");
   private static final HttpCharset UTF_8 = HttpCharsets.custom("utf-8");
   private static final ContentType JSON = openCharset("application", "json");
   private static final ContentType TEXT = openCharset("text", "plain");
@@ -105,10 +106,11 @@ public final class Responses {
     return HttpResponse.create().withEntity(HttpEntities.create(type, body));
   }
 
-  /** An error in the format of OTLP. */
+  /** An error in the format of OTLP. 429 becomes 503, the only one that all SDKs retry. */
   public static HttpResponse otlp(OtlpEncoding encoding, HttpError error) {
-    return refusal(
-        error, otlp(encoding, encoding.status(error.bareCode() + ": " + error.sentence())));
+    byte[] status = encoding.status(error.bareCode() + ": " + error.sentence());
+    return refusal(error, otlp(encoding, status))
+        .withStatus(status(error.status() == 429 ? 503 : error.status()));
   }
 
   /** Removes nsqd's header from a response of one of Herald's own endpoints. */

@@ -7,16 +7,14 @@ import io.herald.http.response.HttpError;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.Locale;
-import java.util.Queue;
-import java.util.function.LongConsumer;
+import java.util.function.ObjLongConsumer;
 
 /** The {@code Content-Encoding} of a request body. */
 enum ContentCoding {
   IDENTITY,
   GZIP,
+  DEFLATE,
   ZSTD;
 
   /** How far decoding can run ahead of the limits. */
@@ -43,8 +41,9 @@ enum ContentCoding {
     return switch (name) {
       case "", "identity" -> IDENTITY;
       case "gzip", "x-gzip" -> GZIP;
+      case "deflate" -> DEFLATE;
       case "zstd" -> ZSTD;
-      default -> throw unsupported("Content-Encoding must be gzip, zstd or identity");
+      default -> throw unsupported("Content-Encoding must be gzip, deflate, zstd or identity");
     };
   }
 
@@ -70,18 +69,17 @@ enum ContentCoding {
   /**
    * Decodes a complete body and verifies its checksums. An empty body stays empty.
    *
-   * @param onGrowth receives the decoded size after each chunk, and throws to stop
+   * @param sink receives each chunk with the decoded size so far, and throws to stop
+   * @return the decoded size
    * @throws HttpError 400 if the body is truncated or corrupt
    */
-  Queue<ByteString> decode(byte[] body, LongConsumer onGrowth) {
-    Queue<ByteString> chunks = new ArrayDeque<>();
+  long decode(byte[] body, ObjLongConsumer<ByteString> sink) {
     byte[] buffer = new byte[CHUNK_BYTES];
     long total = 0;
     try (InputStream in = open(body)) {
       for (int bytes; (bytes = in.readNBytes(buffer, 0, buffer.length)) > 0; ) {
         total += bytes;
-        onGrowth.accept(total);
-        chunks.add(ByteString.fromArrayUnsafe(Arrays.copyOf(buffer, bytes)));
+        sink.accept(ByteString.fromArray(buffer, 0, bytes), total);
       }
     } catch (IOException invalid) {
       throw new HttpError(
@@ -91,13 +89,13 @@ enum ContentCoding {
     } catch (LinkageError missing) { // for example, the temporary directory is mounted noexec
       throw unsupported("this node cannot load the zstd library; use gzip");
     }
-    return chunks;
+    return total;
   }
 
   private InputStream open(byte[] body) throws IOException {
     return switch (this) {
       case IDENTITY -> new ByteArrayInputStream(body);
-      case GZIP -> new GzipMembers(body);
+      case GZIP, DEFLATE -> new DeflateStreams(body, this == GZIP);
       case ZSTD -> ZstdFrames.open(body);
     };
   }

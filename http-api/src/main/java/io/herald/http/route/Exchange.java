@@ -30,6 +30,7 @@ import io.herald.protocol.name.TopicName;
 import io.herald.protocol.otlp.OtlpEncoding;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -41,7 +42,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
-import java.util.function.LongConsumer;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -68,9 +69,16 @@ public final class Exchange {
 
   /**
    * The compression ratio that a reservation assumes. It is about twice that of typical logs,
-   * because a reservation cannot grow while other requests wait.
+   * because a body that exceeds its reservation may be decoded twice.
    */
   private static final int EXPECTED_RATIO = 20;
+
+  /** The size that a reservation assumes for a chunked body, until more has arrived. */
+  private static final int EXPECTED_CHUNKED_BYTES = 256 << 10;
+
+  private static final LongUnaryOperator AS_PUBLISH = bytes -> ClientMemory.ofPublish(bytes, 1);
+  private static final CompletionStage<Done> DONE =
+      CompletableFuture.completedFuture(Done.getInstance());
 
   private final HttpRequest request;
   private final HttpRuntime runtime;
@@ -81,6 +89,7 @@ public final class Exchange {
   private volatile boolean isBodyHeld; // it has had to wait for memory
   private HeapBudget.Reservation reservation; // null = none yet
   private boolean isHolding; // holds memory from the response queue
+  private long decodedBytes; // 0 unless the body has been decompressed
   private long fanOutBytes;
   private Caller caller;
   private String remark = "";
@@ -290,14 +299,19 @@ public final class Exchange {
   }
 
   /**
-   * The body size for which to reserve memory: the declared length, an estimate of at most {@code
-   * bytesMax} for a compressed body, or {@code bytesMax} for a chunked one.
+   * The body size for which to reserve memory: the declared length, or an estimate of at most
+   * {@code bytesMax} for a compressed body or a chunked one.
    *
    * @throws HttpError as for {@link #isCompressed}
    */
   public long expectedBytes(long bytesMax) {
-    long sent = contentLength().orElse(bytesMax);
+    long sent = contentLength().orElse(Math.min(bytesMax, EXPECTED_CHUNKED_BYTES));
     return isCompressed() ? Math.min(bytesMax, EXPECTED_RATIO * Math.min(sent, bytesMax)) : sent;
+  }
+
+  /** The size of the body that is being read, after decompression; empty if it is not known. */
+  public OptionalLong bodyBytes() {
+    return isCompressed() ? OptionalLong.of(decodedBytes) : contentLength();
   }
 
   /**
@@ -306,31 +320,42 @@ public final class Exchange {
    * #holding}.
    */
   public CompletionStage<byte[]> body(long bytesMax, HttpError tooLong) {
+    return body(bytesMax, tooLong, AS_PUBLISH);
+  }
+
+  /**
+   * Like {@link #body(long, HttpError)}, and extends the request's reservation if {@link
+   * #expectedBytes} was too low.
+   *
+   * @param heapBytes the memory that the request needs for a body of the given size
+   */
+  public CompletionStage<byte[]> body(
+      long bytesMax, HttpError tooLong, LongUnaryOperator heapBytes) {
     if (!isCompressed()) {
-      return bodyAsSent(bytesMax, tooLong);
+      return bodyAsSent(bytesMax, tooLong, heapBytes);
     }
-    return decompress(bytesMax, 0, tooLong)
+    return decompress(bytesMax, 0, tooLong, heapBytes)
         .thenApply(
             chunks -> chunks.stream().reduce(ByteString.emptyByteString(), ByteString::concat))
         .thenApply(ByteString::toArrayUnsafe);
   }
 
-  private CompletionStage<byte[]> bodyAsSent(long bytesMax, HttpError tooLong) {
+  private CompletionStage<byte[]> bodyAsSent(
+      long bytesMax, HttpError tooLong, LongUnaryOperator heapBytes) {
     if (request.entity() instanceof HttpEntity.Strict strict) {
       bodyTaken = true;
       return strict.getData().size() > bytesMax
           ? CompletableFuture.failedStage(tooLong)
           : CompletableFuture.completedFuture(strict.getData().toArrayUnsafe());
     }
-    if (reservation != null) { // waiting for more memory while holding some could deadlock
-      return collect(bytesMax, tooLong);
+    long expected = Math.min(contentLength().orElse(EXPECTED_CHUNKED_BYTES), bytesMax);
+    if (reservation == null) {
+      return spend(
+          runtime.memory().publishes(),
+          heapBytes.applyAsLong(expected),
+          place -> bodyAsSent(bytesMax, tooLong, heapBytes));
     }
-    long expected = Math.min(contentLength().orElse(bytesMax), bytesMax);
-    return spend(runtime.memory().publishes(), 2 * expected, place -> collect(bytesMax, tooLong));
-  }
-
-  private CompletionStage<byte[]> collect(long bytesMax, HttpError tooLong) {
-    BodyBuffer buffer = new BodyBuffer((int) Math.min(contentLength().orElse(0), bytesMax));
+    BodyBuffer buffer = new BodyBuffer(contentLength().isPresent() ? (int) expected : 0);
     return readAsSent(
             chunk -> {
               if (buffer.openBytes() <= bytesMax) {
@@ -338,7 +363,9 @@ public final class Exchange {
                 long room = bytesMax + 1 - buffer.openBytes();
                 buffer.append(bytes, 0, (int) Math.min(bytes.length, room));
               }
-              return CompletableFuture.completedFuture(Done.getInstance());
+              return buffer.openBytes() <= expected || buffer.openBytes() > bytesMax
+                  ? DONE
+                  : grow(heapBytes.applyAsLong(bytesMax), 2L * buffer.openBytes());
             })
         .thenApply(
             done -> {
@@ -351,16 +378,16 @@ public final class Exchange {
 
   /**
    * Receives the whole body and then decompresses it, so that a slow client never occupies a
-   * decoder, and no part of a damaged body is used. The reservation grows with the output.
+   * decoder, and no part of a damaged body is used. If the output exceeds the reservation, it is
+   * only measured, and decoded again when there is memory for it.
    */
   private CompletionStage<Queue<ByteString>> decompress(
-      long bytesMax, long extraBytes, HttpError tooLong) {
+      long bytesMax, long extraBytes, HttpError tooLong, LongUnaryOperator heapBytes) {
     if (reservation == null) {
-      long expected = ClientMemory.ofPublish(expectedBytes(bytesMax), 1);
       return spend(
           runtime.memory().publishes(),
-          expected,
-          place -> decompress(bytesMax, extraBytes, tooLong));
+          heapBytes.applyAsLong(expectedBytes(bytesMax)),
+          place -> decompress(bytesMax, extraBytes, tooLong, heapBytes));
     }
     long limit =
         Math.min(bytesMax + extraBytes, runtime.memory().bytesMax() / 2); // it is held twice
@@ -369,18 +396,53 @@ public final class Exchange {
     if (contentLength().orElse(0) > sentMax) {
       return CompletableFuture.failedStage(overLimit);
     }
-    LongConsumer onGrowth =
-        bytes -> {
-          if (bytes > limit) {
-            throw overLimit;
-          }
-          if (!reservation.covers(ClientMemory.ofPublish(bytes, 1))) {
-            throw HttpError.lowOnMemory();
-          }
-        };
-    return bodyAsSent(sentMax, overLimit)
-        .thenApplyAsync(sent -> ContentCoding.of(request).decode(sent, onGrowth), decoder())
+    return bodyAsSent(sentMax, overLimit, heapBytes)
+        .thenComposeAsync(sent -> decode(sent, limit, overLimit, heapBytes), decoder())
         .whenCompleteAsync((chunks, failure) -> {}, runtime.executor()); // frees the decoder
+  }
+
+  private CompletionStage<Queue<ByteString>> decode(
+      byte[] sent, long limit, HttpError overLimit, LongUnaryOperator heapBytes) {
+    Queue<ByteString> chunks = new ArrayDeque<>();
+    long total =
+        ContentCoding.of(request)
+            .decode(
+                sent,
+                (chunk, bytes) -> {
+                  if (bytes > limit) {
+                    throw overLimit;
+                  }
+                  if (!reservation.covers(heapBytes.applyAsLong(bytes))) {
+                    chunks.clear();
+                  } else {
+                    chunks.add(chunk);
+                  }
+                });
+    if (chunks.stream().mapToLong(ByteString::size).sum() == total) {
+      decodedBytes = total;
+      return CompletableFuture.completedFuture(chunks);
+    }
+    return grow(heapBytes.applyAsLong(total), sent.length)
+        .thenComposeAsync(done -> decode(sent, limit, overLimit, heapBytes), decoder());
+  }
+
+  /**
+   * Extends the request's reservation to this size, waiting if necessary.
+   *
+   * @param held the bytes that the request uses meanwhile
+   */
+  public CompletionStage<Done> grow(long bytes, long held) {
+    if (reservation.covers(bytes)) {
+      return DONE;
+    }
+    CompletableFuture<Done> grown = new CompletableFuture<>();
+    Runnable onAdmitted =
+        () -> runtime.executor().execute(() -> grown.complete(Done.getInstance()));
+    if (!reservation.awaitGrowth(bytes, Math.max(held, decodedBytes), onAdmitted)) {
+      return CompletableFuture.failedStage(HttpError.lowOnMemory());
+    }
+    limitWait(runtime.memory().publishes(), () -> {}, new AtomicBoolean(true), grown);
+    return grown;
   }
 
   /**
@@ -396,14 +458,15 @@ public final class Exchange {
       HttpError tooLong,
       Function<ByteString, CompletionStage<Done>> sink) {
     return isCompressed()
-        ? decompress(bytesMax, extraBytes, tooLong).thenCompose(chunks -> feed(chunks, sink))
+        ? decompress(bytesMax, extraBytes, tooLong, AS_PUBLISH)
+            .thenCompose(chunks -> feed(chunks, sink))
         : readAsSent(sink);
   }
 
   private CompletionStage<Done> feed(
       Queue<ByteString> chunks, Function<ByteString, CompletionStage<Done>> sink) {
     return chunks.isEmpty()
-        ? CompletableFuture.completedFuture(Done.getInstance())
+        ? DONE
         : sink.apply(chunks.remove())
             .thenComposeAsync(done -> feed(chunks, sink), runtime.executor());
   }
@@ -420,7 +483,11 @@ public final class Exchange {
         .runFoldAsync(
             Done.getInstance(), (done, chunk) -> sink.apply(chunk), runtime.materializer())
         .exceptionallyComposeAsync(
-            broken -> CompletableFuture.failedStage(new HttpError(400, "INVALID_REQUEST")),
+            broken ->
+                CompletableFuture.failedStage(
+                    HttpError.rootOf(broken) instanceof HttpError ofSink
+                        ? ofSink
+                        : new HttpError(400, "INVALID_REQUEST")),
             Runnable::run) // otherwise later stages run in the common pool, as with any Akka stage
         .thenApply(
             done -> {
@@ -436,7 +503,7 @@ public final class Exchange {
     bodyTaken = true;
     RequestEntity entity = request.entity();
     if (entity.isStrict()) {
-      return CompletableFuture.completedFuture(Done.getInstance());
+      return DONE;
     }
     return entity
         .withSizeLimit(UNWANTED_BYTES_MAX)
@@ -457,7 +524,7 @@ public final class Exchange {
    */
   CompletionStage<Done> drainRest() {
     boolean isLeft = !bodyTaken && request.getHeader("expect").isEmpty();
-    return isLeft ? drain() : CompletableFuture.completedFuture(Done.getInstance());
+    return isLeft ? drain() : DONE;
   }
 
   /**

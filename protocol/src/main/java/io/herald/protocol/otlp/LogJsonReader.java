@@ -133,11 +133,8 @@ final class LogJsonReader {
   }
 
   private KeyValue pair(String name) throws IOException {
-    boolean isEscaped = name.startsWith("$$") && LogJsonWriter.isReserved(name);
-    return KeyValue.newBuilder()
-        .setKey(isEscaped ? name.substring(1) : name)
-        .setValue(value())
-        .build();
+
+    return KeyValue.newBuilder().setKey(LogJsonWriter.unescaped(name)).setValue(value()).build();
   }
 
   private AnyValue value() throws IOException {

@@ -1,18 +1,12 @@
 package io.herald.protocol.otlp;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.Descriptors.Descriptor;
-import com.google.protobuf.DiscardUnknownFieldsParser;
-import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.Parser;
+import com.google.protobuf.UnsafeByteOperations;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.otlp.LogJsonWriter.Unfit;
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsServiceRequest;
-import io.opentelemetry.proto.common.v1.InstrumentationScope;
-import io.opentelemetry.proto.common.v1.KeyValue;
-import io.opentelemetry.proto.logs.v1.LogRecord;
 import io.opentelemetry.proto.logs.v1.ResourceLogs;
 import io.opentelemetry.proto.logs.v1.ScopeLogs;
-import io.opentelemetry.proto.resource.v1.Resource;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.AbstractList;
@@ -21,77 +15,238 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.LongConsumer;
 
 /**
- * The messages for the log records of one OTLP request. They can be far larger than the request, so
- * they share their resources and scopes until they are read. Parsed objects are larger still, so
- * only one record is parsed at a time.
- *
- * @param byService each {@code service.name}, which may be empty, with its batches in order
- * @param rejected the number of records that are too large or nested too deeply
+ * Converts the log records of one ExportLogsServiceRequest to messages. They can be far larger than
+ * the request, so they are produced in rounds, and {@link #heapBytes} is known in advance. The same
+ * request always gives the same rounds. A record's fault affects only that record. Not thread-safe.
  */
-public record LogMessages(Map<String, List<Batch>> byService, long rejected) {
-  /** The most services in one request; each needs a separate publish. */
-  public static final int SERVICES_MAX = 10_000;
+public final class LogMessages {
+  /** The most batches for one request, in all rounds. Further records are rejected. */
+  static final int BATCHES_MAX = 16_384;
+
+  /** The most bytes in all messages of one request. Further records are rejected. */
+  static final long TOTAL_BYTES_MAX = 512 << 20;
 
   static final String SERVICE_NAME = "service.name";
 
-  /** A batch ends when its frames reach this size. */
-  private static final int BATCH_BYTES = 1 << 20;
-
-  /** The heap for a parsed value or a piece of a message, in addition to its text. */
-  private static final int OBJECT_BYTES = 72;
+  /** A round ends when it needs this much heap. */
+  private static final int ROUND_BYTES_MAX = 1 << 20;
 
   /** The heap for a publish in progress, in addition to its frames. */
   private static final int PUBLISH_BYTES = 2048;
 
-  /** Up to this size, a record is parsed without first counting its objects. */
-  private static final int SMALL_BYTES = 8 << 10;
+  /** An upper bound for the bytes of JSON per byte of protobuf, and for a message's fixed text. */
+  private static final int EXPANSION_MAX = 20;
 
-  /** The request is valid, but exceeds a limit. */
-  public static final class TooLargeException extends IOException {
-    private static final long serialVersionUID = 1L;
+  private static final int FIXED_BYTES = 128;
 
-    private TooLargeException(String message) {
-      super(message);
+  private final int messageBytesMax;
+  private final long roundBytesMax;
+  private final LogJsonWriter writer;
+  private JsonToProtobuf json; // null once there is protobuf
+
+  // The request, and the ResourceLogs and ScopeLogs that are being read.
+  private final Level[] levels = {
+    new Level(ExportLogsServiceRequest.RESOURCE_LOGS_FIELD_NUMBER, 0),
+    new Level(ResourceLogs.SCOPE_LOGS_FIELD_NUMBER, ResourceLogs.SCHEMA_URL_FIELD_NUMBER),
+    new Level(ScopeLogs.LOG_RECORDS_FIELD_NUMBER, ScopeLogs.SCHEMA_URL_FIELD_NUMBER)
+  };
+  private int depth; // the index in levels; -1 at the end
+  private String service = "";
+
+  private Map<String, Batch> round = new LinkedHashMap<>();
+  private long roundBytes;
+  private long totalBytes;
+  private int batches;
+
+  private long rejected;
+  private String firstReason = "";
+  private boolean isTooLarge;
+  private long dropped;
+  private boolean hasOtherContent;
+
+  /** A message that contains a list of those on the next level. */
+  private static final class Level {
+    final int childField;
+    final int lastField; // of those that are known
+    ByteString message;
+    Protobuf fields;
+    boolean hasChild;
+    boolean hasUnknown;
+    byte[] piece; // null until a record needs it
+    IOException fault; // why there is no piece
+
+    Level(int childField, int lastField) {
+      this.childField = childField;
+      this.lastField = lastField;
+    }
+
+    void open(ByteString next) {
+      message = next;
+      fields = new Protobuf(next);
+      hasChild = false;
+      hasUnknown = false;
+      piece = null;
+      fault = null;
     }
   }
 
   /**
-   * Converts an ExportLogsServiceRequest.
+   * Prepares the conversion.
    *
-   * @param messageBytesMax a record with a larger message is counted as rejected
-   * @param totalBytesMax the limit for all messages together
-   * @param onGrowth receives the bytes of heap that are needed so far, including the body and the
-   *     frames of one batch per service; throws to stop
-   * @throws IOException if the request is malformed, or a {@link TooLargeException}
+   * @param body may be modified, but always in the same way
+   * @param messageBytesMax a record with a larger message is rejected
    */
-  public static LogMessages of(
-      byte[] body,
-      OtlpEncoding encoding,
-      int messageBytesMax,
-      long totalBytesMax,
-      LongConsumer onGrowth)
-      throws IOException {
-    MemoryMeter memory = new MemoryMeter(onGrowth);
-    memory.hold(body.length);
-    ByteString request =
-        encoding.toProtobuf(body, ExportLogsServiceRequest.getDescriptor(), memory);
-    LogJsonWriter json = new LogJsonWriter(messageBytesMax, memory);
-    Splitter splitter = new Splitter(json, memory, messageBytesMax, totalBytesMax);
-    Protobuf.forEach(
-        request, ExportLogsServiceRequest.RESOURCE_LOGS_FIELD_NUMBER, splitter::addResource);
-    json.close(); // only recycles its buffers
-    return new LogMessages(splitter.byService, splitter.rejected);
+  public LogMessages(byte[] body, OtlpEncoding encoding, int messageBytesMax) throws IOException {
+    this.messageBytesMax = messageBytesMax;
+    this.roundBytesMax = roundBytesMax(body.length);
+    this.writer = new LogJsonWriter(messageBytesMax);
+    if (encoding == OtlpEncoding.JSON) {
+      json = new JsonToProtobuf(body, ExportLogsServiceRequest.getDescriptor(), messageBytesMax);
+    } else {
+      levels[0].open(UnsafeByteOperations.unsafeWrap(body));
+    }
   }
 
-  /** Consecutive messages of one service. Each is assembled when it is read. */
-  public static final class Batch extends AbstractList<byte[]> {
-    private final List<byte[]> pieces = new ArrayList<>(); // three for each message
-    private long frameBytes;
+  private static long roundBytesMax(long bodyBytes) {
+    return Math.min(ROUND_BYTES_MAX, 4L * PUBLISH_BYTES + EXPANSION_MAX * bodyBytes);
+  }
 
-    private Batch() {}
+  /**
+   * The heap for a request: its body, a decoded copy of it, the pieces that are being written, and
+   * one round with its frames.
+   */
+  public static long heapBytes(long bodyBytes, int messageBytesMax) {
+    long message = Math.min(messageBytesMax, FIXED_BYTES + EXPANSION_MAX * bodyBytes);
+    return 2 * bodyBytes + 2 * message + 2 * (roundBytesMax(bodyBytes) + message);
+  }
+
+  /**
+   * Converts at most one record, and returns whether a round is ready for {@link #takeRound}.
+   *
+   * @throws IOException if the request cannot be divided into records
+   */
+  public boolean step() throws IOException {
+    if (json != null) {
+      ByteString request = json.step();
+      if (request != null) {
+        levels[0].open(request);
+        dropped = json.dropped();
+        json = null;
+      }
+    } else if (!isDone()) {
+      readField(levels[depth]);
+    }
+    return isDone() || roundBytes >= roundBytesMax;
+  }
+
+  /** Removes the round's messages, by {@code service.name}, which may be empty. */
+  public Map<String, ? extends List<byte[]>> takeRound() {
+    Map<String, Batch> taken = round;
+    round = new LinkedHashMap<>();
+    roundBytes = 0;
+    return taken;
+  }
+
+  /** Whether the whole request has been read. */
+  public boolean isDone() {
+    return depth < 0;
+  }
+
+  /** The number of records that have no message. */
+  public long rejected() {
+    return rejected;
+  }
+
+  /** Whether the first rejected record exceeds a size limit. */
+  public boolean isTooLarge() {
+    return isTooLarge;
+  }
+
+  /** What the messages lack, for the sender; empty if they have everything. */
+  public String warning() {
+    List<String> all = new ArrayList<>();
+    if (rejected > 0) {
+      all.add("rejected " + rejected + " of the records, the first because it " + firstReason);
+    }
+    if (hasOtherContent) {
+      all.add("ignored content that is not in resourceLogs, scopeLogs and logRecords");
+    }
+    if (dropped > 0) {
+      all.add("dropped " + dropped + " of the values, which have the wrong type or range");
+    }
+    return String.join("; ", all);
+  }
+
+  private void readField(Level level) throws IOException {
+    Protobuf fields = level.fields;
+    if (!fields.next()) {
+      hasOtherContent |= level.hasUnknown && !level.hasChild;
+      if (--depth < 0) {
+        writer.close();
+      }
+    } else if (fields.field() != level.childField || !fields.isDelimited()) {
+      level.hasUnknown |= fields.field() > level.lastField || fields.field() == level.childField;
+    } else if (depth < levels.length - 1) {
+      level.hasChild = true;
+      levels[++depth].open(fields.bytes());
+    } else {
+      level.hasChild = true;
+      try {
+        add(fields.bytes());
+      } catch (IOException fault) {
+        if (rejected++ == 0) {
+          firstReason = fault instanceof Unfit ? fault.getMessage() : "is malformed";
+          isTooLarge = firstReason.startsWith("exceeds");
+        }
+      }
+    }
+  }
+
+  private void add(ByteString encoded) throws IOException {
+    if (totalBytes >= TOTAL_BYTES_MAX || batches >= BATCHES_MAX) {
+      throw new Unfit("exceeds the messages or services for one request; send smaller batches");
+    }
+    byte[] resource = piece(1);
+    byte[] scope = piece(2);
+    byte[] record = writer.record(encoded);
+    long bytes = (long) record.length + scope.length + resource.length;
+    if (bytes > messageBytesMax) {
+      throw LogJsonWriter.tooLarge(messageBytesMax);
+    }
+    Batch batch = round.get(service);
+    if (batch == null) {
+      batch = new Batch();
+      round.put(service, batch);
+      batches++;
+      roundBytes += PUBLISH_BYTES + service.length();
+    }
+    Collections.addAll(batch.pieces, record, scope, resource);
+    roundBytes += MessageFrame.HEADER_BYTES + bytes;
+    totalBytes += bytes;
+  }
+
+  /** The JSON of the current resource or scope. Its fault is that of all its records. */
+  private byte[] piece(int index) throws IOException {
+    Level level = levels[index];
+    if (level.piece == null && level.fault == null) {
+      try {
+        level.piece = index == 1 ? writer.resource(level.message) : writer.scope(level.message);
+        service = index == 1 ? writer.resourceAttribute(level.message, SERVICE_NAME) : service;
+      } catch (IOException fault) {
+        level.fault = fault;
+      }
+    }
+    if (level.fault != null) {
+      throw level.fault;
+    }
+    return level.piece;
+  }
+
+  /** Messages that share their resources and scopes. Each is assembled when it is read. */
+  private static final class Batch extends AbstractList<byte[]> {
+    private final List<byte[]> pieces = new ArrayList<>(); // three for each message
 
     @Override
     public byte[] get(int index) {
@@ -108,147 +263,6 @@ public record LogMessages(Map<String, List<Batch>> byService, long rejected) {
     @Override
     public int size() {
       return pieces.size() / 3;
-    }
-  }
-
-  private static final class Splitter {
-    private static final Parser<Resource> RESOURCE =
-        DiscardUnknownFieldsParser.wrap(Resource.parser());
-    private static final Parser<InstrumentationScope> SCOPE =
-        DiscardUnknownFieldsParser.wrap(InstrumentationScope.parser());
-    private static final Parser<LogRecord> RECORD =
-        DiscardUnknownFieldsParser.wrap(LogRecord.parser());
-
-    private final Map<String, List<Batch>> byService = new LinkedHashMap<>();
-    private final LogJsonWriter json;
-    private final MemoryMeter memory;
-    private final int messageBytesMax;
-    private final long totalBytesMax;
-    private long totalBytes;
-    private long rejected;
-    private boolean needsRepair;
-
-    // The context of the next record. If a piece is null, the record is rejected.
-    private String service;
-    private byte[] resource;
-    private byte[] scope;
-
-    Splitter(LogJsonWriter json, MemoryMeter memory, int messageBytesMax, long totalBytesMax) {
-      this.json = json;
-      this.memory = memory;
-      this.messageBytesMax = messageBytesMax;
-      this.totalBytesMax = totalBytesMax;
-    }
-
-    void addResource(ByteString logs) throws IOException {
-      readResource(logs);
-      Protobuf.forEach(logs, ResourceLogs.SCOPE_LOGS_FIELD_NUMBER, this::addScope);
-    }
-
-    private void readResource(ByteString logs) throws IOException {
-      Resource parsed =
-          parse(
-              Protobuf.merged(logs, ResourceLogs.RESOURCE_FIELD_NUMBER),
-              RESOURCE,
-              Resource.getDescriptor());
-      String schemaUrl = text(logs, ResourceLogs.SCHEMA_URL_FIELD_NUMBER);
-      resource = parsed == null ? null : held(json.resource(parsed, schemaUrl));
-      service = parsed == null ? "" : serviceOf(parsed);
-    }
-
-    private static String serviceOf(Resource resource) {
-      for (KeyValue attribute : resource.getAttributesList()) {
-        if (attribute.getKey().equals(SERVICE_NAME)) {
-          return attribute.getValue().getStringValue();
-        }
-      }
-      return "";
-    }
-
-    private void addScope(ByteString logs) throws IOException {
-      readScope(logs);
-      Protobuf.forEach(logs, ScopeLogs.LOG_RECORDS_FIELD_NUMBER, this::addRecord);
-    }
-
-    private void readScope(ByteString logs) throws IOException {
-      InstrumentationScope parsed =
-          parse(
-              Protobuf.merged(logs, ScopeLogs.SCOPE_FIELD_NUMBER),
-              SCOPE,
-              InstrumentationScope.getDescriptor());
-      String schemaUrl = text(logs, ScopeLogs.SCHEMA_URL_FIELD_NUMBER);
-      scope = parsed == null ? null : held(json.scope(parsed, schemaUrl));
-    }
-
-    private void addRecord(ByteString encoded) throws IOException {
-      LogRecord parsed =
-          resource == null || scope == null
-              ? null
-              : parse(encoded, RECORD, LogRecord.getDescriptor());
-      byte[] record = parsed == null ? null : held(json.record(parsed));
-      long bytes =
-          record == null ? Long.MAX_VALUE : (long) record.length + scope.length + resource.length;
-      if (bytes > messageBytesMax) {
-        rejected++;
-        return;
-      }
-      totalBytes += bytes;
-      if (totalBytes > totalBytesMax) {
-        throw new TooLargeException(
-            "with their resources and scopes, the records exceed " + totalBytesMax + " bytes");
-      }
-      List<Batch> batches = batches();
-      Batch batch = batches.get(batches.size() - 1);
-      Collections.addAll(batch.pieces, record, scope, resource);
-      batch.frameBytes += MessageFrame.HEADER_BYTES + bytes;
-      if (batches.size() == 1) { // later batches replace this one in memory
-        memory.hold(MessageFrame.HEADER_BYTES + bytes);
-      }
-    }
-
-    /** The batches of the current service, of which the last has room. */
-    private List<Batch> batches() throws TooLargeException {
-      List<Batch> batches = byService.computeIfAbsent(service, any -> new ArrayList<>());
-      if (byService.size() > SERVICES_MAX) {
-        throw new TooLargeException("there are more than " + SERVICES_MAX + " services");
-      }
-      if (batches.isEmpty() || batches.get(batches.size() - 1).frameBytes >= BATCH_BYTES) {
-        memory.hold(PUBLISH_BYTES + 2L * service.length());
-        batches.add(new Batch());
-      }
-      return batches;
-    }
-
-    /** Returns null if the value is too large or nested too deeply. */
-    private <T> T parse(ByteString encoded, Parser<T> parser, Descriptor type) throws IOException {
-      if (encoded.size() > messageBytesMax) {
-        return null;
-      }
-      if (encoded.size() <= SMALL_BYTES && !needsRepair) {
-        try {
-          return parser.parseFrom(encoded);
-        } catch (InvalidProtocolBufferException invalid) {
-          needsRepair = true; // an exception for each record would be slow
-        }
-      }
-      byte[] copy = encoded.toByteArray();
-      long objects = Protobuf.repairAndCount(copy, type);
-      if (objects == Protobuf.TOO_DEEP) {
-        return null;
-      }
-      memory.borrow(objects * OBJECT_BYTES + 3L * copy.length);
-      return parser.parseFrom(copy);
-    }
-
-    private String text(ByteString message, int field) throws IOException {
-      ByteString text = Protobuf.last(message, field);
-      memory.borrow(2L * text.size());
-      return text.toStringUtf8();
-    }
-
-    private byte[] held(byte[] piece) {
-      memory.hold(piece == null ? 0 : OBJECT_BYTES + piece.length);
-      return piece;
     }
   }
 }

@@ -5,8 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.Descriptors.Descriptor;
-import com.google.protobuf.UnsafeByteOperations;
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsPartialSuccess;
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsServiceResponse;
 import java.io.IOException;
@@ -45,21 +43,21 @@ public enum OtlpEncoding {
         : Protobuf.field(STATUS_MESSAGE, List.of(ByteString.copyFromUtf8(message))).toByteArray();
   }
 
-  /** The body of a successful response; a partial success unless {@code rejected} is 0. */
-  public byte[] response(long rejected, String reason) {
+  /** The body of a successful response; a partial success unless the warning is empty. */
+  public byte[] response(long rejected, String warning) {
     if (this == JSON) {
       ObjectNode response = JsonNodeFactory.instance.objectNode();
-      if (rejected > 0) {
+      if (!warning.isEmpty()) {
         response
             .putObject("partialSuccess")
             .put("rejectedLogRecords", Long.toString(rejected))
-            .put("errorMessage", reason);
+            .put("errorMessage", warning);
       }
       return response.toString().getBytes(UTF_8);
     }
     ExportLogsServiceResponse.Builder response = ExportLogsServiceResponse.newBuilder();
-    if (rejected > 0) {
-      response.getPartialSuccessBuilder().setRejectedLogRecords(rejected).setErrorMessage(reason);
+    if (!warning.isEmpty()) {
+      response.getPartialSuccessBuilder().setRejectedLogRecords(rejected).setErrorMessage(warning);
     }
     return response.build().toByteArray();
   }
@@ -70,10 +68,8 @@ public enum OtlpEncoding {
    * @throws IOException if it is not an OTLP response
    */
   public static ExportLogsPartialSuccess readResponse(byte[] body) throws IOException {
-    OtlpEncoding encoding = body.length > 0 && body[0] == '{' ? JSON : PROTOBUF;
-    MemoryMeter unlimited = new MemoryMeter(bytes -> {});
-    return ExportLogsServiceResponse.parseFrom(
-            encoding.toProtobuf(body, ExportLogsServiceResponse.getDescriptor(), unlimited))
+    boolean isJson = body.length > 0 && body[0] == '{';
+    return ExportLogsServiceResponse.parseFrom(isJson ? ofJson(body) : ByteString.copyFrom(body))
         .getPartialSuccess();
   }
 
@@ -88,9 +84,13 @@ public enum OtlpEncoding {
     }
   }
 
-  ByteString toProtobuf(byte[] body, Descriptor type, MemoryMeter memory) throws IOException {
-    return this == JSON
-        ? JsonToProtobuf.convert(body, type, memory)
-        : UnsafeByteOperations.unsafeWrap(body);
+  private static ByteString ofJson(byte[] response) throws IOException {
+    JsonToProtobuf json =
+        new JsonToProtobuf(response, ExportLogsServiceResponse.getDescriptor(), Integer.MAX_VALUE);
+    ByteString converted = null;
+    while (converted == null) {
+      converted = json.step();
+    }
+    return converted;
   }
 }

@@ -12,15 +12,15 @@ import java.util.zip.Inflater;
 import java.util.zip.ZipException;
 
 /**
- * Decodes consecutive gzip members (RFC 1952). The JDK's {@code GZIPInputStream} is unsuitable for
- * client input: it treats a damaged header of a later member as the end of the data, and it
- * overflows the stack on a long run of empty members.
+ * Decodes consecutive gzip members (RFC 1952) or zlib streams (RFC 1950). The JDK's {@code
+ * GZIPInputStream} is unsuitable for client input: it treats a damaged header of a later member as
+ * the end of the data, and it overflows the stack on a long run of empty members.
  *
  * <pre>
  *   1f 8b 08 | flags | 6 bytes | optional fields | deflate data | CRC-32 | size     (little-endian)
  * </pre>
  */
-final class GzipMembers extends InputStream {
+final class DeflateStreams extends InputStream {
   private static final short MAGIC = (short) 0x8b1f;
   private static final int DEFLATE = 8;
   private static final int HAS_HEADER_CRC = 2;
@@ -30,12 +30,22 @@ final class GzipMembers extends InputStream {
   private static final int RESERVED = 0xe0;
 
   private final ByteBuffer input;
-  private final Inflater inflater = new Inflater(true);
+  private final boolean isGzip;
+  private final Inflater inflater;
   private final CRC32 crc = new CRC32();
   private boolean isInMember;
 
-  GzipMembers(byte[] body) {
+  DeflateStreams(byte[] body, boolean isGzip) {
+    this.isGzip = isGzip;
+    inflater = new Inflater(isGzip || !isZlib(body));
     input = ByteBuffer.wrap(body).order(ByteOrder.LITTLE_ENDIAN);
+  }
+
+  /** Some senders omit the zlib wrapper that {@code Content-Encoding: deflate} requires. */
+  private static boolean isZlib(byte[] body) {
+    return body.length >= 2
+        && (body[0] & 0x8f) == DEFLATE
+        && Short.toUnsignedInt(ByteBuffer.wrap(body).getShort()) % 31 == 0;
   }
 
   @Override
@@ -64,7 +74,9 @@ final class GzipMembers extends InputStream {
 
   private int inflate(byte[] into, int offset, int length) throws IOException, DataFormatException {
     if (!isInMember) {
-      readHeader();
+      if (isGzip) {
+        readHeader();
+      }
       crc.reset();
       inflater.reset();
       inflater.setInput(input); // the inflater advances the position
@@ -75,7 +87,8 @@ final class GzipMembers extends InputStream {
     if (isInMember && bytes == 0) {
       throw truncated();
     }
-    if (!isInMember
+    if (isGzip
+        && !isInMember
         && (input.getInt() != (int) crc.getValue()
             || input.getInt() != (int) inflater.getBytesWritten())) {
       throw new ZipException("the checksum does not match");
@@ -85,8 +98,8 @@ final class GzipMembers extends InputStream {
 
   private void readHeader() throws IOException {
     int start = input.position();
-    boolean isGzip = input.getShort() == MAGIC && input.get() == DEFLATE;
-    int flags = isGzip ? input.get() : RESERVED;
+    boolean isHeader = input.getShort() == MAGIC && input.get() == DEFLATE;
+    int flags = isHeader ? input.get() : RESERVED;
     if ((flags & RESERVED) != 0) {
       throw new ZipException("no gzip header at byte " + start);
     }
