@@ -39,6 +39,18 @@ public interface Output {
     }
   }
 
+  /**
+   * The destination has failed a whole write, either because of one item or because it is broken.
+   * The pipe writes smaller batches, and retries a single item later, while the others go on.
+   */
+  final class ServerErrorException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    public ServerErrorException(String message) {
+      super(message);
+    }
+  }
+
   /** The destination cannot accept a write now, and may have said for how long. */
   final class RetryLaterException extends IOException {
     private static final long serialVersionUID = 1L;

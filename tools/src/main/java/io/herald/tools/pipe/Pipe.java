@@ -69,6 +69,9 @@ public final class Pipe implements AutoCloseable {
   /** The newest unfinished write of each key. */
   private final Map<String, CompletableFuture<Done>> writes = new ConcurrentHashMap<>();
 
+  /** The retries of items that were set aside. One that has failed stays, and fails the pipe. */
+  private final Set<CompletableFuture<Done>> setAside = ConcurrentHashMap.newKeySet();
+
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LongAdder received = new LongAdder();
   private final LongAdder stored = new LongAdder();
@@ -173,7 +176,23 @@ public final class Pipe implements AutoCloseable {
         .batchWeighted(output.batchMax(), this::weight, ArrayList<Item>::new, Pipe::joined)
         .mapAsyncUnordered(output.parallelism(), this::writeInKeyOrder)
         .runWith(Sink.ignore(), system)
+        .thenCompose(done -> afterRetries())
         .whenComplete(this::end);
+  }
+
+  private CompletionStage<Done> afterRetries() {
+    return setAside.isEmpty()
+        ? CompletableFuture.completedStage(Done.getInstance())
+        : CompletableFuture.allOf(setAside.toArray(CompletableFuture<?>[]::new))
+            .thenCompose(
+                done -> {
+                  setAside.removeIf(Pipe::hasSucceeded);
+                  return afterRetries();
+                });
+  }
+
+  private static boolean hasSucceeded(CompletableFuture<Done> retry) {
+    return retry.isDone() && !retry.isCompletedExceptionally();
   }
 
   private void end(Done done, Throwable broken) {
@@ -345,9 +364,12 @@ public final class Pipe implements AutoCloseable {
     }
   }
 
-  /** Bisects a failed batch to find the items that cause the failure, and rejects only those. */
+  /** Bisects a failed batch to find the items that cause the failure. */
   private CompletionStage<Done> isolate(List<Item> items, Throwable failure, int retries) {
     if (items.size() == 1) {
+      if (failure instanceof Output.ServerErrorException) {
+        return setAside(items.get(0), failure.getMessage(), retries);
+      }
       String reason =
           failure instanceof Output.RejectedException
               ? failure.getMessage()
@@ -355,8 +377,34 @@ public final class Pipe implements AutoCloseable {
       return settled(items, List.of(new Output.Failure(items.get(0), reason, true)), null, retries);
     }
     int middle = items.size() / 2;
-    return write(items.subList(0, middle), retries)
-        .thenCompose(done -> write(items.subList(middle, items.size()), retries));
+    return write(items.subList(0, middle), 0)
+        .thenCompose(done -> write(items.subList(middle, items.size()), 0));
+  }
+
+  /**
+   * Retries an item later, without holding up the others. Only its first failure suggests an
+   * outage; otherwise, the retries of a few bad items would pause the pipe again and again.
+   */
+  private CompletionStage<Done> setAside(Item item, String reason, int retries) {
+    refused.increment();
+    warn(reason + "; retrying the message later");
+    if (!giveBack(item)) {
+      setAside.removeIf(Pipe::hasSucceeded);
+      setAside.add(again(List.of(item), retries, Duration.ZERO).toCompletableFuture());
+    }
+    return item.attempts() > 1 || retries > 0
+        ? CompletableFuture.completedStage(Done.getInstance())
+        : rest();
+  }
+
+  /** Returns whether the input will offer the item again. */
+  private boolean giveBack(Item item) {
+    // Jitter would scatter and reorder the items of a batch.
+    boolean isTaken = item.receipt().retry(REDELIVERY.exactDelay(item.attempts() - 1L));
+    if (isTaken) {
+      givenBack.increment();
+    }
+    return isTaken;
   }
 
   /**
@@ -378,7 +426,8 @@ public final class Pipe implements AutoCloseable {
       if (reason instanceof Output.GoneException) {
         return CompletableFuture.failedStage(reason);
       }
-      if (MessageFault.is(reason)) {
+      if (MessageFault.is(reason)
+          || (reason instanceof Output.ServerErrorException && !isStopping)) {
         return isolate(items, reason, retries);
       }
       refused.add(items.size());
@@ -396,11 +445,7 @@ public final class Pipe implements AutoCloseable {
         giveUp(refusal.item(), refusal.reason());
       } else {
         refused.increment();
-        // Jitter would scatter and reorder the items of a batch.
-        Duration delay = REDELIVERY.exactDelay(refusal.item().attempts() - 1L);
-        if (refusal.item().receipt().retry(delay)) {
-          givenBack.increment();
-        } else {
+        if (!giveBack(refusal.item())) {
           held.add(refusal.item());
         }
       }
@@ -437,7 +482,9 @@ public final class Pipe implements AutoCloseable {
    * informative.
    */
   private static String explained(Throwable failure) {
-    return failure.getClass() == IOException.class || failure instanceof Output.RetryLaterException
+    return failure.getClass() == IOException.class
+            || failure instanceof Output.RetryLaterException
+            || failure instanceof Output.ServerErrorException
         ? failure.getMessage()
         : failure.toString();
   }

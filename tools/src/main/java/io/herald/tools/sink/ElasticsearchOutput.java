@@ -55,6 +55,7 @@ public final class ElasticsearchOutput implements Output {
   private static final int BAD_REQUEST = 400;
   private static final int CONFLICT = 409;
   private static final int TOO_LARGE = 413;
+  private static final int SERVER_ERROR = 500;
   private static final int EXCERPT = 300;
 
   /** What to do if a document exists already. */
@@ -193,11 +194,8 @@ public final class ElasticsearchOutput implements Output {
         actions.add(new Action(item, lines(item, document)));
       }
     }
-    return store(actions).thenApply(more -> joined(refusals, more));
-  }
-
-  private static List<Failure> joined(List<Failure> some, List<Failure> more) {
-    return Stream.concat(some.stream(), more.stream()).toList();
+    return store(actions)
+        .thenApply(more -> Stream.concat(refusals.stream(), more.stream()).toList());
   }
 
   /** The body on one line; null if it cannot be a document. */
@@ -255,18 +253,9 @@ public final class ElasticsearchOutput implements Output {
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     actions.forEach(action -> body.writeBytes(action.lines()));
     if (body.size() > bulkBytes && actions.size() > 1) {
-      return storeHalves(actions);
+      throw new RejectedException("the request is too large");
     }
     return post(body.toByteArray(), urls.size()).thenCompose(answer -> understand(actions, answer));
-  }
-
-  private CompletionStage<List<Failure>> storeHalves(List<Action> actions) {
-    int middle = actions.size() / 2;
-    return store(actions.subList(0, middle))
-        .thenCompose(
-            refusals ->
-                store(actions.subList(middle, actions.size()))
-                    .thenApply(more -> joined(refusals, more)));
   }
 
   /** Tries each node in turn until a healthy one responds. */
@@ -308,13 +297,12 @@ public final class ElasticsearchOutput implements Output {
       return refusals(actions, answer.body());
     }
     String reason = status + " " + excerpt(answer.body());
-    if (status != BAD_REQUEST && status != TOO_LARGE) {
-      return CompletableFuture.failedStage(new IOException(reason));
-    }
-    return actions.size() == 1
-        ? CompletableFuture.completedStage(
-            List.of(new Failure(actions.get(0).item(), reason, true)))
-        : storeHalves(actions); // isolates the rejected documents
+    return CompletableFuture.failedStage(
+        switch (status) {
+          case BAD_REQUEST, TOO_LARGE -> new RejectedException(reason);
+          case SERVER_ERROR -> new ServerErrorException(reason);
+          default -> new IOException(reason);
+        });
   }
 
   private static String excerpt(byte[] answer) {

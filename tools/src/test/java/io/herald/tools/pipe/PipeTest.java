@@ -22,6 +22,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PipeTest {
   private static ActorSystem system;
@@ -161,8 +163,9 @@ class PipeTest {
   }
 
   /** Each item is returned to its source and would be redelivered much later. */
-  @Test
-  void anOutputThatFailsEverythingIsRetriedWithBackoff() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anOutputThatFailsEverythingIsRetriedWithBackoff(boolean isServerError) throws Exception {
     AtomicInteger asked = new AtomicInteger();
     AtomicBoolean isBusy = new AtomicBoolean(true);
     Output busy =
@@ -170,6 +173,9 @@ class PipeTest {
           @Override
           public CompletionStage<List<Failure>> write(List<Item> items) {
             asked.incrementAndGet();
+            if (isServerError && isBusy.get()) {
+              return CompletableFuture.failedStage(new ServerErrorException("broken"));
+            }
             return CompletableFuture.completedStage(
                 isBusy.get() ? List.of(new Failure(items.get(0), "busy", false)) : List.of());
           }

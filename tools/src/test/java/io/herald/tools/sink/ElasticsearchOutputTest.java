@@ -49,6 +49,10 @@ class ElasticsearchOutputTest {
       send(exchange, 413, "too large");
       return;
     }
+    if (String.join("", lines).contains("poison") && documents.size() < 2) {
+      send(exchange, 500, "");
+      return;
+    }
     String other = strange.getAndSet(null);
     if (other != null) {
       send(exchange, 200, other);
@@ -114,6 +118,14 @@ class ElasticsearchOutputTest {
   void successFromAnotherServerDoesNotCountAsStored(String answer) throws Exception {
     strange.set(answer);
     assertThat(new NumberedInput(3, i -> "{}").moveTo(output())).isEmpty();
+    assertThat(documents).hasSize(3);
+  }
+
+  /** The server accepts the bad document only after the others. */
+  @Test
+  void aDocumentThatCausesAServerErrorDoesNotStopTheOthers() throws Exception {
+    assertThat(new NumberedInput(3, i -> i == 0 ? "{\"poison\":1}" : "{}").moveTo(output()))
+        .isEmpty();
     assertThat(documents).hasSize(3);
   }
 
