@@ -49,7 +49,7 @@ public final class HttpOutput implements Output {
    * Status codes that indicate a bad message (malformed, too large or of the wrong type), so a
    * retry cannot succeed.
    */
-  static final Set<Integer> PERMANENT_FAILURES = Set.of(400, 413, 414, 415, 422);
+  private static final Set<Integer> PERMANENT_FAILURES = Set.of(400, 413, 414, 415, 422);
 
   /** The prefix that maps a message header to an HTTP header, as in POST /pub. */
   private static final String HEADER_PREFIX = "X-Nsqext-";

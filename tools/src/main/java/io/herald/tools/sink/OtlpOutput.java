@@ -31,6 +31,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
 import java.util.zip.GZIPOutputStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,6 +51,15 @@ public final class OtlpOutput implements Output {
 
   private static final int RESPONSE_BYTES_MAX = 4 << 20;
   private static final int EXCERPT = 300;
+
+  /**
+   * A 400 does not say whether the good records were stored (Loki stores them), so they are sent
+   * again. To bound these duplicates, a request has one record, plus one for this many that were
+   * accepted since the last 400.
+   */
+  private static final int RECORDS_PER_DUPLICATE = 10;
+
+  private static final Pattern WEB_PAGE = Pattern.compile("(?i)<(!doctype )?html");
 
   enum Compression {
     GZIP,
@@ -98,6 +109,9 @@ public final class OtlpOutput implements Output {
   private Duration timeout;
 
   private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
+  private final LogLimit dropWarnings = new LogLimit(Duration.ofSeconds(30));
+  private final AtomicLong acceptedInARow = new AtomicLong();
+  private final AtomicLong dropped = new AtomicLong();
   private List<Map.Entry<String, String>> fixedHeaders;
   private String endpoint;
   private HttpClient client;
@@ -124,6 +138,9 @@ public final class OtlpOutput implements Output {
 
   @Override
   public CompletionStage<List<Failure>> write(List<Item> items) {
+    if (items.size() > 1 + acceptedInARow.get() / RECORDS_PER_DUPLICATE) {
+      throw new RejectedException("the request risks too many duplicates");
+    }
     byte[] body = LogEntry.request(items.stream().map(OtlpOutput::entry).toList());
     if (body.length > REQUEST_BYTES_MAX && items.size() > 1) {
       throw new RejectedException("the request is too large");
@@ -164,40 +181,58 @@ public final class OtlpOutput implements Output {
   }
 
   /**
-   * A partial success must not be retried, and does not say which records were rejected. To lose
-   * none, all of them go back to the input.
+   * OTLP forbids retrying a partial success, which does not say which records were rejected. The
+   * request is therefore stored or rejected as a whole, whichever is true of most of its records.
    */
   private CompletionStage<List<Failure>> accepted(List<Item> items, byte[] response) {
     ExportLogsPartialSuccess partial;
     try {
       partial = OtlpEncoding.readResponse(response);
-    } catch (IOException other) { // for example, a login page
-      return CompletableFuture.failedStage(
-          new IOException("this is not an OTLP receiver; it responded: " + excerpt(response)));
+    } catch (IOException unreadable) {
+      String text = excerpt(response);
+      if (WEB_PAGE.matcher(text).find()) { // a login page, or the receiver's user interface
+        return CompletableFuture.failedStage(
+            new IOException("this is not an OTLP receiver; it responded: " + text));
+      }
+      partial = ExportLogsPartialSuccess.getDefaultInstance();
     }
+    acceptedInARow.addAndGet(items.size());
     String message = Printable.of(partial.getErrorMessage(), EXCERPT);
-    if (partial.getRejectedLogRecords() > 0) {
+    long rejected = partial.getRejectedLogRecords();
+    if (rejected > 0) {
       String reason =
           "the receiver rejected %d of the %d records in its request: %s"
-              .formatted(partial.getRejectedLogRecords(), items.size(), message);
-      return CompletableFuture.completedStage(
-          items.stream().map(item -> new Failure(item, reason, true)).toList());
-    }
-    if (!message.isEmpty() && warnings.allows(System.nanoTime())) {
+              .formatted(rejected, items.size(), message);
+      if (rejected >= items.size() - rejected) {
+        return CompletableFuture.completedStage(
+            items.stream().map(item -> new Failure(item, reason, true)).toList());
+      }
+      long total = dropped.addAndGet(rejected);
+      if (dropWarnings.allows(System.nanoTime())) {
+        LOG.warn("{}: {}; they are dropped ({} so far)", this, reason, total);
+      }
+    } else if (!message.isEmpty() && warnings.allows(System.nanoTime())) {
       LOG.warn("{}: accepted all records, with a warning: {}", this, message);
     }
     return CompletableFuture.completedStage(List.of());
   }
 
-  /** OTLP would drop records after a 401, 404 or 500, but those errors are not their fault. */
-  private static Exception error(HttpResponse<byte[]> response) {
+  /** OTLP would drop records after a 401, 404 or 500, but those errors need not be their fault. */
+  private Exception error(HttpResponse<byte[]> response) {
     String reason =
         ("got status code " + response.statusCode() + " " + excerpt(response.body())).strip();
-    return HttpOutput.PERMANENT_FAILURES.contains(response.statusCode())
-        ? new RejectedException(reason)
-        : new RetryLaterException(
-            reason,
-            retryAfter(response.headers().firstValue("Retry-After").orElse("0"), Instant.now()));
+    return switch (response.statusCode()) {
+      case 400, 422 -> {
+        acceptedInARow.set(0);
+        yield new RejectedException(reason);
+      }
+      case 413 -> new RejectedException(reason);
+      case 500 -> new ServerErrorException(reason);
+      default ->
+          new RetryLaterException(
+              reason,
+              retryAfter(response.headers().firstValue("Retry-After").orElse("0"), Instant.now()));
+    };
   }
 
   private static String excerpt(byte[] response) {

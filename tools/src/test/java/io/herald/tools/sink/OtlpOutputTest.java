@@ -17,6 +17,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -39,6 +40,8 @@ class OtlpOutputTest {
   private final List<Long> arrivals = new CopyOnWriteArrayList<>();
   private volatile byte[] success = new byte[0];
   private volatile Headers headers;
+  private volatile int largest = Integer.MAX_VALUE; // records per request
+  private volatile boolean storesTheRest; // of a request that gets 400
   private HttpServer server;
 
   @BeforeEach
@@ -67,13 +70,15 @@ class OtlpOutputTest {
               .stream()
               .map(each -> each.getBody().getStringValue())
               .toList();
+      boolean isPoisoned = bodies.contains("poison") && !stored.contains("last");
+      int usual = bodies.contains("bad") ? 400 : isPoisoned ? 500 : 200;
       int status =
-          Objects.requireNonNullElse(
-              statuses.poll(), bodies.size() > 4 ? 413 : bodies.contains("bad") ? 400 : 200);
-      if (status == 200) {
-        stored.addAll(bodies);
+          Objects.requireNonNullElse(statuses.poll(), bodies.size() > largest ? 413 : usual);
+      if (status == 200 || (status == 400 && storesTheRest)) {
+        bodies.stream().filter(body -> !body.equals("bad")).forEach(stored::add);
       }
       exchange.getResponseHeaders().add("Retry-After", "2");
+      exchange.getResponseHeaders().add("Connection", "close"); // avoids a delayed ACK
       exchange.sendResponseHeaders(status, 0);
       exchange
           .getResponseBody()
@@ -87,13 +92,15 @@ class OtlpOutputTest {
         new OtlpOutput(), Stream.concat(Stream.of(url), Stream.of(options)).toArray(String[]::new));
   }
 
-  private List<Output.Failure> writeTwo(String... options) throws Exception {
+  private List<Output.Failure> writeOne(String... options) throws Exception {
     OtlpOutput output = output(options);
     output.open();
+    return write(output, 1);
+  }
+
+  private static List<Output.Failure> write(OtlpOutput output, int count) throws Exception {
     return output
-        .write(
-            List.of(
-                NumberedInput.item(0, "a", Receipt.NONE), NumberedInput.item(1, "b", Receipt.NONE)))
+        .write(Collections.nCopies(count, NumberedInput.item(0, "a", Receipt.NONE)))
         .toCompletableFuture()
         .get();
   }
@@ -101,48 +108,88 @@ class OtlpOutputTest {
   @Test
   void thePipeWaitsAsToldAndSplitsRequestsUntilOnlyTheBadRecordIsLeft() throws Exception {
     statuses.add(429);
+    largest = 2;
 
-    assertThat(new NumberedInput(9, i -> i == 6 ? "bad" : "" + i).moveTo(output("--parallel=1")))
+    assertThat(new NumberedInput(50, i -> i == 46 ? "bad" : "" + i).moveTo(output("--parallel=1")))
         .containsExactly(Map.entry("bad", "got status code 400 why"));
 
-    assertThat(String.join("", stored)).isEqualTo("01234578");
+    assertThat(stored.stream().map(Integer::valueOf)).hasSize(49).isSorted();
     assertThat(Duration.ofNanos(arrivals.get(1) - arrivals.get(0)))
         .isGreaterThanOrEqualTo(Duration.ofSeconds(2));
     assertThat(headers.getFirst("Content-Encoding")).isEqualTo("gzip");
   }
 
+  @Test
+  void aReceiverThatStoresTheRestOfARejectedRequestGetsFewDuplicates() throws Exception {
+    storesTheRest = true;
+
+    assertThat(new NumberedInput(200, i -> i == 150 ? "bad" : "" + i).moveTo(output()))
+        .containsOnlyKeys("bad");
+
+    assertThat(stored.stream().distinct()).hasSize(199);
+    assertThat(stored).hasSizeLessThan(220);
+  }
+
+  /** The receiver accepts the bad record only after the last one. */
+  @Test
+  void aRecordThatCausesAServerErrorNeitherStopsTheOthersNorIsLost() throws Exception {
+    NumberedInput input =
+        new NumberedInput(40, i -> i == 30 ? "poison" : i == 39 ? "last" : "" + i);
+
+    assertThat(input.moveTo(output("--parallel=1"))).isEmpty();
+
+    assertThat(stored).hasSize(40).endsWith("last", "poison");
+  }
+
   @ParameterizedTest
-  @ValueSource(ints = {302, 403, 404, 429, 500, 502, 503, 504})
+  @ValueSource(ints = {302, 403, 404, 415, 429, 500, 502, 503, 504})
   void anErrorThatIsNotAboutTheRecordsIsRetried(int status) {
     statuses.add(status);
 
-    assertThatThrownBy(this::writeTwo)
+    assertThatThrownBy(this::writeOne)
         .hasCauseInstanceOf(IOException.class)
         .hasMessageContaining(status + " why");
   }
 
   @ParameterizedTest
   @EnumSource
-  void aPartialSuccessIsNeitherRetriedNorLost(OtlpEncoding encoding) throws Exception {
-    success = encoding.response(1, "too old");
+  void aPartialSuccessIsNotRetriedAndCountsAsMostOfItsRecordsDo(OtlpEncoding encoding)
+      throws Exception {
+    OtlpOutput output = output();
+    output.open();
+    for (int i = 0; i < 20; i++) {
+      write(output, 1);
+    }
 
-    assertThat(writeTwo())
-        .hasSize(2)
+    success = encoding.response(1, "too old");
+    assertThat(write(output, 3)).isEmpty();
+
+    success = encoding.response(2, "too old");
+    assertThat(write(output, 3))
+        .hasSize(3)
         .allMatch(
             each ->
                 each.isFinal()
-                    && each.reason().endsWith("1 of the 2 records in its request: too old"));
+                    && each.reason().endsWith("2 of the 3 records in its request: too old"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"OK", "success\n", "{\"text\":\"Success\",\"code\":0}", "{", "[]"})
+  void anUnreadableSuccessIsASuccess(String body) throws Exception {
+    success = body.getBytes(UTF_8);
+
+    assertThat(writeOne()).isEmpty();
   }
 
   @Test
   void aWarningIsASuccessButAWebPageIsNot() throws Exception {
     success = "{\"partialSuccess\":{\"errorMessage\":\"deprecated\"}}".getBytes(UTF_8);
-    assertThat(writeTwo("--compress=none", "--header=Tenant: shop")).isEmpty();
+    assertThat(writeOne("--compress=none", "--header=Tenant: shop")).isEmpty();
     assertThat(headers.getFirst("Tenant")).isEqualTo("shop");
     assertThat(headers.getFirst("Content-Encoding")).isNull();
 
     success = "<html>Sign in".getBytes(UTF_8);
-    assertThatThrownBy(this::writeTwo).hasCauseInstanceOf(IOException.class);
+    assertThatThrownBy(this::writeOne).hasCauseInstanceOf(IOException.class);
   }
 
   @Test
