@@ -41,7 +41,7 @@ public interface Output {
 
   /**
    * The destination has failed a whole write, either because of one item or because it is broken.
-   * The pipe writes smaller batches, and retries a single item later, while the others go on.
+   * The pipe writes smaller batches, and retries a single item later, while the others continue.
    */
   final class ServerErrorException extends IOException {
     private static final long serialVersionUID = 1L;
