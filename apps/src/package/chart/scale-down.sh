@@ -1,49 +1,41 @@
-# Runs before every upgrade and rollback, and removes the nodes whose pods are about to be deleted.
+# Runs before an upgrade or rollback, and removes the nodes whose pods are about to be deleted.
 # It asks the cluster for them, because a rollback and "helm template" do not know the current size.
-set -u
+set -eu
 
-has_pod() {
-  getent hosts "$NAME-$1.$DOMAIN" >/dev/null
+exists() {
+  getent hosts "$1" >/dev/null
 }
 
 fail() {
-  echo "$1" >&2
+  echo "$1 No pod has been deleted." >&2
   exit 1
 }
+skip="If this change does not lower replicas, you can repeat it with --no-hooks."
 
-deletes_pods() {
-  has_pod "$REPLICAS" || has_pod $((REPLICAS + 1))
-}
-
-# Without DNS, there would seem to be no pods.
-getent hosts kubernetes.default.svc >/dev/null \
-  || fail "Cannot find the pods, because DNS does not work. Check the network policies."
-
-if [ "$REPLICAS" = 1 ]; then
-  if has_pod 0 || has_pod 1 || has_pod 2; then
-    fail "A cluster cannot shrink to one node. Restore a backup to a new release instead."
-  fi
-  exit 0
+if ! exists "$NAME-0.$DOMAIN" && ! exists "$NAME-1.$DOMAIN" && ! exists "$NAME-2.$DOMAIN"; then
+  exists "node-$NAME-0.$DOMAIN" && exit 0 # a single node
+  exists "$SERVICE" && fail "No node is running. $skip"
+  exists kubernetes.default.svc || fail "DNS does not work; check the network policies."
+  exit 0 # Argo CD's first installation
 fi
+[ "$REPLICAS" -gt 1 ] || fail "A cluster cannot shrink to one node; restore a backup to a new release."
 
-surplus= removed= safe=no
+# One node is not enough, because it may be cut off and not know of the newest nodes.
+answers=0 surplus= removed=
 for pod in 0 1 2; do
-  has_pod $pod || continue
   export HERALD_SERVER="$SCHEME://$NAME-$pod.$DOMAIN:$PORT"
-  # A node that has not joined the cluster lists no nodes.
-  nodes=$(herald cluster status --json | grep -o '"nodes":\[{[^]]*') || continue
-  for number in $(echo "$nodes" | grep -o "[0-9]*\.$NAME-nodes:4550" | cut -d. -f1 | sort -nru); do
-    node=$NAME-$number.$NAME-nodes:4550
+  status=$(herald cluster status --json) || continue
+  case $status in *'"nodes":[{'*) ;; *) continue ;; esac # it has not joined a cluster
+  # Every address counts, wherever it is in the response.
+  nodes=$(printf %s "$status" | grep -oE "$NAME-[0-9]+\.$NAME-nodes:4550") || continue
+  answers=$((answers + 1))
+  for node in $nodes; do
     case "$removed$surplus" in *" $node"*) continue ;; esac
-    [ "$number" -lt "$REPLICAS" ] || surplus="$surplus $node"
+    host=${node%%.*}
+    [ "${host##*-}" -lt "$REPLICAS" ] || surplus="$surplus $node"
   done
-  [ -z "$surplus" ] || herald cluster remove $surplus || continue
-  removed=$removed$surplus surplus= safe=yes
-  # Ask the others too: this node may be cut off, or another may have joined in the meantime.
-  deletes_pods || break
+  [ -z "$surplus" ] || herald cluster remove $surplus || continue # retry through the next node
+  removed=$removed$surplus surplus=
 done
-
-# An upgrade that deletes no pods must proceed, because it may be what repairs the cluster.
-if [ -n "$surplus" ] || { [ $safe = no ] && deletes_pods; }; then
-  fail "Cannot shrink the cluster to $REPLICAS nodes. No pod has been deleted."
-fi
+[ -z "$surplus" ] || fail "Cannot remove$surplus."
+[ $answers -ge 2 ] || fail "Fewer than two of the first three nodes listed the cluster's nodes. $skip"

@@ -63,19 +63,26 @@ terminationGracePeriodSeconds: 60
 
 clusterDomain: cluster.local
 
-# These are passed to Kubernetes as they are.
-env: []
-volumes: []
-volumeMounts: []
-podAnnotations: {}
-podLabels: {}
+# Resources are named RELEASE-herald, or RELEASE-ALIAS. Changing the name creates an empty cluster.
+nameOverride: "" # replaces "herald" or the alias
+fullnameOverride: "" # replaces the whole name
+namespaceOverride: ""
+
+commonLabels: {} # for all resources and pods
+commonAnnotations: {} # for all resources
+podAnnotations: {} # for the pods of the nodes and the hook
 serviceAccountAnnotations: {}
-nodeSelector: {}
-tolerations: []
-podSecurityContext:
-  runAsNonRoot: true
-  runAsUser: 999
-  runAsGroup: 999
-  fsGroup: 999
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+
+# The chart reads imageRegistry, imagePullSecrets and defaultStorageClass.
+global: {}
+
+# Each patch has the metadata and spec of a pod or Service. Maps are merged. List items are merged by
+# name, or volume mounts by path, and a list without names is replaced. "$patch: delete" deletes the
+# key or item that contains it.
+patches:
+  pods: {} # applies to both kinds of pod, before their own patches
+  nodePod: {} # its container is "herald"
+  hookPod: {} # its container is "scale-down"
+  service: {}
+  nodesService: {}
+  consoleService: {}

@@ -1,26 +1,23 @@
-{{- $name := include "herald.name" . -}}
+{{- $name := include "herald.name" . }}
+{{- $namespace := include "herald.namespace" . -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- include "herald.metadata" (list . $name) | nindent 2 }}
-  {{- with .Values.serviceAccountAnnotations }}
-  annotations: {{ toJson . }}
-  {{- end }}
+  {{- include "herald.metadata" (list . $name (dict "annotations" .Values.serviceAccountAnnotations)) | nindent 2 }}
 {{- if and .Values.zones.enabled .Values.zones.kubectlImage }}
-{{- $role := printf "%s.%s.zone" $name .Release.Namespace }}
+{{- $role := printf "%s.%s.zone" $name $namespace }}
+{{- $metadata := omit (include "herald.metadata" (list . $role dict) | fromYaml) "namespace" }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
-metadata:
-  name: {{ $role }}
+metadata: {{ toJson $metadata }}
 rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
-metadata:
-  name: {{ $role }}
+metadata: {{ toJson $metadata }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $role }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote $namespace }}}
 {{- end }}

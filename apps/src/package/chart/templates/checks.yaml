@@ -1,7 +1,8 @@
 {{- $name := include "herald.name" . }}
+{{- $namespace := include "herald.namespace" . }}
 {{- $replicas := int .Values.replicas }}
-{{- if not (regexMatch "^[a-z][a-z0-9-]{0,46}$" $name) }}
-  {{- fail "the release name must start with a letter, contain no dots, and have at most 40 characters" }}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]*[a-z0-9])?$" $name) }}
+  {{- fail (printf "%s is not a valid name for a Service, which starts with a letter and has only a-z, 0-9 and dashes; set fullnameOverride" $name) }}
 {{- end }}
 {{- if eq $replicas 2 }}
   {{- fail "replicas must be 1, or at least 3: two nodes lose their quorum when either one stops" }}
@@ -21,10 +22,10 @@
 {{- end }}
 
 {{- /* With "helm template", lookup finds nothing. The hook and the API server then reject these changes. */}}
-{{- if and (eq $replicas 1) (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
+{{- if and (eq $replicas 1) (lookup "apps/v1" "StatefulSet" $namespace $name) }}
   {{- fail "a cluster cannot shrink to one node; restore a backup to a new release instead" }}
 {{- end }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "herald.statefulSet" .) }}
+{{- with lookup "apps/v1" "StatefulSet" $namespace (include "herald.statefulSet" .) }}
   {{- if ne (dig "annotations" "herald.io/storage-size" "" .metadata) $.Values.storage.size }}
     {{- fail (printf "Kubernetes cannot change the storage.size of a StatefulSet. Enlarge its claims, run \"kubectl delete statefulset %s --cascade=orphan\", which keeps the pods running, and upgrade again" .metadata.name) }}
   {{- end }}

@@ -1,16 +1,16 @@
 {{- $name := include "herald.name" . }}
+{{- $namespace := include "herald.namespace" . }}
 {{- if .Values.monitoring.serviceMonitor }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  {{- include "herald.metadata" (list . $name) | nindent 2 }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "herald.metadata" (list . $name (dict "labels" .Values.monitoring.labels)) | nindent 2 }}
 spec:
   jobLabel: app.kubernetes.io/name # the dashboard and the alerts expect the job herald
   selector:
     matchLabels:
-      {{- include "herald.labels" . | nindent 6 }}
+      {{- include "herald.selector" . | nindent 6 }}
       app.kubernetes.io/component: nodes
   endpoints:
     {{- $scheme := empty .Values.tls.secret | ternary "http" "https" }}
@@ -23,7 +23,7 @@ spec:
           targetLabel: instance
       {{- if .Values.tls.secret }}
       tlsConfig:
-        serverName: {{ $name }}.{{ .Release.Namespace }}.svc
+        serverName: {{ $name }}.{{ $namespace }}.svc
         {{- with .Values.tls.caKey }}
         ca:
           secret: {name: {{ quote $.Values.tls.secret }}, key: {{ quote . }}}
@@ -39,9 +39,8 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  {{- include "herald.metadata" (list . $name) | nindent 2 }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "herald.metadata" (list . $name (dict "labels" .Values.monitoring.labels)) | nindent 2 }}
 spec:
-  {{- $own := printf `job="herald",namespace="%s",service="%s-nodes"` .Release.Namespace $name }}
+  {{- $own := printf `job="herald",namespace="%s",service="%s-nodes"` $namespace $name }}
   {{- .Files.Get "alerts.yml" | replace `job="herald"` $own | nindent 2 }}
 {{- end }}

@@ -1,157 +1,25 @@
 {{- $name := include "herald.name" . }}
-{{- $isCluster := gt (int .Values.replicas) 1 }}
-{{- $readsZone := and .Values.zones.enabled (ne .Values.zones.kubectlImage "") }}
-{{- $scheme := and .Values.tls.secret .Values.tls.required .Values.tokens.secret | empty | ternary "HTTP" "HTTPS" -}}
+{{- $isCluster := gt (int .Values.replicas) 1 -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "herald.metadata" (list . (include "herald.statefulSet" .)) | nindent 2 }}
-  annotations:
-    herald.io/storage-size: {{ .Values.storage.size }}
+  {{- include "herald.metadata" (list . (include "herald.statefulSet" .) (dict "annotations" (dict "herald.io/storage-size" .Values.storage.size))) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel # no node of a cluster is ready until it reaches another
   selector:
     matchLabels:
-      {{- include "herald.labels" . | nindent 6 }}
+      {{- include "herald.selector" . | nindent 6 }}
   template:
-    metadata:
-      labels:
-        {{- merge (include "herald.labels" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
-    spec:
-      {{- include "herald.pod" . | nindent 6 }}
-      serviceAccountName: {{ $name }}
-      automountServiceAccountToken: {{ $readsZone }}
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      topologySpreadConstraints:
-        {{- range compact (list "kubernetes.io/hostname" (ternary "topology.kubernetes.io/zone" "" .Values.zones.enabled)) }}
-        - topologyKey: {{ . }}
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels:
-              {{- include "herald.labels" $ | nindent 14 }}
-        {{- end }}
-      {{- if $readsZone }}
-      initContainers:
-        - name: zone
-          image: {{ quote .Values.zones.kubectlImage }}
-          {{- include "herald.container" . | nindent 10 }}
-          resources: {{ toJson .Values.resources }}
-          command:
-            - sh
-            - -c
-            - >-
-              kubectl get node "$MACHINE"
-              -o jsonpath='herald.topology-zone = "{.metadata.labels.topology\.kubernetes\.io/zone}"'
-              >/etc/herald/zone/zone.conf
-          env:
-            - name: MACHINE
-              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-          volumeMounts:
-            - {name: zone, mountPath: /etc/herald/zone}
-      {{- end }}
-      containers:
-        - name: herald
-          image: {{ include "herald.image" . }}
-          {{- include "herald.container" . | nindent 10 }}
-          resources: {{ toJson .Values.resources }}
-          command:
-            - herald
-            - start
-            {{- range list (include "herald.flags" . | fromYaml) .Values.settings }}
-            {{- range $flag, $value := . }}
-            {{- range kindIs "slice" $value | ternary $value (list $value) }}
-            - {{ printf "--%s=%s" $flag (kindIs "string" . | ternary . (toJson .)) | quote }}
-            {{- end }}
-            {{- end }}
-            {{- end }}
-          env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            {{- if $isCluster }}
-            - name: HERALD_CLUSTER_SECRET
-              valueFrom: {secretKeyRef: {name: {{ quote .Values.clusterSecret }}, key: secret}}
-            {{- end }}
-            {{- if and .Values.zones.enabled (not $readsZone) }}
-            - name: HERALD_TOPOLOGY_ZONE
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
-            {{- end }}
-            {{- range .Values.env }}
-            - {{ toJson . }}
-            {{- end }}
-          {{- with .Values.archive.secret }}
-          envFrom:
-            - secretRef: {name: {{ quote . }}}
-          {{- end }}
-          ports:
-            {{- range $port, $number := include "herald.ports" . | fromYaml }}
-            - {name: {{ $port }}, containerPort: {{ $number }}}
-            {{- end }}
-          # The lookup port is the last to close. A single node opens it only after it has recovered
-          # its store, for which this allows a day.
-          startupProbe:
-            httpGet: {path: /alive, port: lookup-http, scheme: {{ $scheme }}}
-            timeoutSeconds: 5
-            periodSeconds: 5
-            failureThreshold: 17280
-          livenessProbe:
-            httpGet: {path: /alive, port: lookup-http, scheme: {{ $scheme }}}
-            timeoutSeconds: 5
-            periodSeconds: 10
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /ready, port: lookup-http, scheme: {{ $scheme }}}
-            timeoutSeconds: 5
-            periodSeconds: 5
-          {{- if $isCluster }}
-          # The Service needs a moment to stop sending new connections here.
-          lifecycle:
-            preStop: {exec: {command: [sleep, "5"]}}
-          {{- end }}
-          volumeMounts:
-            - {name: {{ include "herald.volume" . }}, mountPath: /data}
-            - {name: tmp, mountPath: /tmp}
-            {{- if .Values.tls.secret }}
-            - {name: tls, mountPath: /etc/herald/tls, readOnly: true}
-            {{- end }}
-            {{- if .Values.tokens.secret }}
-            - {name: tokens, mountPath: /etc/herald/tokens, readOnly: true}
-            {{- end }}
-            {{- if $readsZone }}
-            - {name: zone, mountPath: /etc/herald/zone, readOnly: true}
-            {{- end }}
-            {{- range .Values.volumeMounts }}
-            - {{ toJson . }}
-            {{- end }}
-      volumes:
-        - {name: tmp, emptyDir: {}}
-        {{- with .Values.tls.secret }}
-        - name: tls
-          secret: {secretName: {{ quote . }}}
-        {{- end }}
-        {{- with .Values.tokens.secret }}
-        - name: tokens
-          secret: {secretName: {{ quote . }}, items: [{key: callers, path: callers}]}
-        {{- end }}
-        {{- if $readsZone }}
-        - {name: zone, emptyDir: {}}
-        {{- end }}
-        {{- range .Values.volumes }}
-        - {{ toJson . }}
-        {{- end }}
+    {{- include "herald.patched" (list . "nodePod" .Values.patches.pods .Values.patches.nodePod) | nindent 4 }}
   # Claims outlive their pods and the release.
   volumeClaimTemplates:
     - metadata:
         name: {{ include "herald.volume" . }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
+        {{- with .Values.storage.className | default .Values.global.defaultStorageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
@@ -162,10 +30,134 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  {{- include "herald.metadata" (list . $name) | nindent 2 }}
+  {{- include "herald.metadata" (list . $name dict) | nindent 2 }}
 spec:
   maxUnavailable: 1 # in a cluster of any size, two nodes may hold the majority of a group
   selector:
     matchLabels:
-      {{- include "herald.labels" . | nindent 6 }}
+      {{- include "herald.selector" . | nindent 6 }}
+{{- end }}
+
+{{- define "herald.nodePod" }}
+{{- $name := include "herald.name" . }}
+{{- $isCluster := gt (int .Values.replicas) 1 }}
+{{- $readsZone := and .Values.zones.enabled (ne .Values.zones.kubectlImage "") }}
+{{- $scheme := and .Values.tls.secret .Values.tls.required .Values.tokens.secret | empty | ternary "HTTP" "HTTPS" }}
+metadata:
+  labels: {{ include "herald.labels" . }}
+  annotations: {{ toJson .Values.podAnnotations }}
+spec:
+  {{- include "herald.pod" . | nindent 2 }}
+  serviceAccountName: {{ $name }}
+  automountServiceAccountToken: {{ $readsZone }}
+  terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+  topologySpreadConstraints:
+    {{- range compact (list "kubernetes.io/hostname" (ternary "topology.kubernetes.io/zone" "" .Values.zones.enabled)) }}
+    - topologyKey: {{ . }}
+      maxSkew: 1
+      whenUnsatisfiable: DoNotSchedule
+      nodeTaintsPolicy: Honor
+      labelSelector:
+        matchLabels:
+          {{- include "herald.selector" $ | nindent 10 }}
+    {{- end }}
+  {{- if $readsZone }}
+  initContainers:
+    - name: zone
+      image: {{ include "herald.image" (list . .Values.zones.kubectlImage) }}
+      {{- include "herald.container" . | nindent 6 }}
+      resources: {{ toJson .Values.resources }}
+      command:
+        - sh
+        - -c
+        - >-
+          kubectl get node "$MACHINE"
+          -o jsonpath='herald.topology-zone = "{.metadata.labels.topology\.kubernetes\.io/zone}"'
+          >/etc/herald/zone/zone.conf
+      env:
+        - name: MACHINE
+          valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+      volumeMounts:
+        - {name: zone, mountPath: /etc/herald/zone}
+  {{- end }}
+  containers:
+    - name: herald
+      image: {{ include "herald.ownImage" . }}
+      {{- include "herald.container" . | nindent 6 }}
+      resources: {{ toJson .Values.resources }}
+      command:
+        - herald
+        - start
+        {{- range list (include "herald.flags" . | fromYaml) .Values.settings }}
+        {{- range $flag, $value := . }}
+        {{- range kindIs "slice" $value | ternary $value (list $value) }}
+        - {{ printf "--%s=%s" $flag (kindIs "string" . | ternary . (toJson .)) | quote }}
+        {{- end }}
+        {{- end }}
+        {{- end }}
+      env:
+        - name: POD_NAME
+          valueFrom: {fieldRef: {fieldPath: metadata.name}}
+        {{- if $isCluster }}
+        - name: HERALD_CLUSTER_SECRET
+          valueFrom: {secretKeyRef: {name: {{ quote .Values.clusterSecret }}, key: secret}}
+        {{- end }}
+        {{- if and .Values.zones.enabled (not $readsZone) }}
+        - name: HERALD_TOPOLOGY_ZONE
+          valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+        {{- end }}
+      {{- with .Values.archive.secret }}
+      envFrom:
+        - secretRef: {name: {{ quote . }}}
+      {{- end }}
+      ports:
+        {{- range $port, $number := include "herald.ports" . | fromYaml }}
+        - {name: {{ $port }}, containerPort: {{ $number }}}
+        {{- end }}
+      # The lookup port is the last to close. A single node opens it only after it has recovered
+      # its store, for which this allows a day.
+      startupProbe:
+        httpGet: {path: /alive, port: lookup-http, scheme: {{ $scheme }}}
+        timeoutSeconds: 5
+        periodSeconds: 5
+        failureThreshold: 17280
+      livenessProbe:
+        httpGet: {path: /alive, port: lookup-http, scheme: {{ $scheme }}}
+        timeoutSeconds: 5
+        periodSeconds: 10
+        failureThreshold: 6
+      readinessProbe:
+        httpGet: {path: /ready, port: lookup-http, scheme: {{ $scheme }}}
+        timeoutSeconds: 5
+        periodSeconds: 5
+      {{- if $isCluster }}
+      # The Service needs a moment to stop sending new connections here.
+      lifecycle:
+        preStop: {exec: {command: [sleep, "5"]}}
+      {{- end }}
+      volumeMounts:
+        - {name: {{ include "herald.volume" . }}, mountPath: /data}
+        - {name: tmp, mountPath: /tmp}
+        {{- if .Values.tls.secret }}
+        - {name: tls, mountPath: /etc/herald/tls, readOnly: true}
+        {{- end }}
+        {{- if .Values.tokens.secret }}
+        - {name: tokens, mountPath: /etc/herald/tokens, readOnly: true}
+        {{- end }}
+        {{- if $readsZone }}
+        - {name: zone, mountPath: /etc/herald/zone, readOnly: true}
+        {{- end }}
+  volumes:
+    - {name: tmp, emptyDir: {}}
+    {{- with .Values.tls.secret }}
+    - name: tls
+      secret: {secretName: {{ quote . }}}
+    {{- end }}
+    {{- with .Values.tokens.secret }}
+    - name: tokens
+      secret: {secretName: {{ quote . }}, items: [{key: callers, path: callers}]}
+    {{- end }}
+    {{- if $readsZone }}
+    - {name: zone, emptyDir: {}}
+    {{- end }}
 {{- end }}

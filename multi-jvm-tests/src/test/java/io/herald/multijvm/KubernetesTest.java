@@ -101,12 +101,16 @@ class KubernetesTest {
     assertThat(helm(1, UPGRADE + "storage.size=30Gi")).contains("--cascade=orphan");
 
     helm(0, UPGRADE + "replicas=5");
+    assertThat(kubelet.process(HOOK)).as("growing needs no hook").isNull();
     awaitCluster(5);
     kubelet.await(
         "a replica has moved",
         () -> get("/cluster").path("groups").toString().contains("herald-3"));
+    helm(0, UPGRADE + "replicas=4");
+    assertThat(kubelet.process(HOOK).output()).contains("herald-4").doesNotContain("herald-3");
+    awaitCluster(4);
     helm(0, "rollback herald 2 --timeout=30m");
-    assertThat(kubelet.process(HOOK).output()).contains("herald-3", "herald-4");
+    assertThat(kubelet.process(HOOK).output()).contains("herald-3");
     awaitCluster(3);
 
     helm(0, UPGRADE + "replicas=4");
