@@ -7,9 +7,7 @@ import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpRequest;
 import io.herald.http.response.HttpError;
 import io.herald.http.server.EventHeaders;
-import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.EventMessage;
-import io.herald.protocol.message.Headers;
 import java.net.URLDecoder;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -20,26 +18,37 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The HTTP binding of CloudEvents 1.0, in binary and structured mode. Methods throw {@link
+ * The HTTP binding of CloudEvents 1.0, in binary, structured and batched mode. Methods throw {@link
  * HttpError}.
  */
 final class EventBinding {
-  /** What no percent-encoded value contains. */
-  private static final Pattern UNENCODED = Pattern.compile("[^!#-~]|%(?!\\p{XDigit}{2})");
+  private static final String STRUCTURED = EventHeaders.MEDIA_TYPE + "+json";
+  private static final String BATCH = EventHeaders.MEDIA_TYPE + "-batch+json";
 
-  private static final Pattern ESCAPE_OF_URI = Pattern.compile("%(?!25)");
+  /** A quoted string of RFC 7230. The quantifiers are possessive, so that they use no stack. */
+  private static final Pattern QUOTED = Pattern.compile("(?s)\"(?:[^\"\\\\]++|\\\\.)*+\"");
+
+  private static final Pattern QUOTED_PAIR = Pattern.compile("(?s)\\\\(.)");
+  private static final Pattern BAD_ESCAPE = Pattern.compile("%(?!\\p{XDigit}{2})");
 
   private EventBinding() {}
 
-  /** The event in a request; empty if it is an ordinary publish. */
+  /** Whether the body is a JSON array of events. */
+  static boolean isBatch(HttpRequest request) {
+    return EventHeaders.contentType(request)
+        .filter(type -> mediaType(type).equals(BATCH))
+        .isPresent();
+  }
+
+  /** The event in a request that is not a batch; empty if it is an ordinary publish. */
   static Optional<EventMessage> read(HttpRequest request, byte[] body) {
     return EventHeaders.contentType(request).map(type -> read(request, type, body));
   }
 
   private static EventMessage read(HttpRequest request, String contentType, byte[] body) {
-    String mediaType = contentType.split(";", 2)[0].strip().toLowerCase(Locale.ROOT);
+    String mediaType = mediaType(contentType);
     try {
-      if (mediaType.equals(EventHeaders.MEDIA_TYPE + "+json")) {
+      if (mediaType.equals(STRUCTURED)) {
         return EventMessage.ofStructured(body);
       }
       if (mediaType.startsWith(EventHeaders.MEDIA_TYPE)) {
@@ -51,9 +60,13 @@ final class EventBinding {
     }
   }
 
-  /** Rejects an /mpub with events, which it would split into lines. */
-  static void rejectInBatch(HttpRequest request) {
-    if (EventHeaders.contentType(request).isPresent()) {
+  private static String mediaType(String contentType) {
+    return contentType.split(";", 2)[0].strip().toLowerCase(Locale.ROOT);
+  }
+
+  /** Rejects an /mpub with a single event, which it would split into lines. */
+  static void rejectUnlessBatch(HttpRequest request) {
+    if (EventHeaders.contentType(request).isPresent() && !isBatch(request)) {
       throw unsupported();
     }
   }
@@ -83,47 +96,35 @@ final class EventBinding {
   }
 
   /**
-   * The binding requires percent-encoding, but the Java SDK does not apply it. A value is therefore
-   * decoded only if an encoder can have made it. In a URI, an encoder that leaves slashes alone has
-   * only percent signs to encode.
+   * Unquotes a value, and percent-decodes it once. Some SDKs do not encode, so a value is not
+   * decoded if it has a stray percent sign, or if it is a URI that decoding would break.
    */
-  private static String decoded(String name, String value) throws EventMessage.Invalid {
-    boolean isPlainUri =
-        EventMessage.isUri(name) && value.contains("/") && ESCAPE_OF_URI.matcher(value).find();
-    if (!value.contains("%") || isPlainUri || UNENCODED.matcher(value).find()) {
+  private static String decoded(String name, String sent) throws EventMessage.Invalid {
+    String value =
+        QUOTED.matcher(sent).matches()
+            ? QUOTED_PAIR.matcher(sent.substring(1, sent.length() - 1)).replaceAll("$1")
+            : sent;
+    if (!value.contains("%") || BAD_ESCAPE.matcher(value).find()) {
       return value;
     }
-    byte[] bytes = URLDecoder.decode(value.replace("+", "%2B"), ISO_8859_1).getBytes(ISO_8859_1);
+    String escaped = new String(value.replace("+", "%2B").getBytes(UTF_8), ISO_8859_1);
+    byte[] bytes = URLDecoder.decode(escaped, ISO_8859_1).getBytes(ISO_8859_1);
     try {
-      return UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+      String decoded = UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+      return EventMessage.isWellFormed(name, decoded) ? decoded : value;
     } catch (CharacterCodingException binary) {
       throw new EventMessage.Invalid(name, "must be percent-encoded UTF-8");
     }
   }
 
-  /** The partition key in the headers of an event; empty if it has none. */
-  static String key(Map<String, String> ofEvent) {
-    String key = ofEvent.getOrDefault("partitionkey", "");
-    if (!key.isEmpty() && !DedupKey.isValid(key)) {
-      throw invalid("partitionkey: must be " + DedupKey.RULE);
-    }
-    return key;
-  }
-
-  /** Rejects message headers, given as JSON, in which the request has overridden an attribute. */
-  static void requireUnchanged(Map<String, String> ofEvent, String headers) {
-    if (!ofEvent.isEmpty() && !Headers.parse(headers).entrySet().containsAll(ofEvent.entrySet())) {
-      throw invalid("a message header has the name of an attribute, but another value");
-    }
-  }
-
-  private static HttpError invalid(String problem) {
+  static HttpError invalid(String problem) {
     return new HttpError(400, "INVALID_EVENT - " + problem);
   }
 
   private static HttpError unsupported() {
     return new HttpError(
         415,
-        "UNSUPPORTED_EVENT_FORMAT - send each event to /pub, in binary mode or as application/cloudevents+json");
+        "UNSUPPORTED_EVENT_FORMAT - send an event to /pub in binary mode or as %s, or send %s"
+            .formatted(STRUCTURED, BATCH));
   }
 }

@@ -9,7 +9,9 @@ import akka.http.javadsl.model.headers.RawHeader;
 import akka.util.ByteString;
 import io.herald.broker.Broker;
 import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
+import io.herald.broker.request.PartitionRequest.ShowExpansion;
 import io.herald.broker.request.Published;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClientMemory;
@@ -24,12 +26,14 @@ import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.command.PublishParameters;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.EventMessage;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +42,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 
 /**
@@ -54,12 +59,18 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
    */
   private static final int EXPECTED_MESSAGE_BYTES = 64;
 
+  /** The same for a batch of events, which are larger and have headers. */
+  private static final int EXPECTED_EVENT_BYTES = 128;
+
   /** How far skipped messages may take a body beyond {@code --max-body-size}. */
   private static final long SKIPPED_BYTES_MAX = 64 << 20;
 
   private static final Set<String> TRACE = Set.of(FastPath.TRACEPARENT, "tracestate");
 
   CompletionStage<HttpResponse> pub(Exchange exchange) {
+    if (EventBinding.isBatch(exchange.request())) {
+      return mpub(exchange);
+    }
     HttpError tooBig = new HttpError(413, "MSG_TOO_BIG");
     long bytes = exchange.expectedBytes(upTo(limits.maxMsgSize()));
     if (bytes > limits.maxMsgSize()) {
@@ -95,16 +106,34 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
   private CompletionStage<Published> publish(Exchange exchange, byte[] sent) {
     Optional<EventMessage> event = EventBinding.read(exchange.request(), sent);
-    byte[] body = event.map(EventMessage::body).orElse(sent);
-    if (body.length > limits.maxMsgSize()) { // an event without data consists of its attributes
-      throw new HttpError(413, "MSG_TOO_BIG");
-    }
-    if (body.length == 0) {
+    if (sent.length == 0 && event.isEmpty()) {
       throw new HttpError(400, "MSG_EMPTY");
     }
     TopicName topic = exchange.topic("INVALID_TOPIC");
-    return options(exchange, true, event.map(EventMessage::headers).orElse(Map.of()))
+    Options options = options(exchange);
+    byte[] body = sent;
+    String key = options.key();
+    String headers = options.headers();
+    if (event.isPresent()) {
+      EventMessage.Stored stored = store(event.get(), headers);
+      body = stored.body();
+      key = options.isRouted() ? key : event.get().key();
+      headers = stored.headers();
+    }
+    if (body.length > limits.maxMsgSize()) { // it may now include the attributes
+      throw new HttpError(413, "MSG_TOO_BIG");
+    }
+    return options
+        .with(key, options.metadata(), traced(exchange, headers))
         .publish(broker, topic, List.of(body));
+  }
+
+  private EventMessage.Stored store(EventMessage event, String headers) {
+    try {
+      return event.store(Headers.parse(headers), limits.maxHeaderSize());
+    } catch (EventMessage.Invalid problem) {
+      throw EventBinding.invalid(problem.getMessage());
+    }
   }
 
   /**
@@ -122,6 +151,16 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       PublishMetadata metadata,
       String headers,
       Cancellation cancellation) {
+    /** Whether the query chooses the partition, so that the keys of events do not apply. */
+    boolean isRouted() {
+      return !key.isEmpty() || partition >= 0;
+    }
+
+    Options with(String otherKey, PublishMetadata otherMetadata, String otherHeaders) {
+      return new Options(
+          otherKey, partition, deferMillis, otherMetadata, otherHeaders, cancellation);
+    }
+
     CompletionStage<Published> publish(Broker broker, TopicName topic, List<byte[]> bodies) {
       PublishMetadata ofAll = metadata.with(Headers.ofAll(headers, bodies.size()));
       return partition < 0
@@ -138,19 +177,13 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     }
   }
 
-  /**
-   * Reads the query and the request headers.
-   *
-   * @param isTraced whether the request's trace context becomes message headers. An /mpub would
-   *     store it once for each message, without being asked to
-   * @param ofEvent the message headers of a CloudEvent; empty for any other message
-   */
-  private Options options(Exchange exchange, boolean isTraced, Map<String, String> ofEvent) {
+  /** Reads the query and the request headers. */
+  private Options options(Exchange exchange) {
     long deferMillis = deferMillis(exchange.query());
     try {
       PublishParameters parameters =
           PublishParameters.ofQuery(exchange.request().getUri().rawQueryString().orElse(""));
-      String json = headers(exchange, parameters, isTraced, ofEvent);
+      String json = headers(exchange, parameters);
       PublishOptions keys = parameters.options();
       PublishMetadata from = PublishMetadata.of(exchange.remoteAddress());
       int partition =
@@ -159,9 +192,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         throw new HttpError(400, "BAD_OPTION - partition: not allowed with key, once or defer");
       }
       return new Options(
-          keys.partitionKey().isEmpty() && partition < 0
-              ? EventBinding.key(ofEvent)
-              : keys.partitionKey(),
+          keys.partitionKey(),
           partition,
           deferMillis,
           keys.once().map(from::once).orElse(from),
@@ -174,15 +205,9 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   }
 
   /** Reads the request headers, and returns the message headers from all sources as JSON. */
-  private String headers(
-      Exchange exchange,
-      PublishParameters parameters,
-      boolean isTraced,
-      Map<String, String> ofEvent)
+  private String headers(Exchange exchange, PublishParameters parameters)
       throws PublishParameters.Invalid {
-    Map<String, String> headers = new LinkedHashMap<>(ofEvent);
-    headers.putAll(ext(exchange));
-    Map<String, String> trace = new LinkedHashMap<>();
+    Map<String, String> headers = ext(exchange);
     for (HttpHeader header : exchange.request().getHeaders()) {
       String name = header.lowercaseName();
       if (name.equals(IDEMPOTENCY_KEY)) {
@@ -190,18 +215,28 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       } else if (name.startsWith(FastPath.HEADER_PREFIX)) {
         headers.put(
             name.substring(FastPath.HEADER_PREFIX.length()), intact(header, "INVALID_JSON_HEADER"));
-      } else if (isTraced && TRACE.contains(name) && EventHeaders.isIntact(header.value())) {
-        trace.put(name, header.value());
       }
     }
-    String json = parameters.headersJson(headers, limits.maxHeaderSize());
-    if (!trace.isEmpty()) {
-      trace.putAll(headers);
-      String traced = parameters.headersJson(trace, Integer.MAX_VALUE);
-      json = utf8Bytes(traced) <= limits.maxHeaderSize() ? traced : json; // it was not requested
+    return parameters.headersJson(headers, limits.maxHeaderSize());
+  }
+
+  /**
+   * Adds the request's trace context to message headers, if it fits. An /mpub omits it, because it
+   * would be stored once for each message without being requested.
+   */
+  private String traced(Exchange exchange, String json) {
+    Map<String, String> all = new LinkedHashMap<>();
+    for (HttpHeader header : exchange.request().getHeaders()) {
+      if (TRACE.contains(header.lowercaseName()) && EventHeaders.isIntact(header.value())) {
+        all.put(header.lowercaseName(), header.value());
+      }
     }
-    EventBinding.requireUnchanged(ofEvent, json);
-    return json;
+    if (all.isEmpty()) {
+      return json;
+    }
+    all.putAll(Headers.parse(json));
+    String traced = Headers.toJson(all);
+    return utf8Bytes(traced) <= limits.maxHeaderSize() ? traced : json;
   }
 
   private static String intact(HttpHeader header, String code) {
@@ -245,18 +280,21 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     }
     bytes = skips ? Math.min(bytes, upTo(limits.maxBodySize())) : bytes;
     TopicName topic = exchange.topic("INVALID_TOPIC");
-    EventBinding.rejectInBatch(exchange.request());
-    Options options = options(exchange, false, Map.of());
+    EventBinding.rejectUnlessBatch(exchange.request());
+    Options options = options(exchange);
+    boolean isEvents = EventBinding.isBatch(exchange.request());
     boolean binary = exchange.query().flag("binary", false);
     long heldMax = MessageIntake.ATOMIC_BYTES + MessageIntake.PIECE_BYTES;
-    long held = binary || exchange.isCompressed() ? bytes : Math.min(bytes, heldMax);
+    long held = isEvents || binary || exchange.isCompressed() ? bytes : Math.min(bytes, heldMax);
     return spend(
         exchange,
         held,
-        held / EXPECTED_MESSAGE_BYTES,
+        ClientMemory.weighted(
+            held / (isEvents ? EXPECTED_EVENT_BYTES : EXPECTED_MESSAGE_BYTES), isEvents),
         reservation -> {
           MessageIntake intake =
-              new MessageIntake(topic, options, splitter(binary, skips, held), reservation);
+              new MessageIntake(
+                  topic, options, splitter(options, isEvents, binary, skips, held), reservation);
           return exchange
               .read(limits.maxBodySize(), extraBytes, tooBig, intake::accept)
               .thenCompose(done -> intake.finish())
@@ -266,10 +304,15 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         });
   }
 
-  private MessageSplitter splitter(boolean binary, boolean skips, long expectedBytes) {
+  private MessageSplitter splitter(
+      Options options, boolean isEvents, boolean binary, boolean skips, long expectedBytes) {
     BodyBuffer messages = new BodyBuffer((int) Math.min(expectedBytes, MessageIntake.PIECE_BYTES));
     int bytesMax =
         skips ? Math.min(limits.maxMsgSize(), limits.maxBodySize()) : limits.maxMsgSize();
+    if (isEvents) {
+      return new MessageSplitter.Events(
+          messages, bytesMax, skips, options.headers(), limits.maxHeaderSize());
+    }
     return binary
         ? new MessageSplitter.Binary(messages, bytesMax, limits.maxBodySize(), skips)
         : new MessageSplitter.Lines(messages, bytesMax, skips);
@@ -305,7 +348,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           .orElseGet(() -> Responses.text(OK));
     }
     HttpResponse refused = Responses.error(HttpError.of(failure));
-    return intake.published == 0
+    return intake.published == 0 || intake.isReordered
         ? refused
         : refused.addHeader(RawHeader.create("Herald-Published", Long.toString(intake.published)));
   }
@@ -340,7 +383,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         CompletableFuture.completedFuture(Done.getInstance());
 
     private final TopicName topic;
-    private final Options options;
+    private Options options; // of the next publish
     private final int headerBytes; // of each message
     private final MessageSplitter splitter;
     private final HeapBudget.Reservation reservation;
@@ -348,6 +391,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     private long published;
     private Published first; // null = nothing published yet
     private HttpError refusal;
+    private boolean isReordered; // the published messages may not be the first ones
 
     MessageIntake(
         TopicName topic,
@@ -377,7 +421,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         }
         refuseTooLarge();
         BodyBuffer messages = splitter.messages;
-        long held = messages.closedBytes() + (long) headerBytes * messages.count();
+        long held =
+            messages.closedBytes() + (long) headerBytes * messages.count() + splitter.headerBytes;
         if (!reservation.covers(ClientMemory.ofPublish(held, weightedCount()))) {
           throw new HttpError(
               503, "NOT_AVAILABLE", "not enough memory for this many small messages");
@@ -404,13 +449,21 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       }
       boolean whole = published == 0 && splitter.messages.closedBytes() <= ATOMIC_BYTES;
       CompletionStage<Done> rest =
-          refusal != null ? DONE : publishRest(splitter.messages.take(), whole);
+          refusal != null
+              ? DONE
+              : splitter instanceof MessageSplitter.Events events && !events.keys.isEmpty()
+                  ? publishEvents(events, whole)
+                  : publishRest(splitter.messages.take(), whole);
       return rest.thenCompose(
           done -> refusal == null ? DONE : CompletableFuture.failedStage(refusal));
     }
 
     private long weightedCount() {
-      return ClientMemory.weighted(splitter.messages.count(), headerBytes > 0);
+      return ClientMemory.weighted(splitter.messages.count(), hasHeaders());
+    }
+
+    private boolean hasHeaders() {
+      return headerBytes + splitter.headerBytes > 0;
     }
 
     private void refuseTooLarge() {
@@ -423,7 +476,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       if (kept > limits.maxBodySize()) {
         throw new HttpError(413, "BODY_TOO_BIG");
       }
-      long total = kept + headerBytes * (published + splitter.messages.count());
+      long total =
+          kept + splitter.headerBytes + headerBytes * (published + splitter.messages.count());
       if (total > limits.maxBodySize()) {
         throw new HttpError(
             413,
@@ -431,7 +485,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
                 .formatted(total, limits.maxBodySize()));
       }
       if (weightedCount() > ClientMemory.PUBLISH_MESSAGES_MAX) {
-        throw new HttpError(413, "BODY_TOO_BIG - " + ClientMemory.tooManyMessages(headerBytes > 0));
+        throw new HttpError(413, "BODY_TOO_BIG - " + ClientMemory.tooManyMessages(hasHeaders()));
       }
       if (options.metadata().key().isPresent() && splitter.messages.closedBytes() > ATOMIC_BYTES) {
         throw new HttpError(
@@ -440,6 +494,81 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
                 + ATOMIC_BYTES
                 + " bytes of messages");
       }
+    }
+
+    /** Publishes a batch of events. Only different keys can put them in different partitions. */
+    private CompletionStage<Done> publishEvents(MessageSplitter.Events events, boolean whole) {
+      if (options.isRouted()
+          || events.keys.stream().filter(key -> !key.isEmpty()).distinct().count() < 2) {
+        return publishParts(events, whole, key -> 0);
+      }
+      return broker
+          .createTopic(topic, 0, false)
+          .thenCompose(done -> broker.ask(topic, new ShowExpansion(), options.cancellation()))
+          .thenComposeAsync(
+              results ->
+                  publishParts(events, whole, results.as(Expanded.class).get(0)::partitionOf),
+              runtime.executor());
+    }
+
+    private CompletionStage<Done> publishParts(
+        MessageSplitter.Events events, boolean whole, ToIntFunction<String> partitionOf) {
+      List<byte[]> bodies = events.messages.take();
+      String firstKey = events.keys.stream().filter(key -> !key.isEmpty()).findFirst().orElse("");
+      Map<Integer, List<Integer>> byPartition = new LinkedHashMap<>();
+      for (int n = 0; n < bodies.size(); n++) {
+        String key = events.keys.get(n).isEmpty() ? firstKey : events.keys.get(n);
+        byPartition.computeIfAbsent(partitionOf.applyAsInt(key), none -> new ArrayList<>()).add(n);
+      }
+      isReordered = byPartition.size() > 1;
+      Options ofRequest = options;
+      CompletionStage<Done> all = DONE;
+      for (List<Integer> indexes : byPartition.values()) {
+        String own = events.keys.get(indexes.get(0));
+        String key = own.isEmpty() ? firstKey : own;
+        for (List<Integer> part : whole ? List.of(indexes) : pieces(indexes, bodies)) {
+          all =
+              all.thenCompose(
+                  done -> {
+                    options = ofPart(ofRequest, key, events, part);
+                    return refusal != null
+                        ? DONE
+                        : publish(part.stream().map(bodies::get).toList());
+                  });
+        }
+      }
+      return all;
+    }
+
+    private static List<List<Integer>> pieces(List<Integer> indexes, List<byte[]> bodies) {
+      List<List<Integer>> pieces = new ArrayList<>();
+      for (int from = 0, to = 0; from < indexes.size(); from = to) {
+        for (int bytes = 0; to < indexes.size() && bytes < PIECE_BYTES; to++) {
+          bytes += bodies.get(indexes.get(to)).length;
+        }
+        pieces.add(indexes.subList(from, to));
+      }
+      return pieces;
+    }
+
+    /**
+     * The options for some events of one partition. If there are other partitions, the
+     * deduplication key includes the positions, because a retry after an expansion may group the
+     * events differently.
+     */
+    private Options ofPart(
+        Options ofRequest, String key, MessageSplitter.Events events, List<Integer> part) {
+      Headers.Builder headers = new Headers.Builder();
+      for (int n = 0; n < part.size(); n++) {
+        String own = ofRequest.isRouted() ? "" : events.keys.get(part.get(n));
+        headers.add(Headers.ofFirst(events.headers.get(part.get(n))).withKey(own, 1), n);
+      }
+      PublishMetadata metadata = ofRequest.metadata().with(headers.build());
+      if (isReordered && metadata.key().isPresent()) {
+        DedupKey once = metadata.key().get();
+        metadata = metadata.once(DedupKey.of(once.high() + "\n" + once.low() + part));
+      }
+      return ofRequest.with(ofRequest.isRouted() ? ofRequest.key() : key, metadata, "");
     }
 
     private CompletionStage<Done> publishRest(List<byte[]> messages, boolean whole) {

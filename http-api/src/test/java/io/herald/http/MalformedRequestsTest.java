@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.herald.cluster.node.Rejections;
+import io.herald.config.HeapBudget;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.Volume;
 import java.io.IOException;
@@ -52,6 +53,24 @@ class MalformedRequestsTest {
           .allMatch(event -> event.getLoggerName().equals(Rejections.class.getName()));
     } finally {
       clients.shutdownNow();
+    }
+  }
+
+  @Test
+  void aHeadThatIsTooLargeOnlyWhileMemoryIsLowCanBeRetried() throws Exception {
+    String head = "GET /ping HTTP/1.1\r\nHost: h\r\nce-a: ";
+    long bytes = HeapBudget.CLIENTS.bytesMax() / 10 * 9;
+    try (TestNode node = TestNode.start()) {
+      byte[] tooLarge = (head + "x".repeat(65_537 - head.length())).getBytes(ISO_8859_1);
+      assertThat(new String(exchange(node.port(), tooLarge), ISO_8859_1))
+          .startsWith("HTTP/1.1 431");
+      HeapBudget.CLIENTS.add(bytes);
+      try {
+        byte[] large = (head + "x".repeat(30_000) + "\r\n\r\n").getBytes(ISO_8859_1);
+        assertThat(new String(exchange(node.port(), large), ISO_8859_1)).startsWith("HTTP/1.1 503");
+      } finally {
+        HeapBudget.CLIENTS.add(-bytes);
+      }
     }
   }
 

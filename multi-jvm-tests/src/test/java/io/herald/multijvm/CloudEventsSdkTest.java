@@ -175,7 +175,9 @@ class CloudEventsSdkTest {
             .http()
             .change("/channel/config?channel=pipe&topic=" + topic + "&envelope=" + envelope);
         for (boolean isStructured : new boolean[] {false, true}) {
-          for (CloudEvent event : events(isStructured)) {
+          List<CloudEvent> events = new ArrayList<>(events(isStructured));
+          events.add(event().withId("1".repeat(65_000)).withData("a/b", new byte[1]).build());
+          for (CloudEvent event : events) {
             publish(BROKER.http(), "topic=" + topic, event, isStructured);
             assertThat(parse(consumer.delivery().text())).isEqualTo(event);
           }

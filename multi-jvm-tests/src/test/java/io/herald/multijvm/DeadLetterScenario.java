@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Messages that fail too often or expire. */
 abstract class DeadLetterScenario extends ClientScenario {
@@ -149,11 +149,13 @@ abstract class DeadLetterScenario extends ClientScenario {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void aDeferredAndRedrivenCloudEventIsUnchanged(boolean isStructured) throws Exception {
+  @CsvSource({"false, 1", "true, 1", "false, 65000", "true, 65000"})
+  void aDeferredAndRedrivenCloudEventIsUnchanged(boolean isStructured, int subjectBytes)
+      throws Exception {
     broker.http().change("/channel/config?channel=c&envelope=cloudevents&topic=" + topic);
     var event =
         CloudEventsSdkTest.event()
+            .withSubject("s".repeat(subjectBytes))
             .withExtension("partitionkey", "alice")
             .withData("image/png", new byte[] {-1})
             .build();

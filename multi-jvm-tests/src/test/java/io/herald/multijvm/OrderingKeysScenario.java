@@ -4,13 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.protocol.message.MessageId;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -63,6 +66,42 @@ abstract class OrderingKeysScenario extends ClientScenario {
     accepted(apply("{'partitions':2,'channels':{'c':{'order-by':'none'}}}"));
     rejected(configure("order-by=" + key));
     rejected(apply("{" + channels + "}"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void eachEventOfABatchGoesOnceToThePartitionOfItsKey(int partitions) throws Exception {
+    accepted(apply("{'partitions':" + partitions + ",'channels':{'c':{}}}"));
+    String event =
+        "{\"specversion\":\"1.0\",\"id\":\"%d\",\"source\":\"s\",\"type\":\"t\",\"partitionkey\":\"%c\"}";
+    List<String> events =
+        IntStream.range(0, 12).mapToObj(n -> event.formatted(n, 'a' + n % 4)).toList();
+    Map<String, String> type = Map.of("Content-Type", "application/cloudevents-batch+json");
+    byte[] batch = events.toString().getBytes(UTF_8);
+    for (int attempt = 0; attempt < 2; attempt++) {
+      Await.until(
+          "the batch is stored",
+          () -> broker.http().postWith(type, "/pub?once=o&topic=" + topic, batch).text(),
+          "OK"::equals);
+    }
+    awaitChannel("c", "/message_count", events.size());
+    Map<String, JsonNode> byBody = new HashMap<>();
+    while (byBody.size() < events.size()) {
+      for (JsonNode message :
+          accepted(post("/channel/receive", "&channel=c&max=100&wait=5s", "")).path("messages")) {
+        assertThat(byBody.put(message.path("body").asText(), message)).isNull();
+      }
+    }
+    long[] nextOffsets = new long[partitions];
+    for (int n = 0; n < events.size(); n++) {
+      JsonNode message = byBody.get(events.get(n));
+      int key = 'a' + n % 4;
+      long id = Long.parseUnsignedLong(message.path("id").asText(), 16);
+      assertThat(message.path("key").asText()).isEqualTo(Character.toString(key));
+      assertThat(MessageId.partition(id)).isEqualTo(key % partitions);
+      assertThat(MessageId.offset(id)).isGreaterThanOrEqualTo(nextOffsets[key % partitions]);
+      nextOffsets[key % partitions] = MessageId.offset(id) + 1;
+    }
   }
 
   /** Offering these messages, learning their keys and wrapping them each take several slices. */

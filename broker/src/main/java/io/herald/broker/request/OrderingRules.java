@@ -112,6 +112,11 @@ public final class OrderingRules {
    */
   public record Expanded(int partitions, int keyPartitions, List<String> warnings)
       implements PartitionResult {
+    /** The partition of a partition key. */
+    public int partitionOf(String key) {
+      return TopicSpec.of(keyPartitions).partitionOf(key);
+    }
+
     public static Expanded of(TopicState topic) {
       TopicSpec spec = topic.spec();
       List<String> warnings = new ArrayList<>();

@@ -60,7 +60,8 @@ public final class BodyBuffer {
     return count == 0 ? 0 : ends[count - 1];
   }
 
-  byte[] openToArray() {
+  /** The open body, which must not be modified. */
+  public byte[] openToArray() {
     boolean isAll = count == 0 && length == data.length;
     return isAll ? data : Arrays.copyOfRange(data, closedBytes(), length);
   }

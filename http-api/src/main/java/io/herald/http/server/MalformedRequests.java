@@ -6,6 +6,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.http.scaladsl.model.ErrorInfo;
 import akka.http.scaladsl.model.StatusCode;
 import akka.http.scaladsl.settings.ServerSettings;
+import io.herald.config.ClientMemory;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 
@@ -18,6 +19,8 @@ public final class MalformedRequests extends ParsingErrorHandler {
   /** The status that Akka HTTP returns for a nonstandard method; nsqd returns 405. */
   private static final int UNKNOWN_METHOD = 501;
 
+  private static final int HEAD_TOO_LARGE = 431;
+
   @Override
   public HttpResponse handle(
       StatusCode status, ErrorInfo error, LoggingAdapter log, ServerSettings settings) {
@@ -29,6 +32,9 @@ public final class MalformedRequests extends ParsingErrorHandler {
   }
 
   static HttpError error(int status) {
+    if (status == HEAD_TOO_LARGE && ClientMemory.ofThisProcess().isLow()) {
+      return HttpError.lowOnMemory(); // RequestFraming has lowered the limit for now
+    }
     return new HttpError(
         status, "INVALID_REQUEST", "the request is not valid HTTP, or its head is too large");
   }

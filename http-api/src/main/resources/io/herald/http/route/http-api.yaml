@@ -136,7 +136,7 @@ nsqd:
     origin: nsq
     cluster: true
     summary: Publish a message
-    description: The topic is created if necessary. The response is sent after the message is stored. A request with `ce-*` headers or the content type `application/cloudevents+json` publishes a CloudEvent.
+    description: The topic is created if necessary. The response is sent after the message is stored. A request with `ce-*` headers or the content type `application/cloudevents+json` publishes a CloudEvent. One with `application/cloudevents-batch+json` is handled like an `/mpub`.
     query: &publishing
       <<: *topic
       defer?: int64=0 The delay before delivery in milliseconds, up to `--max-defer-timeout`.
@@ -170,7 +170,7 @@ nsqd:
     role: publish
     origin: nsq
     summary: Publish several messages
-    description: Up to 5 MiB is stored atomically. If a larger body fails partway, the response header `Herald-Published` gives the number of messages that were stored. The keys and headers apply to the whole batch.
+    description: Up to 5 MiB is stored atomically. If a larger body fails partway, the response header `Herald-Published` gives the number of messages that were stored. The keys and headers apply to the whole batch. With the content type `application/cloudevents-batch+json`, the body is a JSON array of CloudEvents.
     query:
       <<: *publishing
       binary?: boolean=false Whether the body has the binary format.
@@ -192,7 +192,7 @@ nsqd:
       Herald-Published?: int64 The number of messages that were stored before the error.
       Retry-After?: integer With status 429, the seconds until the publish limit may allow a retry.
     errors:
-      400: MISSING_ARG_TOPIC INVALID_TOPIC INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING
+      400: MISSING_ARG_TOPIC INVALID_TOPIC INVALID_DEFER BAD_KEY BAD_OPTION INVALID_JSON_HEADER INVALID_REQUEST BAD_ENCODING INVALID_EVENT
       413: MSG_TOO_BIG BODY_TOO_BIG BAD_BODY BAD_MESSAGE
       415: UNSUPPORTED_ENCODING UNSUPPORTED_EVENT_FORMAT
       429: RATE_LIMITED

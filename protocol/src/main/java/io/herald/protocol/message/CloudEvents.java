@@ -71,7 +71,7 @@ public final class CloudEvents {
   private static final Pattern TEXT_TYPE =
       Pattern.compile("(?i)(?!.*json)(text/[^;]+|[^;]+[/+]xml)(; *charset=\"?utf-8\"?)?");
 
-  static final JsonFactory JSON =
+  private static final JsonFactory JSON =
       UntrustedJson.factory()
           .setStreamReadConstraints(
               StreamReadConstraints.builder().maxNestingDepth(DEPTH_MAX).build());
@@ -126,14 +126,15 @@ public final class CloudEvents {
         Arrays.copyOfRange(frames, at + MessageFrame.HEADER_BYTES, MessageFrame.next(frames, at));
     try {
       return headers.get(EventMessage.MODE).startsWith(EventMessage.BINARY)
-          ? withData(EventMessage.attributes(headers), body)
+          ? withData(EventMessage.attributesIn(headers), body)
           : EventMessage.ofStructured(body).body();
     } catch (EventMessage.Invalid imitation) {
       return null;
     }
   }
 
-  private static byte[] withData(Map<String, String> attributes, byte[] data) {
+  /** An event in the JSON format, given the parts of one in binary mode. */
+  static byte[] withData(Map<String, String> attributes, byte[] data) {
     byte[] head = members(attributes, false).append(',').toString().getBytes(UTF_8);
     CharBuffer text = decode(data, 0, data.length);
     boolean isJson = text != null && isJson(text);

@@ -2,9 +2,12 @@ package io.herald.protocol.message;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.StreamReadConstraints;
 import io.herald.protocol.text.Printable;
+import io.herald.protocol.text.UntrustedJson;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -13,12 +16,15 @@ import java.net.URI;
 import java.net.URISyntaxException;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.regex.Pattern;
 
 /**
@@ -31,9 +37,13 @@ import java.util.regex.Pattern;
  *   herald-event: binary specversion id source type   the body is its data, and these headers
  *                                                     are its attributes
  * </pre>
+ *
+ * <p>If the attributes do not fit in the headers, the body is always the whole event.
+ *
+ * @param isStructured whether the body is the whole event
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-public record EventMessage(Map<String, String> headers, byte[] body) {
+public record EventMessage(Map<String, String> attributes, boolean isStructured, byte[] body) {
   static final String MODE = "herald-event";
   private static final String STRUCTURED = "structured";
   static final String BINARY = "binary ";
@@ -43,6 +53,31 @@ public record EventMessage(Map<String, String> headers, byte[] body) {
   private static final List<String> OPTIONAL =
       List.of("subject", "time", "datacontenttype", "dataschema");
   private static final int SHOWN_MAX = 40;
+
+  /** Bounds the memory of a parsed event. No event of 64 KiB has as many members. */
+  private static final int MEMBERS_MAX = 10_000;
+
+  /** RFC 3339 allows leap seconds and any precision, which {@link OffsetDateTime} does not. */
+  private static final Pattern SECONDS =
+      Pattern.compile("(?<=[Tt]\\d\\d:\\d\\d):(?:[0-5]\\d|60)(?:\\.\\d+)?(?=[-+Zz])");
+
+  /** Numbers are never converted, so their length costs nothing. */
+  private static final JsonFactory JSON =
+      UntrustedJson.factory()
+          .setStreamReadConstraints(
+              StreamReadConstraints.builder()
+                  .maxNestingDepth(CloudEvents.DEPTH_MAX + 1)
+                  .maxNameLength(Integer.MAX_VALUE)
+                  .maxNumberLength(Integer.MAX_VALUE)
+                  .build());
+
+  /**
+   * The form in which an event is stored.
+   *
+   * @param headers as JSON
+   */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  public record Stored(String headers, byte[] body) {}
 
   /** An event violates CloudEvents 1.0. The message starts with the name of the invalid part. */
   public static final class Invalid extends Exception {
@@ -59,14 +94,14 @@ public record EventMessage(Map<String, String> headers, byte[] body) {
   public static EventMessage ofBinary(Map<String, String> attributes, byte[] data) throws Invalid {
     check(attributes);
     return data.length == 0
-        ? of(attributes, STRUCTURED, Headers.encode(attributes))
-        : of(attributes, BINARY + String.join(" ", attributes.keySet()), data);
+        ? new EventMessage(attributes, true, Headers.encode(attributes))
+        : new EventMessage(attributes, false, data);
   }
 
   /** Converts an event in the structured JSON format. */
   public static EventMessage ofStructured(byte[] json) throws Invalid {
     try (JsonParser parser =
-        CloudEvents.JSON.createParser(
+        JSON.createParser(
             new InputStreamReader(new ByteArrayInputStream(json), UTF_8.newDecoder()))) {
       if (parser.nextToken() != JsonToken.START_OBJECT) {
         throw new Invalid("body", "must be a JSON object");
@@ -76,17 +111,66 @@ public record EventMessage(Map<String, String> headers, byte[] body) {
         throw new Invalid("body", "must be a single event");
       }
       check(attributes);
-      return of(attributes, STRUCTURED, json);
+      return new EventMessage(attributes, true, json);
     } catch (IOException malformed) {
       throw new Invalid(
           "body", "must be valid JSON in UTF-8, at most " + CloudEvents.DEPTH_MAX + " levels deep");
     }
   }
 
-  private static EventMessage of(Map<String, String> attributes, String mode, byte[] body) {
-    Map<String, String> headers = new LinkedHashMap<>(attributes);
-    headers.put(MODE, mode);
-    return new EventMessage(headers, body);
+  /** The partition key; empty if there is none. A value that is not a valid key is hashed. */
+  public String key() {
+    String key = attributes.getOrDefault("partitionkey", "");
+    return key.isEmpty() || DedupKey.isValid(key)
+        ? key
+        : UUID.nameUUIDFromBytes(key.getBytes(UTF_8)).toString();
+  }
+
+  /**
+   * Converts this event to a message.
+   *
+   * @param others the headers that the publisher has added, which must agree with the attributes
+   * @param bytesMax the maximum size of all headers as JSON
+   */
+  public Stored store(Map<String, String> others, int bytesMax) throws Invalid {
+    Map<String, String> all = new LinkedHashMap<>(attributes);
+    all.put(MODE, isStructured ? STRUCTURED : BINARY + String.join(" ", attributes.keySet()));
+    for (Map.Entry<String, String> other : others.entrySet()) {
+      if (!all.computeIfAbsent(other.getKey(), name -> other.getValue()).equals(other.getValue())) {
+        throw new Invalid(other.getKey(), "a message header has this name, but another value");
+      }
+    }
+    byte[] json = Headers.encode(all);
+    return json.length <= bytesMax
+        ? new Stored(new String(json, UTF_8), body)
+        : new Stored(
+            fitting(others, bytesMax),
+            isStructured ? body : CloudEvents.withData(attributes, body));
+  }
+
+  /** The headers with the attributes that fit: the standard ones first, and short before long. */
+  private String fitting(Map<String, String> others, int bytesMax) throws Invalid {
+    Map<String, String> kept = new LinkedHashMap<>(others);
+    kept.put(MODE, STRUCTURED);
+    int room = bytesMax - Headers.encode(kept).length;
+    if (room < 0) {
+      throw new Invalid(MODE, "this header does not fit in --max-header-size");
+    }
+    List<String> names = new ArrayList<>(attributes.keySet());
+    names.sort(
+        Comparator.comparing((String name) -> !isStandard(name))
+            .thenComparingInt(name -> name.length() + attributes.get(name).length()));
+    for (String name : names) {
+      int bytes = Headers.encode(Map.of(name, attributes.get(name))).length - 1; // with a comma
+      if (bytes <= room && kept.putIfAbsent(name, attributes.get(name)) == null) {
+        room -= bytes;
+      }
+    }
+    return Headers.toJson(kept);
+  }
+
+  private static boolean isStandard(String name) {
+    return REQUIRED.contains(name) || OPTIONAL.contains(name);
   }
 
   /** Reads the attributes, and checks the data without retaining it. Null means absent. */
@@ -94,13 +178,11 @@ public record EventMessage(Map<String, String> headers, byte[] body) {
     Map<String, String> attributes = new LinkedHashMap<>();
     Set<String> names = new HashSet<>();
     JsonToken data = null;
-    long length = 0;
     for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
       JsonToken value = parser.nextToken();
       boolean isData = name.equals("data") || name.equals("data_base64");
-      length += name.length() + (isData ? 0L : parser.getTextLength());
-      if (length > Headers.BYTES_MAX) {
-        throw new Invalid("attributes", "larger than --max-header-size");
+      if (names.size() == MEMBERS_MAX) {
+        throw new Invalid("body", "must have at most " + MEMBERS_MAX + " attributes");
       }
       if (!names.add(name)) {
         throw new Invalid(name, "appears twice");
@@ -125,7 +207,7 @@ public record EventMessage(Map<String, String> headers, byte[] body) {
   }
 
   private static String text(String name, JsonParser parser) throws IOException, Invalid {
-    boolean isStandard = REQUIRED.contains(name) || OPTIONAL.contains(name);
+    boolean isStandard = isStandard(name);
     if (isStandard
         ? !parser.hasToken(JsonToken.VALUE_STRING)
         : !parser.currentToken().isScalarValue()) {
@@ -147,10 +229,8 @@ public record EventMessage(Map<String, String> headers, byte[] body) {
     }
   }
 
-  /**
-   * The attributes in the headers that {@link #ofBinary} has made. Any client can imitate those.
-   */
-  static Map<String, String> attributes(Map<String, String> headers) throws Invalid {
+  /** The attributes in the headers that {@link #store} has made. Any client can imitate those. */
+  static Map<String, String> attributesIn(Map<String, String> headers) throws Invalid {
     Map<String, String> attributes = new LinkedHashMap<>();
     for (String name : headers.get(MODE).substring(BINARY.length()).split(" ", -1)) {
       if (headers.containsKey(name)) {
@@ -175,21 +255,24 @@ public record EventMessage(Map<String, String> headers, byte[] body) {
       if (!NAME.matcher(name).matches() || name.equals("data")) {
         throw new Invalid(name, "a name must be lowercase letters and digits, and not data");
       }
-      try {
-        if (isUri(name)) {
-          var unused = new URI(attribute.getValue());
-        } else if (name.equals("time")) {
-          var unused = OffsetDateTime.parse(attribute.getValue());
-        }
-      } catch (URISyntaxException | DateTimeParseException malformed) {
+      if (!isWellFormed(name, attribute.getValue())) {
         throw new Invalid(
-            name, isUri(name) ? "must be a URI reference" : "must be an RFC 3339 time");
+            name, name.equals("time") ? "must be an RFC 3339 time" : "must be a URI reference");
       }
     }
   }
 
-  /** Whether the attribute with this name is a URI. */
-  public static boolean isUri(String name) {
-    return name.equals("source") || name.equals("dataschema");
+  /** Whether a value has the syntax of its attribute's type. */
+  public static boolean isWellFormed(String name, String value) {
+    try {
+      if (name.equals("source") || name.equals("dataschema")) {
+        var unused = new URI(value);
+      } else if (name.equals("time")) {
+        var unused = OffsetDateTime.parse(SECONDS.matcher(value).replaceFirst(""));
+      }
+      return true;
+    } catch (URISyntaxException | DateTimeParseException malformed) {
+      return false;
+    }
   }
 }

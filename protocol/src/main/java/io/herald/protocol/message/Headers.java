@@ -139,14 +139,16 @@ public record Headers(
     return new Headers(all);
   }
 
-  /** These headers, with one partition key for the first {@code count} messages; empty = none. */
+  /**
+   * These headers, with one partition key for the first {@code count} messages, unless it is empty
+   * or the messages have their own.
+   */
   public Headers withKey(String key, int count) {
-    if (key.isEmpty()) {
+    if (key.isEmpty() || !keys.isEmpty()) {
       return this;
     }
     PartitionKeys all = new PartitionKeys(List.of(new PartitionKeys.Run(0, count, key)));
-    return new Headers(
-        jsonByOffset, all, timestamps, sizeBytes - keys.sizeBytes() + all.sizeBytes());
+    return new Headers(jsonByOffset, all, timestamps, sizeBytes + all.sizeBytes());
   }
 
   /** These headers and keys, with other timestamps. */
