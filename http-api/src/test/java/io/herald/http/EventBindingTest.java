@@ -12,6 +12,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -30,7 +31,7 @@ class EventBindingTest {
       "Content-Type: Application/CloudEvents-Batch+JSON; charset=utf-8";
   private static final String HEAD = "{'specversion':'1.0','id':'1','source':'/s','type':'t'";
 
-  @RegisterExtension static final TestNode NODE = TestNode.start();
+  @RegisterExtension static final TestNode NODE = TestNode.start("--max-body-size=7000000");
 
   @BeforeEach
   void forget() {
@@ -237,8 +238,17 @@ class EventBindingTest {
     assertThat(
             texts(accepted(post("/mpub?topic=t&skip_oversized=true", oversized, BATCH)).bodies()))
         .containsExactly(HEAD + "}");
-    String wide = Collections.nCopies(900, HEAD + ",'a':'" + "x".repeat(3000) + "'}").toString();
+    String wide = Collections.nCopies(1200, HEAD + ",'a':'" + "x".repeat(3000) + "'}").toString();
     assertRejected(post("/pub?topic=t", wide, BATCH), 413, "counting the headers");
+    List<String> large =
+        IntStream.range(0, 11)
+            .mapToObj(n -> HEAD + ",'n':" + n + ",'data':'" + "x".repeat(500_000) + "'}")
+            .toList();
+    assertRejected(post("/pub?topic=t&once=o", large.toString(), BATCH), 413, "deduplication key");
+    assertThat(post("/pub?topic=t", large.toString(), BATCH).text()).isEqualTo("OK");
+    assertThat(NODE.broker.publishes)
+        .map(piece -> headers(piece, 0).get("n") + "+" + piece.bodies().size())
+        .containsExactly("0+3", "3+3", "6+3", "9+2");
   }
 
   @ParameterizedTest

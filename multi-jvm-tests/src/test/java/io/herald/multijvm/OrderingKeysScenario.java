@@ -75,16 +75,16 @@ abstract class OrderingKeysScenario extends ClientScenario {
     String event =
         "{\"specversion\":\"1.0\",\"id\":\"%d\",\"source\":\"s\",\"type\":\"t\",\"partitionkey\":\"%c\"}";
     List<String> events =
-        IntStream.range(0, 12).mapToObj(n -> event.formatted(n, 'a' + n % 4)).toList();
+        IntStream.range(0, 24).mapToObj(n -> event.formatted(n, 'a' + n % 4)).toList();
     Map<String, String> type = Map.of("Content-Type", "application/cloudevents-batch+json");
-    byte[] batch = events.toString().getBytes(UTF_8);
-    for (int attempt = 0; attempt < 2; attempt++) {
+    for (int from : new int[] {0, 0, 12}) { // duplicates would arrive before the last batch
+      byte[] batch = events.subList(from, from + 12).toString().getBytes(UTF_8);
+      String target = "/pub?topic=" + topic + "&once=" + from;
       Await.until(
           "the batch is stored",
-          () -> broker.http().postWith(type, "/pub?once=o&topic=" + topic, batch).text(),
+          () -> broker.http().postWith(type, target, batch).text(),
           "OK"::equals);
     }
-    awaitChannel("c", "/message_count", events.size());
     Map<String, JsonNode> byBody = new HashMap<>();
     while (byBody.size() < events.size()) {
       for (JsonNode message :
