@@ -53,10 +53,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private static final String OK = "OK";
   private static final String IDEMPOTENCY_KEY = "idempotency-key";
 
-  /**
-   * The message size that the reservation for an /mpub assumes, which is a short log line. A
-   * reservation cannot grow while other requests wait, so too small a one would mean 503.
-   */
+  /** The message size that the reservation for an /mpub assumes, which is a short log line. */
   private static final int EXPECTED_MESSAGE_BYTES = 64;
 
   /** The same for a batch of events, which are larger and have headers. */
@@ -294,7 +291,11 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         reservation -> {
           MessageIntake intake =
               new MessageIntake(
-                  topic, options, splitter(options, isEvents, binary, skips, held), reservation);
+                  exchange,
+                  topic,
+                  options,
+                  splitter(options, isEvents, binary, skips, held),
+                  reservation);
           return exchange
               .read(limits.maxBodySize(), extraBytes, tooBig, intake::accept)
               .thenCompose(done -> intake.finish())
@@ -382,6 +383,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     private static final CompletionStage<Done> DONE =
         CompletableFuture.completedFuture(Done.getInstance());
 
+    private final Exchange exchange;
     private final TopicName topic;
     private Options options; // of the next publish
     private final int headerBytes; // of each message
@@ -394,10 +396,12 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     private boolean isReordered; // the published messages may not be the first ones
 
     MessageIntake(
+        Exchange exchange,
         TopicName topic,
         Options options,
         MessageSplitter splitter,
         HeapBudget.Reservation reservation) {
+      this.exchange = exchange;
       this.topic = topic;
       this.options = options;
       this.headerBytes = utf8Bytes(options.headers());
@@ -420,21 +424,42 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           throw new HttpError(413, "BODY_TOO_BIG");
         }
         refuseTooLarge();
-        BodyBuffer messages = splitter.messages;
-        long held =
-            messages.closedBytes() + (long) headerBytes * messages.count() + splitter.headerBytes;
-        if (!reservation.covers(ClientMemory.ofPublish(held, weightedCount()))) {
-          throw new HttpError(
-              503, "NOT_AVAILABLE", "not enough memory for this many small messages");
-        }
+
       } catch (HttpError broken) {
         refusal = broken;
         return DONE;
       }
       int limit = published == 0 ? ATOMIC_BYTES : PIECE_BYTES;
-      return splitter instanceof MessageSplitter.Lines && splitter.messages.closedBytes() > limit
-          ? publish(splitter.messages.take())
-          : DONE;
+      return reserve()
+          .thenCompose(
+              done ->
+                  refusal == null
+                          && splitter instanceof MessageSplitter.Lines
+                          && splitter.messages.closedBytes() > limit
+                      ? publish(splitter.messages.take())
+                      : DONE);
+    }
+
+    /** Extends a reservation that is too small by enough for the rest of the body. */
+    private CompletionStage<Done> reserve() {
+      BodyBuffer messages = splitter.messages;
+      long read = messages.closedBytes() + messages.openBytes();
+      long held = read + (long) headerBytes * messages.count() + splitter.headerBytes;
+      if (reservation.covers(ClientMemory.ofPublish(held, weightedCount()))) {
+        return DONE;
+      }
+      long rest = Math.max(0, exchange.bodyBytes().orElse(limits.maxBodySize()) - bodyBytes);
+      long total =
+          read + (splitter instanceof MessageSplitter.Lines ? Math.min(rest, ATOMIC_BYTES) : rest);
+      double scale = (double) total / Math.max(1, read);
+      return exchange
+          .grow(
+              ClientMemory.ofPublish((long) (scale * held), (long) (scale * weightedCount())), held)
+          .exceptionally(
+              failure -> {
+                refusal = HttpError.of(failure);
+                return Done.getInstance();
+              });
     }
 
     /** Ends the body: publishes the rest, or fails with the earlier error. */

@@ -215,7 +215,8 @@ class CompressedBodiesTest {
               () -> narrow.probe().send("POST", MPUB, body, "Content-Encoding: " + coding));
       new Thread(first).start();
       Await.until("the request waits", () -> memory.publishes().waiting() == 1);
-      HeapBudget.Reservation second = memory.publishes().enter(memory.bytesMax(), () -> {});
+      HeapBudget.Reservation second =
+          memory.of("topic t").publishes().enter(memory.bytesMax(), () -> {});
 
       memory.budget().add(-memory.bytesMax());
 

@@ -27,7 +27,7 @@ description: |
 
   **Errors.** Herald's own endpoints return `{"code":…,"message":…}`, and their headers start with `Herald-`. Endpoints that come from NSQ or Youzan's NSQ keep the form `{"message":CODE}`, and `/v1/logs` has the errors of OTLP. Any endpoint may return 400 for an invalid request, 401 or 403 if authentication is enabled, 503 if nothing was changed and the request can be retried, or 504 if the outcome is unknown.
 
-  **Compressed requests.** Every endpoint that takes a body accepts `Content-Encoding: gzip` or `zstd`. Size limits apply to the decompressed body. A truncated or corrupt body gets 400 `BAD_ENCODING`, and any other encoding gets 415 `UNSUPPORTED_ENCODING` with an `Accept-Encoding` header.
+  **Compressed requests.** Every endpoint that takes a body accepts `Content-Encoding: gzip`, `deflate` or `zstd`. Size limits apply to the decompressed body. A truncated or corrupt body gets 400 `BAD_ENCODING`, and any other encoding gets 415 `UNSUPPORTED_ENCODING` with an `Accept-Encoding` header.
 
   **Unknown parameters.** Herald's own endpoints reject them with 400. The others ignore them, as NSQ does, unless they resemble one of Herald's parameters.
 
@@ -147,7 +147,7 @@ nsqd:
       ext?: string Message headers as a JSON object, as in Youzan's NSQ. Request headers named `X-Nsqext-NAME` also become message headers.
     headers:
       Idempotency-Key?: Key The same as `once`.
-      Content-Encoding?: &encoding enum(gzip,zstd,identity) The compression of the body. Messages are stored and delivered decompressed.
+      Content-Encoding?: &encoding enum(gzip,deflate,zstd,identity) The compression of the body. Messages are stored and delivered decompressed.
       traceparent?: string W3C trace context, which becomes a message header.
       tracestate?: string W3C trace state, which becomes a message header.
     body:
@@ -208,28 +208,27 @@ nsqd:
     role: publish
     origin: otlp
     summary: Publish OpenTelemetry logs
-    description: Implements OTLP/HTTP. Each log record becomes a JSON message, whose publisher and partition key are its `service.name`. The response has the encoding of the request. After 429, 503 or 504, some records may be stored; send the same request again. Unknown parameters are rejected.
+    description: Implements OTLP/HTTP. Each log record becomes a JSON message, whose publisher and partition key are its `service.name`. The response has the encoding of the request. After 503 or 504, some records may be stored; send the same request again. Unknown parameters are rejected.
     query:
       topic?: TopicName The topic. Required unless the header names it.
     headers:
       Herald-Topic?: TopicName The topic, if the query has none.
       Content-Encoding?: *encoding
     body:
-      application/x-protobuf: binary An `ExportLogsServiceRequest`, up to `--max-body-size`.
+      application/x-protobuf: binary An `ExportLogsServiceRequest`, up to 20 MiB or a larger `--max-body-size`.
       application/json: any{}
     returns:
-      application/x-protobuf: binary An `ExportLogsServiceResponse`. Its partial success counts the records that are too large or nested too deeply.
+      application/x-protobuf: binary An `ExportLogsServiceResponse`. Its partial success counts the rejected records, and warns of ignored content.
       application/json: any{}
     returnsHeaders:
       Herald-Message-Id?: MessageId The ID of the first message, unless an earlier attempt stored it.
     errorBody: {application/x-protobuf: binary, application/json: OtlpStatus}
     errorHeaders:
-      Retry-After?: integer With status 429, the seconds until the publish limit may allow a retry.
+      Retry-After?: integer With the code `RATE_LIMITED`, the seconds until the publish limit may allow a retry.
     errors:
       400: MISSING_ARG_TOPIC INVALID_ARG_TOPIC INVALID_ARG BAD_BODY BAD_ENCODING
       413: BODY_TOO_BIG
       415: UNSUPPORTED_MEDIA_TYPE UNSUPPORTED_ENCODING
-      429: RATE_LIMITED
 
   POST /channel/receive:
     id: receive
