@@ -69,6 +69,9 @@ final class JsonToProtobuf {
   /** Bounds the work for a number such as 1e999999999. */
   private static final int DIGITS_MAX = 40;
 
+  /** The tags and lengths that a short bare value gains. */
+  private static final int BARE_BYTES = 4;
+
   private static final int TOKENS_PER_STEP = 64;
 
   /** An object that is being converted. */
@@ -90,6 +93,7 @@ final class JsonToProtobuf {
   private final Deque<Open> open = new ArrayDeque<>();
   private int skippedDepth;
   private long dropped;
+  private int spareBytes; // for bare array elements, which are larger as protobuf
 
   /**
    * Prepares a conversion, which needs about as much memory again as the body.
@@ -103,8 +107,8 @@ final class JsonToProtobuf {
     }
     this.json = JSON.createParser(body);
     this.root = root;
-    this.out =
-        ByteBuffer.allocate(body.length + body.length / 64 + 1024).order(ByteOrder.LITTLE_ENDIAN);
+    this.spareBytes = body.length / 64 + 1024;
+    this.out = ByteBuffer.allocate(body.length + spareBytes).order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /** The parser would need six times a string's length, and cannot continue after a limit. */
@@ -183,8 +187,10 @@ final class JsonToProtobuf {
 
   private void skip(JsonToken token) {
     skippedDepth = token.isStructStart() ? 1 : 0;
-    varint(UNKNOWN_TAG);
-    varint(0);
+    if (open.isEmpty() || !open.peek().isInArray) { // an element can be smaller than this field
+      varint(UNKNOWN_TAG);
+      varint(0);
+    }
   }
 
   /** The field with this name; null if it is unknown. */
@@ -210,6 +216,12 @@ final class JsonToProtobuf {
     boolean isBare = type.equals(AnyValue.getDescriptor()) && token.isScalarValue();
     if ((token != JsonToken.START_OBJECT || isMap) && !isBare) {
       return false;
+    }
+    if (isBare && parent.isInArray) {
+      if (spareBytes < BARE_BYTES) {
+        return false;
+      }
+      spareBytes -= BARE_BYTES;
     }
     tag(field);
     out.put((byte) 0); // the length, if it is below 128

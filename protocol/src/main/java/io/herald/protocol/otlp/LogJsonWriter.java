@@ -88,6 +88,7 @@ final class LogJsonWriter {
   private final Piece piece = new Piece();
   private JsonGenerator json; // null before the first piece
   private int keys;
+  private long keyBytes; // of the whole piece as sent, which bounds the work for it
 
   LogJsonWriter(int bytesMax) {
     this.bytesMax = bytesMax;
@@ -172,6 +173,7 @@ final class LogJsonWriter {
   /** A string attribute of the resource of a ResourceLogs; empty if there is none. */
   String resourceAttribute(ByteString logs, String key) throws IOException {
     ByteString resource = Protobuf.last(logs, ResourceLogs.RESOURCE_FIELD_NUMBER);
+    keyBytes = 0;
     ByteString value =
         pairs(resource, Resource.ATTRIBUTES_FIELD_NUMBER).getOrDefault(key, ByteString.EMPTY);
     return string(Protobuf.last(value, AnyValue.STRING_VALUE_FIELD_NUMBER));
@@ -194,6 +196,7 @@ final class LogJsonWriter {
     }
     piece.reset();
     keys = 0;
+    keyBytes = 0;
     json.writeStartObject();
     return new Fields(message);
   }
@@ -265,10 +268,9 @@ final class LogJsonWriter {
   /** The encoded values by key. The last value of a repeated key counts, as in the SDKs. */
   private Map<String, ByteString> pairs(ByteString message, int field) throws IOException {
     Map<String, ByteString> pairs = new LinkedHashMap<>();
-    long keyBytes = 0;
     for (Protobuf each = new Protobuf(message); each.next(field); ) {
       ByteString key = Protobuf.last(each.bytes(), KeyValue.KEY_FIELD_NUMBER);
-      keyBytes += key.size();
+      keyBytes += key.size() + "\"\":0".length();
       if (keyBytes > bytesMax) {
         throw tooLarge(bytesMax);
       }

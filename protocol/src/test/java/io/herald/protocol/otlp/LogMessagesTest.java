@@ -325,6 +325,29 @@ class LogMessagesTest {
   }
 
   @Test
+  void keysCountTowardTheSizeLimitEvenIfTheyAreNotWritten() throws IOException {
+    String repeated = "{},".repeat(300_000) + "{}";
+    String longKey = "{'kvlistValue':{'values':[{'key':'" + "k".repeat(600_000) + "'}]}}";
+
+    Converted messages =
+        between(
+            "{'attributes':[%s]},{'body':{'arrayValue':{'values':[%s,%s]}}}"
+                .formatted(repeated, longKey, longKey));
+
+    assertThat(messages.rejected()).isEqualTo(2);
+    assertThat(messages.texts()).hasSize(2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"{'body':{'arrayValue':{'values':[%s1]}}}", "{'attributes':[%s1]}"})
+  void aLongArrayOfBareValuesDoesNotFailTheRequest(String record) throws IOException {
+    Converted messages = between(record.formatted("1,".repeat(5000)));
+
+    assertThat(messages.texts()).hasSize(3);
+    assertThat(messages.warning()).startsWith("dropped ");
+  }
+
+  @Test
   void aPartialSuccessInJsonHasItsCountAsAString() {
     assertThat(new String(OtlpEncoding.JSON.response(2, "why"), UTF_8))
         .isEqualTo("{\"partialSuccess\":{\"rejectedLogRecords\":\"2\",\"errorMessage\":\"why\"}}");
