@@ -136,12 +136,12 @@ public final class HeapBudget {
     }
 
     void serve() {
-      List<Reservation> next = new ArrayList<>();
+      List<Runnable> next = new ArrayList<>();
       synchronized (this) {
         lines.forEach(line -> line.admit(next));
         hasWaiters = lines.stream().anyMatch(line -> line.waiting > 0);
       }
-      next.forEach(reservation -> reservation.admitted.run());
+      next.forEach(Runnable::run);
     }
   }
 
@@ -440,7 +440,7 @@ public final class HeapBudget {
       waiting = before + more;
     }
 
-    void admit(List<Reservation> admitted) {
+    void admit(List<Runnable> admitted) {
       for (Reservation next = next(); next != null; next = next()) {
         String owner = next.budget.owner;
         remove(next);
@@ -449,19 +449,24 @@ public final class HeapBudget {
           byOwner.put(owner, rest);
         }
         next.admit();
-        admitted.add(next);
+        admitted.add(next.admitted); // read under the lock, because growth replaces it
       }
     }
 
-    /** The reservation whose turn it is, if it fits; otherwise a guaranteed one, or null. */
+    /**
+     * The reservation whose turn it is, if it fits; otherwise a guaranteed one, or null. Those that
+     * hold memory go first, or ever more clients would start and then wait with theirs.
+     */
     private Reservation next() {
       boolean hasTurn = true;
       for (Queue<Reservation> queue : byOwner.values()) {
         Reservation first = queue.element();
-        if ((hasTurn && fits(first.missing)) || first.budget.isGuaranteed(first.missing)) {
+        boolean isEligible = heldBytes == 0 || queue.stream().anyMatch(each -> each.bytes > 0);
+        if ((hasTurn && isEligible && fits(first.missing))
+            || first.budget.isGuaranteed(first.missing)) {
           return first;
         }
-        hasTurn = false;
+        hasTurn = hasTurn && !isEligible;
       }
       return null;
     }
@@ -626,8 +631,8 @@ public final class HeapBudget {
     }
 
     /**
-     * Waits for a larger size, ahead of its owner's clients that have not started. Meanwhile, it
-     * keeps only the {@code held} bytes that are in use.
+     * Waits for a larger size, ahead of the clients that have not started. Meanwhile, it keeps only
+     * the {@code held} bytes that are in use.
      *
      * @param onAdmitted runs on any thread
      * @return false, without waiting, if such clients would hold more than a quarter of the

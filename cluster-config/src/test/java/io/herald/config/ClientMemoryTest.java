@@ -109,6 +109,37 @@ class ClientMemoryTest {
   }
 
   @Test
+  void aReservationThatMustGrowGoesBeforeOtherOwners() {
+    Reservation first = memory.of("a").publishes().enter(450 * KIB, () -> {});
+    Reservation second = memory.of("b").publishes().enter(450 * KIB, () -> {});
+    Reservation waiting = memory.of("c").publishes().enter(400 * KIB, () -> {});
+
+    assertThat(first.awaitGrowth(700 * KIB, 100 * KIB, () -> {})).isTrue();
+    second.close();
+
+    assertThat(List.of(first.isAdmitted(), waiting.isAdmitted())).containsExactly(true, false);
+  }
+
+  @Test
+  void aLateNoticeOfAdmissionDoesNotEndTheWaitForGrowth() {
+    Reservation[] second = new Reservation[1];
+    boolean[] hasGrown = {false};
+    Reservation blocker = memory.publishes().enter(700 * KIB, () -> {});
+    Reservation first =
+        memory
+            .publishes()
+            .enter(
+                450 * KIB,
+                () -> second[0].awaitGrowth(700 * KIB, 100 * KIB, () -> hasGrown[0] = true));
+    second[0] = memory.publishes().enter(450 * KIB, () -> {});
+
+    blocker.close();
+    assertThat(hasGrown[0]).isFalse();
+    first.close();
+    assertThat(hasGrown[0]).isTrue();
+  }
+
+  @Test
   void aReservationGrowsOnlyIfNoClientIsWaiting() {
     Reservation place = memory.publishes().enter(400 * KIB, () -> {});
     assertThat(place.covers(450 * KIB)).isTrue();
