@@ -145,7 +145,7 @@ final class OtlpRoute {
 
     // Guarded by this while a round is being stored.
     private BitSet stored = new BitSet();
-    private final Map<Integer, Boolean> isWithinLimit =
+    private final Map<DedupKey, Boolean> isWithinLimit =
         new HashMap<>(); // by hash: names can be long
     private Object incarnation; // null until the topic is open
     private long firstId = MessageId.NONE;
@@ -210,7 +210,7 @@ final class OtlpRoute {
           .forEach(
               (service, batch) -> {
                 int number = batches++;
-                Boolean isAllowed = isWithinLimit.get(service.hashCode()); // null = not yet known
+                Boolean isAllowed = isWithinLimit.get(DedupKey.of(service)); // null = not yet known
                 if (!stored.get(number) && (isAllowed == null || isAllowed)) {
                   all.add(
                       send(service, batch, isAllowed == null)
@@ -233,7 +233,7 @@ final class OtlpRoute {
 
     private synchronized Void onSent(
         String service, int batch, Published published, Throwable cause) {
-      isWithinLimit.merge(service.hashCode(), cause == null, Boolean::logicalAnd);
+      isWithinLimit.merge(DedupKey.of(service), cause == null, Boolean::logicalAnd);
       if (cause == null) {
         stored.set(batch);
         incarnation = incarnation == null ? incarnation(topic) : incarnation;
