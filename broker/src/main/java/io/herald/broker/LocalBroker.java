@@ -67,6 +67,8 @@ import io.herald.cluster.routing.RemoteWatch;
 import io.herald.config.ClientMemory;
 import io.herald.config.HeapBudget;
 import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
+import io.herald.config.RandomName;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.persistence.archive.SegmentArchive;
@@ -87,10 +89,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -199,7 +199,7 @@ public final class LocalBroker implements Broker {
                 .cluster()
                 .rebalanceInterval()
                 .dividedBy(2), // so that each round sees fresh data
-            System::nanoTime);
+            NodeClock::monotonicNanos);
     Behavior<TopicsProtocol.Command> all =
         Topics.create(
             shared,
@@ -328,14 +328,14 @@ public final class LocalBroker implements Broker {
 
   /** Waits for the stored topics to load, so that graphs do not start with an empty node. */
   private void sample() {
-    shared.heap().count(System.nanoTime());
+    shared.heap().count(NodeClock.monotonicNanos());
     stats.traffic().sweep();
     logShortages();
     NodeClock.save(settings.node().clockFile());
     if (recovered.toCompletableFuture().isDone()) {
       stats
           .sampler()
-          .sample(System.nanoTime(), NodeClock.instant())
+          .sample(NodeClock.monotonicNanos(), NodeClock.instant())
           .ifPresent(step -> stats.metricsHistory().orElseThrow().add(step));
     }
   }
@@ -354,7 +354,7 @@ public final class LocalBroker implements Broker {
     return persistenceIds()
         .thenApply(
             ids -> {
-              TopicHeap.check(ids, Runtime.getRuntime().maxMemory());
+              TopicHeap.check(ids, NodeRuntime.current().heapBytes());
               shared.heap().loading(ids);
               List<String> stored = ids.stream().filter(TopicState::isTopic).toList();
               topics.tell(
@@ -449,10 +449,9 @@ public final class LocalBroker implements Broker {
 
   /** Completes when a stage has completed or failed, or after the limit. */
   private static CompletionStage<Done> within(Duration limit, CompletionStage<?> stage) {
-    return stage
-        .toCompletableFuture()
-        .handle((result, failure) -> Done.getInstance())
-        .completeOnTimeout(Done.getInstance(), limit.toMillis(), TimeUnit.MILLISECONDS);
+    CompletableFuture<Done> ended =
+        stage.toCompletableFuture().handle((result, failure) -> Done.getInstance());
+    return NodeRuntime.current().completeAfter(limit, ended, Done.getInstance());
   }
 
   /**
@@ -638,7 +637,7 @@ public final class LocalBroker implements Broker {
     Behavior<Object> consumer =
         PolledConsumer.create(
             settings.broker(), connections, directory, topics, request, partitions, answer);
-    system.systemActorOf(consumer, "herald-polled-" + UUID.randomUUID(), ON_LOOP);
+    system.systemActorOf(consumer, RandomName.of("herald-polled-"), ON_LOOP);
     return answer;
   }
 

@@ -52,7 +52,8 @@ public final class ClientMemory {
   /** Limit of {@link #rejectsUnrequested} while the budget is half full. */
   private static final int UNREQUESTED_BYTES_MAX = 1 << 20;
 
-  private static final ClientMemory OF_THIS_PROCESS = new ClientMemory(HeapBudget.CLIENTS);
+  private static final NodeRuntime.Local<ClientMemory> OF_THIS_PROCESS =
+      new NodeRuntime.Local<>(() -> new ClientMemory(HeapBudget.CLIENTS));
 
   private final HeapBudget budget;
   private final HeapBudget heads;
@@ -96,7 +97,7 @@ public final class ClientMemory {
 
   /** The process-wide instance, which all ports share. */
   public static ClientMemory ofThisProcess() {
-    return OF_THIS_PROCESS;
+    return OF_THIS_PROCESS.get();
   }
 
   /**

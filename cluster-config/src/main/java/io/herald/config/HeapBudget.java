@@ -22,6 +22,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * A share of the heap for data that grows with client activity, and its current usage. All of a
@@ -55,53 +56,49 @@ public final class HeapBudget {
 
   /** The budget for topics, partitions and channels, excluding their messages. */
   public static final HeapBudget TOPICS =
-      new HeapBudget("topics", sixtyFourths(19), () -> -HeapBudget.CONNECTIONS.borrowedBytes());
+      share("topics", 19, () -> -HeapBudget.CONNECTIONS.borrowedBytes());
 
   /**
    * The budget for NSQ connections and their subscriptions. It can borrow the unused part of the
    * topic budget.
    */
-  public static final HeapBudget CONNECTIONS =
-      new HeapBudget("connections", sixtyFourths(2), TOPICS::freeBytes);
+  public static final HeapBudget CONNECTIONS = share("connections", 2, TOPICS::freeBytes);
 
   /**
    * The budget for deduplication keys. It can borrow half of the unused topic and connection
    * budgets.
    */
   public static final HeapBudget KEYS =
-      new HeapBudget(
-          "keys",
-          sixtyFourths(2),
-          () -> Math.max(0, TOPICS.freeBytes() - CONNECTIONS.borrowedBytes()) / 2);
+      share("keys", 2, () -> Math.max(0, TOPICS.freeBytes() - CONNECTIONS.borrowedBytes()) / 2);
 
   /** Input from clients, and responses that they have not read; see {@link ClientMemory}. */
-  public static final HeapBudget CLIENTS = new HeapBudget("clients", sixtyFourths(12));
+  public static final HeapBudget CLIENTS = share("clients", 12, () -> 0);
 
   /** Messages in transit from channels to consumer sockets. */
-  public static final HeapBudget DELIVERIES = new HeapBudget("deliveries", sixtyFourths(4));
+  public static final HeapBudget DELIVERIES = share("deliveries", 4, () -> 0);
 
   /** Channel state for unfinished and traced messages. */
-  public static final HeapBudget CHANNELS = new HeapBudget("channels", sixtyFourths(6));
+  public static final HeapBudget CHANNELS = share("channels", 6, () -> 0);
 
   /** The newest messages of all partitions, and the messages of ephemeral topics. */
-  public static final HeapBudget CACHE = new HeapBudget("cache", sixtyFourths(4));
+  public static final HeapBudget CACHE = share("cache", 4, () -> 0);
 
   /** Buffers for reads from the store. */
-  public static final HeapBudget READS = new HeapBudget("reads", sixtyFourths(3));
+  public static final HeapBudget READS = share("reads", 3, () -> 0);
 
   /** Messages that channels have read and cannot deliver yet. */
-  public static final HeapBudget READ_AHEAD = new HeapBudget("read_ahead", sixtyFourths(2));
+  public static final HeapBudget READ_AHEAD = share("read_ahead", 2, () -> 0);
 
   /** The publishers and header values that publish limits and statistics keep track of. */
-  public static final HeapBudget PUBLISHERS = new HeapBudget("publishers", sixtyFourths(1));
+  public static final HeapBudget PUBLISHERS = share("publishers", 1, () -> 0);
 
   /** Counters of other nodes, from which the console computes rates. */
-  public static final HeapBudget CONSOLE = new HeapBudget("console", sixtyFourths(1));
+  public static final HeapBudget CONSOLE = share("console", 1, () -> 0);
 
   /** The most that a waiting client can hold: the last input read from its socket. */
   private static final int WAITING_BYTES = 256 << 10;
 
-  private final Pool pool;
+  private final Supplier<Pool> pool;
   private final String owner;
 
   /** The state that all views of a budget share. Its lock guards reservations and queues. */
@@ -155,10 +152,12 @@ public final class HeapBudget {
 
   /** Creates a budget that may exceed its size by the amount that {@code borrowable} returns. */
   public HeapBudget(String name, long bytesMax, LongSupplier borrowable) {
-    this(new Pool(name, bytesMax, borrowable), COMMON_OWNER);
+    Pool only = new Pool(name, bytesMax, borrowable);
+    this.pool = () -> only;
+    this.owner = COMMON_OWNER;
   }
 
-  private HeapBudget(Pool pool, String owner) {
+  private HeapBudget(Supplier<Pool> pool, String owner) {
     this.pool = pool;
     this.owner = owner;
   }
@@ -178,8 +177,16 @@ public final class HeapBudget {
     return owner;
   }
 
-  private static long sixtyFourths(int count) {
-    return Runtime.getRuntime().maxMemory() / 64 * count;
+  private static HeapBudget share(String name, int sixtyFourths, LongSupplier borrowable) {
+    return new HeapBudget(
+        new NodeRuntime.Local<>(
+            () ->
+                new Pool(name, NodeRuntime.current().heapBytes() / 64 * sixtyFourths, borrowable)),
+        COMMON_OWNER);
+  }
+
+  private Pool pool() {
+    return pool.get();
   }
 
   /** All shares of this process's heap. */
@@ -200,17 +207,17 @@ public final class HeapBudget {
 
   /** The budget's label in the metrics. */
   public String name() {
-    return pool.name;
+    return pool().name;
   }
 
   /** The bytes that all owners use. This can exceed the limit, because {@link #add} never fails. */
   public long bytes() {
-    return pool.bytes.get();
+    return pool().bytes.get();
   }
 
   /** The bytes that this owner uses. */
   public long ownBytes() {
-    return pool.byOwner.getOrDefault(owner, 0L);
+    return pool().byOwner.getOrDefault(owner, 0L);
   }
 
   /** The usage that counts for this owner; compare thresholds with it, not with {@link #bytes}. */
@@ -221,61 +228,61 @@ public final class HeapBudget {
   /** The usage that would count for this owner if it took {@code more} bytes. */
   public long effectiveBytes(long more) {
     long all = bytes() + more;
-    return all > pool.minimum && isProtected(more) ? pool.withinMinimums.get() + more : all;
+    return all > pool().minimum && isProtected(more) ? pool().withinMinimums.get() + more : all;
   }
 
   private boolean isProtected(long more) {
-    return ownBytes() + more <= pool.minimum && areMinimumsAvailable(more);
+    return ownBytes() + more <= pool().minimum && areMinimumsAvailable(more);
   }
 
   private boolean areMinimumsAvailable(long more) {
-    return areMinimumsGuaranteed(more) || bytes() + more - pool.minimum <= limitBytes();
+    return areMinimumsGuaranteed(more) || bytes() + more - pool().minimum <= limitBytes();
   }
 
   private boolean areMinimumsGuaranteed(long more) {
-    return pool.withinMinimums.get() + more <= GUARANTEED_MINIMUMS * pool.minimum;
+    return pool().withinMinimums.get() + more <= GUARANTEED_MINIMUMS * pool().minimum;
   }
 
   /** Whether this owner may take {@code more} bytes no matter how full the budget is. */
   public boolean isGuaranteed(long more) {
-    return areMinimumsGuaranteed(more) && ownBytes() + more <= pool.minimum;
+    return areMinimumsGuaranteed(more) && ownBytes() + more <= pool().minimum;
   }
 
   /** Whether this owner may take {@code more} bytes. */
   public boolean fits(long more) {
     return bytes() + more <= limitBytes()
-        || (ownBytes() + more <= pool.minimum && fitsInMinimums(more));
+        || (ownBytes() + more <= pool().minimum && fitsInMinimums(more));
   }
 
   private boolean fitsInMinimums(long more) {
     return areMinimumsAvailable(more)
-        && pool.withinMinimums.get() + more <= Math.max(pool.bytesMax, limitBytes());
+        && pool().withinMinimums.get() + more <= Math.max(pool().bytesMax, limitBytes());
   }
 
   /** The bytes that this owner must release to end {@link #isExceeded}; 0 if there are none. */
   public long excessBytes() {
     long excess = bytes() - limitBytes();
     boolean keepsMinimum = excess > 0 && fitsInMinimums(0);
-    return Math.max(0, keepsMinimum ? Math.min(excess, ownBytes() - pool.minimum) : excess);
+    return Math.max(0, keepsMinimum ? Math.min(excess, ownBytes() - pool().minimum) : excess);
   }
 
   /** The budget's own share. */
   public long bytesMax() {
-    return pool.bytesMax;
+    return pool().bytesMax;
   }
 
   /** The budget's own share, plus what it can currently borrow or minus what it has lent. */
   public long limitBytes() {
-    return pool.bytesMax + pool.borrowable.getAsLong();
+    return pool().bytesMax + pool().borrowable.getAsLong();
   }
 
   /** The bytes in use beyond the budget's own share. */
   public long borrowedBytes() {
-    return Math.max(0, bytes() - pool.bytesMax);
+    return Math.max(0, bytes() - pool().bytesMax);
   }
 
   private long freeBytes() {
-    return Math.max(0, pool.bytesMax - bytes());
+    return Math.max(0, pool().bytesMax - bytes());
   }
 
   /** Whether the usage that counts for this owner exceeds the limit. */
@@ -285,7 +292,7 @@ public final class HeapBudget {
 
   /** The view of the owner that uses the most memory. */
   public HeapBudget largest() {
-    return pool.byOwner.entrySet().stream()
+    return pool().byOwner.entrySet().stream()
         .max(Map.Entry.comparingByValue())
         .map(most -> of(most.getKey()))
         .orElse(this);
@@ -312,47 +319,47 @@ public final class HeapBudget {
    * Records for {@link #takeShortage} that this owner did not get memory; at most once a minute.
    */
   public void reportShortage() {
-    if (pool.shortages.allows(System.nanoTime())) {
-      pool.shortage.set("not enough memory for " + owner + ": " + describe());
+    if (pool().shortages.allows(NodeClock.monotonicNanos())) {
+      pool().shortage.set("not enough memory for " + owner + ": " + describe());
     }
   }
 
   /** Removes and returns the description of the latest shortage, for the log. */
   public Optional<String> takeShortage() {
-    return Optional.ofNullable(pool.shortage.getAndSet(null));
+    return Optional.ofNullable(pool().shortage.getAndSet(null));
   }
 
   /** Whether any client is waiting for this budget. */
   public boolean hasWaiters() {
-    return pool.hasWaiters;
+    return pool().hasWaiters;
   }
 
   /** Counts memory that is already in use, or releases it if {@code more} is negative. */
   public void add(long more) {
-    pool.charge(owner, more);
-    if (more < 0 && pool.hasWaiters) {
-      pool.serve();
+    pool().charge(owner, more);
+    if (more < 0 && pool().hasWaiters) {
+      pool().serve();
     }
   }
 
   /** Charges memory that this owner holds to another owner of the same budget instead. */
   public void transfer(long held, HeapBudget to) {
     if (held != 0) {
-      synchronized (pool) {
-        pool.charge(owner, -held);
-        pool.charge(to.owner, held);
+      synchronized (pool()) {
+        pool().charge(owner, -held);
+        pool().charge(to.owner, held);
       }
-      if (pool.hasWaiters) {
-        pool.serve();
+      if (pool().hasWaiters) {
+        pool().serve();
       }
     }
   }
 
   /** Reserves memory if it fits, bypassing the queues; release it with {@link #add}. */
   public boolean tryTake(long wanted) {
-    synchronized (pool) {
+    synchronized (pool()) {
       if (fits(wanted)) {
-        pool.charge(owner, wanted);
+        pool().charge(owner, wanted);
         return true;
       }
     }
@@ -393,8 +400,8 @@ public final class HeapBudget {
    * in the order in which they were added.
    */
   public WaitQueue line(long limit) {
-    Line line = new Line(pool, limit);
-    pool.lines.add(line);
+    Line line = new Line(pool(), limit);
+    pool().lines.add(line);
     return new WaitQueue(line, this);
   }
 
@@ -528,7 +535,7 @@ public final class HeapBudget {
      */
     public Reservation enter(long wanted, Runnable admitted) {
       Reservation reservation = new Reservation(this, admitted);
-      synchronized (budget.pool) {
+      synchronized (budget.pool()) {
         reservation.isAdmitted = reservation.covers(wanted);
         if (reservation.isAdmitted) {
           return reservation;
@@ -547,7 +554,7 @@ public final class HeapBudget {
 
     /** Reserves memory until {@link #release}, if that is possible without waiting. */
     public boolean tryTake(long wanted) {
-      synchronized (budget.pool) {
+      synchronized (budget.pool()) {
         boolean fits =
             wanted == 0
                 || (line.waiting == 0 && line.fits(wanted))
@@ -603,7 +610,7 @@ public final class HeapBudget {
     }
 
     private void admit() {
-      budget.pool.charge(budget.owner, missing);
+      budget.pool().charge(budget.owner, missing);
       bytes += missing;
       isAdmitted = true;
     }
@@ -639,19 +646,19 @@ public final class HeapBudget {
      *     capacity, because they could then wait for each other forever
      */
     public boolean awaitGrowth(long wanted, long held, Runnable onAdmitted) {
-      synchronized (budget.pool) {
+      synchronized (budget.pool()) {
         long kept = Math.min(bytes, held);
         if (queue.line.heldBytes + kept > queue.line.limit / 4) {
           return false;
         }
-        budget.pool.charge(budget.owner, kept - bytes);
+        budget.pool().charge(budget.owner, kept - bytes);
         bytes = kept;
         missing = Math.max(0, queue.share(wanted) - kept);
         admitted = onAdmitted;
         isAdmitted = false;
         queue.line.add(this, true);
       }
-      budget.pool.serve();
+      budget.pool().serve();
       return true;
     }
 
@@ -665,14 +672,14 @@ public final class HeapBudget {
     /** Releases the memory or stops waiting. Idempotent. */
     @Override
     public void close() {
-      synchronized (budget.pool) {
+      synchronized (budget.pool()) {
         if (!isAdmitted) {
           queue.line.remove(this);
         }
-        budget.pool.charge(budget.owner, -bytes);
+        budget.pool().charge(budget.owner, -bytes);
         bytes = 0;
       }
-      budget.pool.serve();
+      budget.pool().serve();
     }
   }
 }

@@ -24,12 +24,12 @@ public enum Incident {
   private static final Map<Incident, Long> LAST_NANOS = new ConcurrentHashMap<>();
 
   public void report() {
-    LAST_NANOS.put(this, System.nanoTime());
+    LAST_NANOS.put(this, NodeClock.monotonicNanos());
   }
 
   /** Whether this process has reported it within {@link #RECENT}. */
   public boolean isRecent() {
     Long last = LAST_NANOS.get(this);
-    return last != null && System.nanoTime() - last < RECENT.toNanos();
+    return last != null && NodeClock.monotonicNanos() - last < RECENT.toNanos();
   }
 }

@@ -108,7 +108,10 @@ public final class NodeClock {
     this.steadySince = last.get().monotonicNanos();
   }
 
-  /** Replaces the clock of this process and returns the previous one; for isolated tests. */
+  /**
+   * Replaces the clock of this process and returns the previous one; for isolated tests and the
+   * simulation.
+   */
   public static NodeClock install(NodeClock clock) {
     NodeClock previous = node;
     node = clock;
@@ -132,6 +135,11 @@ public final class NodeClock {
   /** Milliseconds since an arbitrary origin, for durations; not affected by steps. */
   public static long monotonicMillis() {
     return Math.floorDiv(node.monotonic.getAsLong(), NANOS_PER_MILLI);
+  }
+
+  /** Like {@code System.nanoTime()}, for durations; not affected by steps. */
+  public static long monotonicNanos() {
+    return node.monotonic.getAsLong();
   }
 
   /** The number of steps so far. When it changes, deadlines in memory are no longer valid. */

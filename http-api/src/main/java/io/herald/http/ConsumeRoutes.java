@@ -22,6 +22,7 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.http.access.Caller;
 import io.herald.http.access.Role;
 import io.herald.http.response.HeraldJson;
@@ -49,7 +50,6 @@ import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -179,8 +179,8 @@ record ConsumeRoutes(Broker broker) {
   /** Completes if a client whose input has ended turns out to have only half-closed. */
   private static CompletionStage<Done> afterProbes(Exchange exchange) {
     CompletableFuture<Done> probed =
-        new CompletableFuture<Done>()
-            .completeOnTimeout(Done.getInstance(), PROBE_TIME.toNanos(), TimeUnit.NANOSECONDS);
+        NodeRuntime.current()
+            .completeAfter(PROBE_TIME, new CompletableFuture<>(), Done.getInstance());
     return exchange
         .cancellation()
         .failing(probed, Signal.CLOSED)

@@ -8,6 +8,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.config.BrokerSettings;
+import io.herald.config.NodeClock;
 import io.herald.http.access.Caller;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -188,14 +189,14 @@ final class OtlpRoute {
 
     /** Converts records for one time slice, and returns whether a round is ready. */
     private boolean convert() throws IOException {
-      long began = System.nanoTime();
+      long began = NodeClock.monotonicNanos();
       if (messages == null) {
         messages = new LogMessages(body, encoding, limits.maxMsgSize());
         incarnation = incarnation(topic);
         stored = partial.take(key, incarnation, began);
       }
       while (!messages.step()) {
-        if (System.nanoTime() - began > SLICE_NANOS) {
+        if (NodeClock.monotonicNanos() - began > SLICE_NANOS) {
           return false;
         }
       }
@@ -285,7 +286,7 @@ final class OtlpRoute {
             key.get(),
             incarnation,
             stored,
-            System.nanoTime() + TimeUnit.SECONDS.toNanos(error.retryAfterSeconds()));
+            NodeClock.monotonicNanos() + TimeUnit.SECONDS.toNanos(error.retryAfterSeconds()));
       }
       Throwable cause = HttpError.rootOf(failure);
       if (!(cause instanceof BrokerException || cause instanceof PublishLimitException)) {

@@ -23,6 +23,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.broker.stats.Transport;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.HeraldVersion;
+import io.herald.config.NodeClock;
 import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBuffer;
@@ -274,7 +275,7 @@ record StatsView(
       if (channel.value(EXPIRES) > 0) {
         write(channel, EXPIRES);
       }
-      LatencyWindow.Summary delays = channel.finishDelays.read(System.nanoTime());
+      LatencyWindow.Summary delays = channel.finishDelays.read(NodeClock.monotonicNanos());
       if (delays.count() > 0) {
         writeLatency("finish_delay", delays);
       }

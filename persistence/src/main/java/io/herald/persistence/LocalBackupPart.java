@@ -1,5 +1,6 @@
 package io.herald.persistence;
 
+import io.herald.config.NodeRuntime;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.Checkpoint;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -89,7 +90,8 @@ public final class LocalBackupPart implements Backup.Part {
     Map<String, Long> manifests = new HashMap<>();
     ids().stream().filter(PartitionId::isManifest).forEach(id -> manifests.put(id, 0L));
     while (!manifests.isEmpty()) {
-      manifests.replaceAll((id, before) -> store.highestSequenceNr(id).join());
+      manifests.replaceAll(
+          (id, before) -> NodeRuntime.current().await(store.highestSequenceNr(id)));
       ids().stream().filter(id -> id.startsWith(SEGMENT)).forEach(segments::add);
       for (String id : segments) {
         if (manifests.containsKey(manifestOf(id))) {

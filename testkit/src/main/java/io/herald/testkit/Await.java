@@ -35,15 +35,37 @@ public final class Await {
 
   private static final double BUSIEST = 20;
 
+  /** The clock of all waits. */
+  public interface Time {
+    default long nanos() {
+      return System.nanoTime();
+    }
+
+    default void pause(long nanos) {
+      LockSupport.parkNanos(nanos);
+    }
+
+    /** The runnable threads per processor; negative if that is unknown. */
+    default double load() {
+      return ManagementFactory.getOperatingSystemMXBean().getSystemLoadAverage() / Cores.ACTUAL;
+    }
+  }
+
+  private static volatile Time time = new Time() {};
+
   private Await() {}
+
+  /** Replaces the clock in this process; for the simulation. */
+  public static void use(Time simulated) {
+    time = simulated;
+  }
 
   /**
    * Scales {@code limit}, a timeout for an idle machine, by the current number of runnable threads
    * per processor.
    */
   public static Duration scaled(Duration limit) {
-    var system = ManagementFactory.getOperatingSystemMXBean();
-    double load = system.getSystemLoadAverage() / Cores.ACTUAL; // < 0: unknown
+    double load = time.load();
     return Duration.ofMillis((long) (limit.toMillis() * Math.min(BUSIEST, Math.max(1, load))));
   }
 
@@ -61,7 +83,7 @@ public final class Await {
   }
 
   private static boolean isOver(long begin, Duration limit) {
-    long waited = System.nanoTime() - begin;
+    long waited = time.nanos() - begin;
     return waited > limit.toNanos() && waited > scaled(limit).toNanos();
   }
 
@@ -74,7 +96,7 @@ public final class Await {
    */
   public static <T, E extends Exception> T until(
       String what, Duration limit, Probe<T, E> probe, Predicate<? super T> isExpected) throws E {
-    long begin = System.nanoTime();
+    long begin = time.nanos();
     while (true) {
       T seen = probe.get();
       if (isExpected.test(seen)) {
@@ -115,7 +137,7 @@ public final class Await {
   /** Returns true as soon as {@code condition} holds, or false after {@code limit}. */
   public static <E extends Exception> boolean isMetWithin(
       Duration limit, Probe<Boolean, E> condition) throws E {
-    long begin = System.nanoTime();
+    long begin = time.nanos();
     while (!condition.get()) {
       if (isOver(begin, limit)) {
         return false;
@@ -127,8 +149,8 @@ public final class Await {
 
   /** Sleeps between polls, with a delay that grows with the elapsed time. */
   private static void pause(long begin) {
-    long part = (System.nanoTime() - begin) / PAUSE_PART;
-    LockSupport.parkNanos(Math.max(SHORTEST_PAUSE_NANOS, Math.min(part, LONGEST_PAUSE_NANOS)));
+    long part = (time.nanos() - begin) / PAUSE_PART;
+    time.pause(Math.max(SHORTEST_PAUSE_NANOS, Math.min(part, LONGEST_PAUSE_NANOS)));
   }
 
   /** Returns the exit code of a process, which must exit within {@code limit}. */
@@ -139,9 +161,9 @@ public final class Await {
 
   /** Sleeps for {@code span}. Use this only to assert that nothing happens during that time. */
   public static void pass(Duration span) {
-    long end = System.nanoTime() + span.toNanos();
-    for (long left = span.toNanos(); left > 0; left = end - System.nanoTime()) {
-      LockSupport.parkNanos(left);
+    long end = time.nanos() + span.toNanos();
+    for (long left = span.toNanos(); left > 0; left = end - time.nanos()) {
+      time.pause(left);
     }
   }
 }

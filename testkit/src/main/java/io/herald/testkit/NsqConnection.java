@@ -43,17 +43,15 @@ public final class NsqConnection implements Closeable {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
   private static final int DEFLATE_BUFFER = 16 * 1024;
 
-  private final Socket socket = new Socket();
+  private final Socket socket;
   private final OutputStream wire;
   private OutputStream out;
   private FrameReader reader;
   private final Queue<ReceivedMessage> arrived = new ArrayDeque<>();
   private Duration readTimeout = DEFAULT_TIMEOUT;
 
-  private NsqConnection(InetSocketAddress address, UnaryOperator<OutputStream> wire)
-      throws IOException {
-    socket.setTcpNoDelay(true);
-    socket.connect(address, (int) DEFAULT_TIMEOUT.toMillis());
+  private NsqConnection(Socket connected, UnaryOperator<OutputStream> wire) throws IOException {
+    this.socket = connected;
     this.wire = wire.apply(socket.getOutputStream());
     this.out = this.wire;
     this.reader = new FrameReader(socket.getInputStream());
@@ -70,14 +68,27 @@ public final class NsqConnection implements Closeable {
    */
   public static NsqConnection open(InetSocketAddress address, UnaryOperator<OutputStream> wire)
       throws IOException {
-    NsqConnection connection = new NsqConnection(address, wire);
+    return open(connect(address), wire);
+  }
+
+  /** Like {@code open}, for a socket that is connected. */
+  public static NsqConnection open(Socket connected, UnaryOperator<OutputStream> wire)
+      throws IOException {
+    NsqConnection connection = new NsqConnection(connected, wire);
     connection.send(CommandBytes.MAGIC.getBytes(US_ASCII));
     return connection;
   }
 
   /** Connects and sends nothing. */
   public static NsqConnection openWithoutMagic(InetSocketAddress address) throws IOException {
-    return new NsqConnection(address, UnaryOperator.identity());
+    return new NsqConnection(connect(address), UnaryOperator.identity());
+  }
+
+  private static Socket connect(InetSocketAddress address) throws IOException {
+    Socket socket = new Socket();
+    socket.setTcpNoDelay(true);
+    socket.connect(address, (int) DEFAULT_TIMEOUT.toMillis());
+    return socket;
   }
 
   /** How long {@link #read} waits, scaled by {@link Await#scaled}; 10 s by default. */

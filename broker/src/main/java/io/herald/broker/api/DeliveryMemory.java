@@ -1,6 +1,7 @@
 package io.herald.broker.api;
 
 import io.herald.config.HeapBudget;
+import io.herald.config.NodeClock;
 import io.herald.protocol.name.TopicName;
 import java.util.concurrent.TimeUnit;
 
@@ -18,7 +19,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class DeliveryMemory {
 
-  private static final long SMALL_BYTES = HeapBudget.DELIVERIES.bytesMax() / 4 * 3;
+  private final long smallBytes = HeapBudget.DELIVERIES.bytesMax() / 4 * 3;
 
   /**
    * How long a wait for memory counts as recent. Must exceed the retry interval of waiting
@@ -26,7 +27,7 @@ public final class DeliveryMemory {
    */
   private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  private static volatile long refusedNanos = System.nanoTime() - RECENT_NANOS;
+  private static volatile long refusedNanos = NodeClock.monotonicNanos() - RECENT_NANOS;
 
   private final HeapBudget budget;
 
@@ -37,12 +38,12 @@ public final class DeliveryMemory {
 
   /** Whether memory is low, so that consumers receive only small batches. */
   public boolean isLow() {
-    return budget.effectiveBytes() > SMALL_BYTES;
+    return budget.effectiveBytes() > smallBytes;
   }
 
   /** Whether messages have recently had to wait for memory. */
   public boolean isWanted() {
-    return isLow() && System.nanoTime() - refusedNanos < RECENT_NANOS;
+    return isLow() && NodeClock.monotonicNanos() - refusedNanos < RECENT_NANOS;
   }
 
   /** How many messages of this size a channel may deliver in one batch; may be 0. */
@@ -51,7 +52,7 @@ public final class DeliveryMemory {
       return Integer.MAX_VALUE;
     }
     if (messageBytes > HeapBudget.BLOCK_BYTES || budget.isExceeded()) {
-      refusedNanos = System.nanoTime();
+      refusedNanos = NodeClock.monotonicNanos();
       budget.reportShortage();
       return 0;
     }

@@ -2,6 +2,7 @@ package io.herald.broker.archive;
 
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.ArchiveStats.Operation;
+import io.herald.config.NodeClock;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.protocol.retry.LogLimit;
@@ -65,7 +66,7 @@ final class ArchiveHealth {
     stats.failed(operation, failure.getMessage());
     boolean isOutage = failure.kind() == Kind.UNAVAILABLE;
     outage = isOutage ? failure : outage;
-    String suffix = (isOutage ? outageLines : segmentLines).suffix(System.nanoTime());
+    String suffix = (isOutage ? outageLines : segmentLines).suffix(NodeClock.monotonicNanos());
     if (suffix != null) {
       isOutageLogged |= isOutage;
       LOG.error(

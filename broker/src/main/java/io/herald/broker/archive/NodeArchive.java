@@ -12,6 +12,7 @@ import io.herald.broker.archive.ArchiveAudit.BadObject;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.ArchiveStats.Operation;
 import io.herald.config.Incident;
+import io.herald.config.NodeClock;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive;
@@ -75,7 +76,7 @@ public final class NodeArchive {
   private final ArchiveStats stats;
   private final LogLimit repairLines = new LogLimit(Duration.ofSeconds(10));
   private final LogLimit lossLines = new LogLimit(10, Duration.ofMinutes(1));
-  private volatile long evictsFromNanos = System.nanoTime();
+  private volatile long evictsFromNanos = NodeClock.monotonicNanos();
   private volatile ArchiveException listFailure; // of the latest listing that has failed
   private final AtomicReference<Probe> probe = new AtomicReference<>();
   private final Set<String> suspects = new LinkedHashSet<>(); // keys, oldest first
@@ -99,7 +100,7 @@ public final class NodeArchive {
       Materializer materializer,
       ArchiveStats stats) {
     this.objects = objects;
-    this.monitor = new ArchiveMonitor(objects, peers, stats, System::nanoTime);
+    this.monitor = new ArchiveMonitor(objects, peers, stats, NodeClock::monotonicNanos);
     this.owner = owner;
     this.materializer = materializer;
     this.stats = stats;
@@ -170,7 +171,7 @@ public final class NodeArchive {
    */
   public boolean canEvict(PartitionId id) {
     return objects != null
-        && System.nanoTime() - evictsFromNanos >= 0
+        && NodeClock.monotonicNanos() - evictsFromNanos >= 0
         && objects.stall().isEmpty()
         && monitor.access().canRead()
         && isSharedByReplicas(id);
@@ -262,7 +263,7 @@ public final class NodeArchive {
           if (isLost(failure)) {
             stats.failed(Operation.CHECK);
           } else {
-            evictsFromNanos = System.nanoTime() + EVICTION_PAUSE_NANOS;
+            evictsFromNanos = NodeClock.monotonicNanos() + EVICTION_PAUSE_NANOS;
             checks.failed(id, classify(failure), "");
           }
         });
@@ -271,7 +272,7 @@ public final class NodeArchive {
   /** Logs that a segment is uploaded again, because its object is missing or corrupt. */
   public void reportRepair(PartitionId id, Segment segment, Throwable failure) {
     Incident.ARCHIVE_DAMAGE.report();
-    String suffix = repairLines.suffix(System.nanoTime());
+    String suffix = repairLines.suffix(NodeClock.monotonicNanos());
     if (suffix != null) {
       LOG.warn(
           "partition {}: {}. {}The segment is still on the disk, and is uploaded again{}",
@@ -309,7 +310,7 @@ public final class NodeArchive {
     }
     String suffix =
         stats.setProblem(id, problem) && !bad.isEmpty()
-            ? lossLines.suffix(System.nanoTime())
+            ? lossLines.suffix(NodeClock.monotonicNanos())
             : null;
     if (suffix != null) {
       LOG.error("{}{}", problem, suffix);
@@ -432,7 +433,8 @@ public final class NodeArchive {
   /** Why a read should fail at once instead of waiting behind others that hang; otherwise null. */
   public ArchiveException readRefusal() {
     Probe waiting = probe.get();
-    boolean isHanging = waiting != null && System.nanoTime() - waiting.startNanos() > HANGING_NANOS;
+    boolean isHanging =
+        waiting != null && NodeClock.monotonicNanos() - waiting.startNanos() > HANGING_NANOS;
     return isHanging ? reads.outage() : null;
   }
 
@@ -444,7 +446,7 @@ public final class NodeArchive {
    */
   public Source<EventEnvelope, NotUsed> read(
       String persistenceId, Segment segment, long fromSequenceNr, Supplier<Segment> current) {
-    Probe own = new Probe(System.nanoTime());
+    Probe own = new Probe(NodeClock.monotonicNanos());
     if (reads.outage() != null) {
       probe.compareAndSet(null, own);
     }

@@ -13,6 +13,7 @@ import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.SnapshotSchedule;
 import io.herald.broker.request.StoredCursor;
 import io.herald.cluster.leadership.Ownership;
+import io.herald.config.NodeClock;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
@@ -196,7 +197,7 @@ final class ChannelCursor {
       answerDrainers();
     } else {
       isFlushing = true;
-      unstoredSince = unstoredSince == 0 ? System.nanoTime() : unstoredSince;
+      unstoredSince = unstoredSince == 0 ? NodeClock.monotonicNanos() : unstoredSince;
       persist(
           delta,
           () -> {
@@ -255,7 +256,7 @@ final class ChannelCursor {
   boolean mayDeliver() {
     return ownership.epoch() == 0
         || (ownership.isValid()
-            && (unstoredSince == 0 || System.nanoTime() - unstoredSince < LATE_NANOS));
+            && (unstoredSince == 0 || NodeClock.monotonicNanos() - unstoredSince < LATE_NANOS));
   }
 
   /** Returns the given reply, or an error if this node may have lost the partition. */

@@ -4,6 +4,8 @@ import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.MemoryPressure;
 import io.herald.config.HeapBudget;
+import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.Collections;
@@ -32,10 +34,11 @@ final class ChannelMemory {
    * Ordered channels stop reading ahead at this usage, just before all channels come under
    * pressure.
    */
-  private static final long READ_AHEAD_BYTES = HeapBudget.CHANNELS.bytesMax() / 32 * 15;
+  private final long readAheadBytes = HeapBudget.CHANNELS.bytesMax() / 32 * 15;
 
   /** The channels of this process that are charged, so that a warning can name the largest. */
-  private static final Set<ChannelMemory> CHARGED = ConcurrentHashMap.newKeySet();
+  private static final NodeRuntime.Local<Set<ChannelMemory>> CHARGED =
+      new NodeRuntime.Local<>(ConcurrentHashMap::newKeySet);
 
   /** What a channel mostly holds, and how an operator releases it. */
   private enum Content {
@@ -82,7 +85,7 @@ final class ChannelMemory {
    */
   void limit() {
     long used = budget.effectiveBytes();
-    ledger.order().limitMemory(used < READ_AHEAD_BYTES);
+    ledger.order().limitMemory(used < readAheadBytes);
     MemoryPressure now = MemoryPressure.of(used, budget.bytesMax());
     if (now != pressure) {
       pressure = now;
@@ -103,7 +106,7 @@ final class ChannelMemory {
       warn(HELD_LOG, "delivering new messages only as earlier ones are finished");
     }
     boolean wasAtOrderLimit = isAtOrderLimit;
-    isAtOrderLimit = ledger.order().isLimitReached() && budget.effectiveBytes() >= READ_AHEAD_BYTES;
+    isAtOrderLimit = ledger.order().isLimitReached() && budget.effectiveBytes() >= readAheadBytes;
     if (isAtOrderLimit && !wasAtOrderLimit) {
       warn(ORDER_LOG, "no more messages can wait for their keys");
     }
@@ -118,9 +121,9 @@ final class ChannelMemory {
     if (counted != before) {
       countedBytes = counted;
       if (counted == 0) {
-        CHARGED.remove(this);
+        CHARGED.get().remove(this);
       } else if (before == 0) {
-        CHARGED.add(this);
+        CHARGED.get().add(this);
       }
     }
   }
@@ -158,7 +161,7 @@ final class ChannelMemory {
         "rejecting REQ with a delay, so these messages are redelivered after their timeout";
     if (pressure != MemoryPressure.NONE) {
       warn(REFUSED_LOG, consequence);
-    } else if (REFUSED_LOG.allows(System.nanoTime())) {
+    } else if (REFUSED_LOG.allows(NodeClock.monotonicNanos())) {
       context
           .log()
           .warn(
@@ -171,7 +174,7 @@ final class ChannelMemory {
   }
 
   private void warn(LogLimit limit, String consequence) {
-    String ending = limit.suffix(System.nanoTime());
+    String ending = limit.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       context
           .log()
@@ -188,7 +191,7 @@ final class ChannelMemory {
   /** Names what a topic uses its memory for. The rest is charged by {@link TimelineRecorder}. */
   private static String advice(HeapBudget topic) {
     List<ChannelMemory> channels =
-        CHARGED.stream().filter(each -> each.budget.owner().equals(topic.owner())).toList();
+        CHARGED.get().stream().filter(each -> each.budget.owner().equals(topic.owner())).toList();
     if (channels.isEmpty()
         || channels.stream().mapToLong(each -> each.countedBytes).sum() < topic.ownBytes() / 2) {
       return "That topic mostly holds trace events. Trace fewer of its channels";

@@ -731,7 +731,7 @@ final class Delivery {
       long delay = NodeClock.nanos() - firstFinished;
       long finished = ledger.finishCount() - finishedBefore;
       durations.finished().add(delay, finished);
-      finishDelays.add(delay, finished, System.nanoTime());
+      finishDelays.add(delay, finished, NodeClock.monotonicNanos());
     }
     return failures;
   }
@@ -743,7 +743,7 @@ final class Delivery {
       if (latency != null && offset >= replayedTo) {
         long published = times.publishedNanos(offset);
         if (published != PublishTimes.UNKNOWN) {
-          latency.add(NodeClock.nanos() - published, 1, System.nanoTime());
+          latency.add(NodeClock.nanos() - published, 1, NodeClock.monotonicNanos());
         }
       }
     }

@@ -58,7 +58,7 @@ final class GiveUps {
       latest.removeFirst();
     }
     latest.addLast(offset);
-    String ending = LOG_LIMIT.suffix(System.nanoTime());
+    String ending = LOG_LIMIT.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       warn(offset, client, ending);
     }

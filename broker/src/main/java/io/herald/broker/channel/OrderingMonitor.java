@@ -13,6 +13,7 @@ import io.herald.broker.delivery.LedgerView.Ordering;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
+import io.herald.config.NodeClock;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.retry.LogLimit;
@@ -84,7 +85,7 @@ final class OrderingMonitor {
   }
 
   private static boolean mayLog(LogLimit own) {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     return own.allows(now) && NODE_LIMIT.allows(now);
   }
 

@@ -3,6 +3,7 @@ package io.herald.broker.channel;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.ReadReply;
+import io.herald.config.NodeClock;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
@@ -157,11 +158,11 @@ final class UnreadableRanges {
    * @param before how long the previous read took; null if this is the first
    */
   private void probe(ReadReply.Stored stored, long offset, Duration before) {
-    long startNanos = System.nanoTime();
+    long startNanos = NodeClock.monotonicNanos();
     context.when(
         context.history().readOne(stored, offset),
         (batch, failure) -> {
-          Duration took = Duration.ofNanos(System.nanoTime() - startNanos);
+          Duration took = Duration.ofNanos(NodeClock.monotonicNanos() - startNanos);
           Duration needed =
               (before != null && before.compareTo(took) < 0 ? before : took).multipliedBy(2);
           boolean isSlow = needed.compareTo(TIMEOUT_MIN) > 0;

@@ -10,6 +10,7 @@ import io.herald.broker.auth.AuthServers;
 import io.herald.broker.auth.AuthServers.AuthQuery;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientStats;
+import io.herald.config.NodeClock;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Sub;
@@ -157,7 +158,7 @@ final class Authentication {
   }
 
   private boolean isExpired() {
-    return System.nanoTime() - expiresNanos > 0;
+    return NodeClock.monotonicNanos() - expiresNanos > 0;
   }
 
   private void remember(TopicName topic) {
@@ -196,7 +197,7 @@ final class Authentication {
     AuthGrant answer =
         given.orElseThrow(() -> new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed"));
     grant = answer;
-    expiresNanos = System.nanoTime() + answer.ttl().toNanos();
+    expiresNanos = NodeClock.monotonicNanos() + answer.ttl().toNanos();
     topics.clear();
     boolean isAuthed = answer.permissionCount() > 0;
     stats.auth(new ClientAuth(isAuthed, answer.identity(), answer.identityUrl()));

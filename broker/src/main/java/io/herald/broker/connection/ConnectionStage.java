@@ -145,7 +145,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private long beatMillis;
     private int beats;
     private boolean awaitsFirstCommand = true;
-    private long lastReadNanos = System.nanoTime();
+    private long lastReadNanos = NodeClock.monotonicNanos();
     private long lastWriteNanos = lastReadNanos;
     private long countedBytes; // see ClientMemory.recount
     private long countedMessageBytes; // see DeliveryMemory
@@ -238,7 +238,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         return;
       }
       if (key.equals(THROTTLED)) {
-        lastReadNanos = System.nanoTime(); // the client's heartbeat replies are not being read
+        lastReadNanos =
+            NodeClock.monotonicNanos(); // the client's heartbeat replies are not being read
         session.retryThrottled();
         proceed();
         return;
@@ -273,7 +274,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     private void onBeat() {
-      long now = System.nanoTime();
+      long now = NodeClock.monotonicNanos();
       long intervalNanos = Duration.ofMillis(beatMillis).toNanos();
       boolean isSilent = now - lastReadNanos > 2 * intervalNanos && hasBeenPulled(in);
       boolean isStuck = !session.outbound().isEmpty() && now - lastWriteNanos > intervalNanos;
@@ -332,7 +333,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       isCheckingUnread = false;
       countMessages(); // the socket may have sent them by now
       if (countedMessageBytes > 0
-          && System.nanoTime() - lastWriteNanos > READ_PAUSE_MAX.toNanos()
+          && NodeClock.monotonicNanos() - lastWriteNanos > READ_PAUSE_MAX.toNanos()
           && deliveries.isWanted()) {
         evict("read nothing for %d s".formatted(READ_PAUSE_MAX.toSeconds()));
       }
@@ -378,7 +379,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
           if (!isProbing) {
             watch.reset();
           }
-          lastWriteNanos = System.nanoTime();
+          lastWriteNanos = NodeClock.monotonicNanos();
         } else if (session.isUpgradeDue()) {
           push(out, session.takeUpgrade());
         }
@@ -466,7 +467,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     @Override
     public void onPush() {
-      lastReadNanos = System.nanoTime();
+      lastReadNanos = NodeClock.monotonicNanos();
       ByteBuf chunk = grab(in);
       try {
         byte[] input = INPUT.get();
@@ -497,7 +498,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     @Override
     public void onPull() {
-      lastWriteNanos = System.nanoTime();
+      lastWriteNanos = NodeClock.monotonicNanos();
       session.written();
       proceed();
     }

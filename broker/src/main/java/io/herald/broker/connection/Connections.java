@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** A node's open TCP connections, and the memory budget that they share with HTTP connections. */
@@ -28,7 +29,7 @@ public final class Connections {
    * connections on any node. The upper half is chosen randomly each time a node starts.
    */
   private final AtomicLong lastId =
-      new AtomicLong((long) (new SecureRandom().nextInt() & Integer.MAX_VALUE) << Integer.SIZE);
+      new AtomicLong((long) ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE) << Integer.SIZE);
 
   public Connections(ClientMemory memory) {
     this.memory = memory;

@@ -1,5 +1,6 @@
 package io.herald.broker.connection;
 
+import io.herald.config.NodeClock;
 import io.herald.protocol.retry.LogLimit;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -102,7 +103,7 @@ public final class Listening {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext listener, Throwable trouble) {
-      String ending = LIMIT.suffix(System.nanoTime());
+      String ending = LIMIT.suffix(NodeClock.monotonicNanos());
       if (ending != null) {
         LOG.warn(
             "cannot accept new connections on {}: {}; if this persists, raise the open"

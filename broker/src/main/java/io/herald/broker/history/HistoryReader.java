@@ -55,7 +55,7 @@ public final class HistoryReader {
       NodeArchive archive,
       Materializer materializer,
       TopicName topic) {
-    this(journal, archive, materializer, ReadMemory.OF_THIS_PROCESS.of(topic));
+    this(journal, archive, materializer, ReadMemory.OF_THIS_PROCESS.get().of(topic));
   }
 
   HistoryReader(

@@ -2,6 +2,7 @@ package io.herald.broker.history;
 
 import akka.Done;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.config.NodeRuntime;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
@@ -13,7 +14,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
 
@@ -100,7 +100,7 @@ public final class PartitionHistory {
     CompletableFuture<OptionalLong> nanos = NodeArchive.orElse(nanosAt(firstOffset), none);
     Segment holder = manifest.segmentFor(firstOffset);
     return holder != null && holder.isEvicted()
-        ? nanos.completeOnTimeout(none, NodeArchive.OPTIONAL_WAIT.toNanos(), TimeUnit.NANOSECONDS)
+        ? NodeRuntime.current().completeAfter(NodeArchive.OPTIONAL_WAIT, nanos, none)
         : nanos;
   }
 

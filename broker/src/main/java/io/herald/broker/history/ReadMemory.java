@@ -1,9 +1,9 @@
 package io.herald.broker.history;
 
-import io.herald.config.DaemonThread;
 import io.herald.config.HeapBudget;
 import io.herald.config.HeapBudget.Reservation;
 import io.herald.config.HeapBudget.WaitQueue;
+import io.herald.config.NodeRuntime;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
@@ -28,7 +28,8 @@ final class ReadMemory {
 
   private static final int STREAM_EVENTS = 5;
 
-  static final ReadMemory OF_THIS_PROCESS = new ReadMemory(HeapBudget.READS);
+  static final NodeRuntime.Local<ReadMemory> OF_THIS_PROCESS =
+      new NodeRuntime.Local<>(() -> new ReadMemory(HeapBudget.READS));
 
   /** Heap size of a queued read. */
   private static final int WAITING_BYTES = 1 << 10;
@@ -56,7 +57,7 @@ final class ReadMemory {
     long half = budget.bytesMax() / 2; // the queue always admits at least one read
     this.archiveReads = new HeapBudget("archive reads", half).line(half);
     this.clientScans = new HeapBudget("client scans", half).line(half);
-    this.starter = new DaemonThread("herald-reads").pool(1);
+    this.starter = NodeRuntime.current().pool("herald-reads", 1);
     this.idle = ConcurrentHashMap.newKeySet();
   }
 

@@ -3,14 +3,16 @@ package io.herald.broker.inspect;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.ReplyTarget;
+import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 
@@ -59,7 +61,7 @@ public final class MessageReader {
   /** Reports messages as unreadable, instead of failing, if the archive fails or is slow. */
   public MessageReader toleratingOutage() {
     isArchiveOptional = true;
-    archiveDueNanos = System.nanoTime() + NodeArchive.OPTIONAL_WAIT.toNanos();
+    archiveDueNanos = NodeClock.monotonicNanos() + NodeArchive.OPTIONAL_WAIT.toNanos();
     evicted = partition.extent().segments().stream().filter(Segment::isEvicted).toList();
     return this;
   }
@@ -74,7 +76,7 @@ public final class MessageReader {
         evicted.stream()
             .filter(at -> at.baseOffset() <= offset && offset < at.endOffset())
             .findAny();
-    long leftNanos = archiveDueNanos - System.nanoTime();
+    long leftNanos = archiveDueNanos - NodeClock.monotonicNanos();
     if (archived.isPresent() && (leftNanos <= 0 || isAnyUnreadableIn(archived.get()))) {
       return CompletableFuture.completedStage(Read.UNREADABLE);
     }
@@ -88,7 +90,8 @@ public final class MessageReader {
     CompletableFuture<Read> optional = NodeArchive.orElse(read, Read.UNREADABLE);
     return archived.isEmpty()
         ? optional
-        : optional.completeOnTimeout(Read.UNREADABLE, leftNanos, TimeUnit.NANOSECONDS);
+        : NodeRuntime.current()
+            .completeAfter(Duration.ofNanos(leftNanos), optional, Read.UNREADABLE);
   }
 
   private boolean isAnyUnreadableIn(Segment segment) {

@@ -23,6 +23,7 @@ import akka.persistence.typed.javadsl.SignalHandler;
 import io.herald.broker.loop.FairScheduler;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
+import io.herald.config.NodeClock;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.fencing.OwnedEvents;
 import io.herald.protocol.retry.Backoff;
@@ -260,7 +261,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
   private void recovered(S state) {
     phase = Phase.IDLE;
-    recoveredNanos = System.nanoTime();
+    recoveredNanos = NodeClock.monotonicNanos();
     owner.accept(new Recovered<>(state));
   }
 
@@ -273,7 +274,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     if (phase == Phase.RECOVERING) {
       StoreErrorLog.report(persistenceId.id(), "cannot be read: " + reason);
       owner.accept(new Unreadable<>(reason));
-    } else if (System.nanoTime() - recoveredNanos > BACKOFF_RESET.toNanos()) {
+    } else if (NodeClock.monotonicNanos() - recoveredNanos > BACKOFF_RESET.toNanos()) {
       retries = 0;
     }
     if (phase == Phase.WRITING) {

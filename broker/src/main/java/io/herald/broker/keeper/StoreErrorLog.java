@@ -1,5 +1,6 @@
 package io.herald.broker.keeper;
 
+import io.herald.config.NodeClock;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;
@@ -22,7 +23,7 @@ public final class StoreErrorLog {
   /** Reports a failure that will be retried; {@code what} continues the sentence after the ID. */
   public static void report(String persistenceId, String what) {
     OF_THIS_NODE.failures.increment();
-    String line = OF_THIS_NODE.line(persistenceId, what, System.nanoTime());
+    String line = OF_THIS_NODE.line(persistenceId, what, NodeClock.monotonicNanos());
     if (line != null) {
       LOG.warn(line);
     }

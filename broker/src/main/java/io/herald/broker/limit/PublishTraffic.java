@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.groupingBy;
 
 import io.herald.cluster.membership.PublishUsage;
 import io.herald.config.HeapBudget;
+import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
@@ -45,7 +46,7 @@ public final class PublishTraffic implements PublishUsage.Exchange {
   private long ownUsageMillis;
 
   public PublishTraffic() {
-    this(HeapBudget.PUBLISHERS, () -> Math.floorDiv(System.nanoTime(), 1_000_000L));
+    this(HeapBudget.PUBLISHERS, () -> Math.floorDiv(NodeClock.monotonicNanos(), 1_000_000L));
   }
 
   /** Creates an instance with another budget and another monotonic clock. */

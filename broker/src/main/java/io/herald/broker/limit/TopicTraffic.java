@@ -5,6 +5,7 @@ import io.herald.broker.limit.PublishLimiter.Rule;
 import io.herald.broker.limit.Verdict.Kind;
 import io.herald.cluster.membership.PublishUsage;
 import io.herald.config.HeapBudget;
+import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.protocol.message.Headers;
@@ -148,7 +149,7 @@ public final class TopicTraffic {
     if (!topicLog.allows(TimeUnit.MILLISECONDS.toNanos(now))) {
       return;
     }
-    String ending = LOG_LIMIT.suffix(System.nanoTime());
+    String ending = LOG_LIMIT.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       LOG.warn(
           "topic {}: a publish from {} exceeds the limit ({}), so when-limited={} applies; see"

@@ -3,11 +3,13 @@ package io.herald.broker.loop;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.config.BrokerSettings;
+import io.herald.config.NodeRuntime;
 import io.herald.config.SocketApi;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.util.concurrent.GlobalEventExecutor;
@@ -21,6 +23,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 
 /**
  * A node's event loops. Each is the executor of one Akka dispatcher: loop 0 runs {@code
@@ -39,7 +42,9 @@ public final class EventLoops {
   private static final Duration CATCH_UP_LIMIT = Duration.ofSeconds(1);
 
   private final int id = IDS.incrementAndGet();
-  private final LoopGroup group;
+  private final EventLoopGroup group;
+  private final SocketApi api;
+  private final Function<SocketAddress, ServerBootstrap> bootstraps;
   private final List<EventLoop> loops = new ArrayList<>();
 
   /**
@@ -59,14 +64,26 @@ public final class EventLoops {
   }
 
   private EventLoops(int count, SocketApi api, boolean busyPolls) {
-    int wanted = count > 0 ? count : Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
-    group = LoopGroup.start(api, wanted, busyPolls);
+    this(
+        LoopGroup.start(
+            api,
+            count > 0 ? count : Math.max(1, Runtime.getRuntime().availableProcessors() / 2),
+            busyPolls));
+  }
+
+  private EventLoops(LoopGroup group) {
+    this(group, group.api(), group::server);
+    LoopWatchdog.watch(group);
+  }
+
+  /** Uses running loops; {@code bootstraps} supplies a server on them for an address. */
+  public EventLoops(
+      EventLoopGroup group, SocketApi api, Function<SocketAddress, ServerBootstrap> bootstraps) {
+    this.group = group;
+    this.api = api;
+    this.bootstraps = bootstraps;
     group.forEach(executor -> loops.add((EventLoop) executor));
     servers = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
-    for (int index = 0; index < loops.size(); index++) {
-      BY_NAME.put(name(index), loops.get(index));
-    }
-    LoopWatchdog.watch(group);
   }
 
   /**
@@ -104,9 +121,9 @@ public final class EventLoops {
    * loops.
    */
   public CompletionStage<Void> caughtUp() {
-    return runQueued()
-        .thenCompose(ran -> runQueued()) // a follow-up task may be on another loop
-        .completeOnTimeout(null, CATCH_UP_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+    CompletableFuture<Void> ran =
+        runQueued().thenCompose(first -> runQueued()); // a follow-up task may be on another loop
+    return NodeRuntime.current().completeAfter(CATCH_UP_LIMIT, ran, null);
   }
 
   private CompletableFuture<Void> runQueued() {
@@ -121,7 +138,7 @@ public final class EventLoops {
 
   /** The API that these loops use for sockets; never {@code AUTO}. */
   public SocketApi api() {
-    return group.api();
+    return api;
   }
 
   /**
@@ -129,8 +146,8 @@ public final class EventLoops {
    * options, and starts it with {@code bind()} without arguments.
    */
   public ServerBootstrap server(SocketAddress address) {
-    return group
-        .server(address)
+    return bootstraps
+        .apply(address)
         .handler(
             new ChannelInitializer<Channel>() {
               @Override
@@ -153,6 +170,7 @@ public final class EventLoops {
   public Config dispatchersConfig() {
     StringBuilder config = new StringBuilder();
     for (int index = 0; index < loops.size(); index++) {
+      BY_NAME.put(name(index), loops.get(index));
       config
           .append(dispatcher(index))
           .append(" { type = Dispatcher, throughput = 64, shutdown-timeout = 1s, executor = \"")

@@ -1,5 +1,6 @@
 package io.herald.broker.loop;
 
+import io.herald.config.NodeClock;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.FastThreadLocal;
 import java.lang.ref.WeakReference;
@@ -97,7 +98,8 @@ public final class FairScheduler {
     if (scheduler == null) {
       // Unlike an ordinary task, a scheduled one runs only after the sockets have been polled.
       scheduler =
-          new FairScheduler(task -> loop.schedule(task, 0, TimeUnit.NANOSECONDS), System::nanoTime);
+          new FairScheduler(
+              task -> loop.schedule(task, 0, TimeUnit.NANOSECONDS), NodeClock::monotonicNanos);
       OF_LOOP.set(scheduler);
     }
     return scheduler;

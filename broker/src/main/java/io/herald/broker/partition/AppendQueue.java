@@ -51,7 +51,7 @@ final class AppendQueue {
 
   void add(Append append) {
     if (waiting.isEmpty()) {
-      waitingSinceNanos = System.nanoTime();
+      waitingSinceNanos = NodeClock.monotonicNanos();
     }
     waiting.addLast(append);
   }
@@ -127,7 +127,8 @@ final class AppendQueue {
         append.replyTo().tell(new AppendReply.Appended(append.token(), firstId, true));
       }
     }
-    waitingSinceNanos = System.nanoTime(); // the wait restarts for appends that did not fit
+    waitingSinceNanos =
+        NodeClock.monotonicNanos(); // the wait restarts for appends that did not fit
     if (writing.isEmpty()) {
       return null;
     }
@@ -141,7 +142,7 @@ final class AppendQueue {
 
   /** How long the first publish of the batch has waited for its acknowledgment. */
   long waitedNanos() {
-    return System.nanoTime() - writingSinceNanos;
+    return NodeClock.monotonicNanos() - writingSinceNanos;
   }
 
   /** Acknowledges a stored batch; returns the size of its message bodies. */

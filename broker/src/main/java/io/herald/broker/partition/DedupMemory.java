@@ -2,6 +2,8 @@ package io.herald.broker.partition;
 
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.config.HeapBudget;
+import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
@@ -32,7 +34,8 @@ final class DedupMemory {
   private static final LogLimit LINES = new LogLimit(Duration.ofMinutes(1));
 
   /** The number of partitions in this process whose keys are counted. */
-  private static final AtomicInteger USERS = new AtomicInteger();
+  private static final NodeRuntime.Local<AtomicInteger> USERS =
+      new NodeRuntime.Local<>(AtomicInteger::new);
 
   private final PartitionId id;
   private final DedupWindow window;
@@ -61,13 +64,13 @@ final class DedupMemory {
     // meantime, the share is halved as the excess grows; otherwise new partitions would add to it
     // without bound.
     long halvings = Math.min(Integer.SIZE, 4 * excess / budget.bytesMax());
-    long share = (budget.bytesMax() / Math.max(1, USERS.get()) / KEY_BYTES) >> halvings;
+    long share = (budget.bytesMax() / Math.max(1, USERS.get().get()) / KEY_BYTES) >> halvings;
     long kept = Math.max(Math.max(KEYS_MIN, share), window.size() - excess / KEY_BYTES - 1);
     if (window.size() <= kept) {
       return false;
     }
     window.keepNewest((int) kept);
-    String ending = LINES.suffix(System.nanoTime());
+    String ending = LINES.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       LOG.warn(
           "{}: deduplication keys exceed their memory budget; evicting the oldest"
@@ -95,7 +98,7 @@ final class DedupMemory {
     countedBytes = bytes;
     budget.add(bytes - before);
     if ((before == 0) != (countedBytes == 0)) {
-      USERS.addAndGet(before == 0 ? 1 : -1);
+      USERS.get().addAndGet(before == 0 ? 1 : -1);
     }
   }
 }

@@ -13,6 +13,7 @@ import io.herald.broker.partition.TopicPartition.DiskLow;
 import io.herald.broker.stats.DiskStats;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.ByteSize;
+import io.herald.config.NodeClock;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
@@ -417,7 +418,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void logDeletion(Level disk) {
-    if (deletionLines.allows(System.nanoTime())) {
+    if (deletionLines.allows(NodeClock.monotonicNanos())) {
 
       getContext()
           .getLog()

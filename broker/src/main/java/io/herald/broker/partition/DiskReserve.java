@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.ByteSize;
+import io.herald.config.NodeClock;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.replicated.status.PeerDisks;
@@ -101,7 +102,7 @@ public final class DiskReserve {
   }
 
   void markLow() {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     lowNanos.values().removeIf(nanos -> now - nanos >= RECENT_NANOS);
     low().forEach(each -> lowNanos.put(each.node(), now));
   }
@@ -118,7 +119,7 @@ public final class DiskReserve {
 
   private Stream<String> recentlyLow() {
     return lowNanos.entrySet().stream()
-        .filter(each -> System.nanoTime() - each.getValue() < RECENT_NANOS)
+        .filter(each -> NodeClock.monotonicNanos() - each.getValue() < RECENT_NANOS)
         .map(Map.Entry::getKey);
   }
 

@@ -28,6 +28,7 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.HeapBudget;
 import io.herald.config.Incident;
 import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.DeferredSpan;
@@ -96,7 +97,8 @@ final class PartitionLog {
    */
   private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(500).toNanos();
 
-  private static final AtomicLong NEXT_SNAPSHOT_NANOS = new AtomicLong(System.nanoTime());
+  private static final NodeRuntime.Local<AtomicLong> NEXT_SNAPSHOT_NANOS =
+      new NodeRuntime.Local<>(() -> new AtomicLong(NodeClock.monotonicNanos()));
 
   private static final LogLimit TOO_LARGE_LOG = new LogLimit(Duration.ofSeconds(10));
 
@@ -664,7 +666,7 @@ final class PartitionLog {
     String refusal =
         "this publish is %d bytes, but the store accepts at most %d in one write"
             .formatted(bytes, limit);
-    String ending = TOO_LARGE_LOG.suffix(System.nanoTime());
+    String ending = TOO_LARGE_LOG.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       context.getLog().warn("partition {}: rejecting messages: {}{}", id, refusal, ending);
     }
@@ -742,9 +744,10 @@ final class PartitionLog {
     if (events < EVENTS_PER_SNAPSHOT + segmentState.keys().size() / KEYS_PER_EVENT) {
       return false;
     }
-    long now = System.nanoTime();
-    long next = NEXT_SNAPSHOT_NANOS.get();
-    return now - next >= 0 && NEXT_SNAPSHOT_NANOS.compareAndSet(next, now + SNAPSHOT_PAUSE_NANOS);
+    long now = NodeClock.monotonicNanos();
+    long next = NEXT_SNAPSHOT_NANOS.get().get();
+    return now - next >= 0
+        && NEXT_SNAPSHOT_NANOS.get().compareAndSet(next, now + SNAPSHOT_PAUSE_NANOS);
   }
 
   private CompletableFuture<Done> saveSnapshot() {

@@ -43,7 +43,7 @@ final class Passivation {
   private final Partition partition;
   private final TopicOrPartition key;
   private final TopicStats stats;
-  private final long startedNanos = System.nanoTime();
+  private final long startedNanos = NodeClock.monotonicNanos();
   private final AtomicLong usedNanos = new AtomicLong(NEVER);
   private volatile long busyNanos = startedNanos - RETRY_NANOS;
   private long housekeptMillis = NEVER; // by a query, since the last use
@@ -85,7 +85,7 @@ final class Passivation {
 
   /** Called when a client uses the partition. */
   void used() {
-    usedNanos.setRelease(System.nanoTime());
+    usedNanos.setRelease(NodeClock.monotonicNanos());
     housekeptMillis = NEVER;
   }
 
@@ -95,7 +95,7 @@ final class Passivation {
     if (used == NEVER) {
       return Long.MAX_VALUE;
     }
-    return hasConsumers() ? 0 : TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - used);
+    return hasConsumers() ? 0 : TimeUnit.NANOSECONDS.toMillis(NodeClock.monotonicNanos() - used);
   }
 
   private boolean hasConsumers() {
@@ -104,7 +104,7 @@ final class Passivation {
 
   /** Whether an attempt to passivate it is worthwhile. Thread-safe. */
   boolean isCandidate(Duration unused) {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     return !log.id.topic().isEphemeral()
         && now - startedNanos >= unused.toNanos()
         && now - busyNanos >= RETRY_NANOS
@@ -189,7 +189,7 @@ final class Passivation {
 
   private void reply(Passivate command, boolean isIdle) {
     if (!isIdle && unusedMillis() >= command.unusedMillis()) {
-      busyNanos = System.nanoTime();
+      busyNanos = NodeClock.monotonicNanos();
     }
     command
         .replyTo()

@@ -6,6 +6,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.ByteSize;
 import io.herald.config.HeapBudget;
+import io.herald.config.NodeClock;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
@@ -124,7 +125,7 @@ public final class TopicHeap {
    * @return the error for the client, with advice for the operator; null if there was enough heap
    */
   public String refusal(TopicName topic, long partitions, Map<ChannelName, Long> channels) {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     if ((partitions == 0 && channels.isEmpty()) || take(topic, partitions, channels, now)) {
       return null;
     }
@@ -151,7 +152,7 @@ public final class TopicHeap {
     return refusal;
   }
 
-  /** Reserves heap at this {@code System.nanoTime()}; false if there is not enough. */
+  /** Reserves heap at this {@code NodeClock.monotonicNanos()}; false if there is not enough. */
   synchronized boolean take(
       TopicName topic, long partitions, Map<ChannelName, Long> channels, long now) {
     Map<Optional<ChannelName>, Long> added = new HashMap<>();

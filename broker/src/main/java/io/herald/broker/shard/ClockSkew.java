@@ -55,7 +55,7 @@ final class ClockSkew {
     if (isOutvoted) {
       NodeClock.doubt();
     }
-    if (Math.abs(skew) >= WARN_FROM_MILLIS && before.lines().allows(System.nanoTime())) {
+    if (Math.abs(skew) >= WARN_FROM_MILLIS && before.lines().allows(NodeClock.monotonicNanos())) {
       warnings.accept(
           ("clock skew: the clock of %s is %s %s this node's. When a partition moves"
                   + " between them, its delays and message ages will be off by that amount.%s"

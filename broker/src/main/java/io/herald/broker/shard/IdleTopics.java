@@ -10,6 +10,7 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.partition.TopicContext;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.routing.ShardHost;
+import io.herald.config.NodeRuntime;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
@@ -18,7 +19,6 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -121,9 +121,8 @@ final class IdleTopics implements TopicLoader.Activity {
    */
   CompletionStage<Done> prepareTransfer(Predicate<TopicOrPartition> isMoving) {
     var prepared =
-        new CompletableFuture<Done>()
-            .completeOnTimeout(
-                Done.getInstance(), PREPARATION_MAX.toMillis(), TimeUnit.MILLISECONDS);
+        NodeRuntime.current()
+            .completeAfter(PREPARATION_MAX, new CompletableFuture<>(), Done.getInstance());
     var unused =
         passivate(isMoving, () -> !prepared.isDone() && shared.activity().runningCount() > FEW)
             .thenRun(() -> prepared.complete(Done.getInstance()));

@@ -11,6 +11,7 @@ import io.herald.broker.request.OrderingRules;
 import io.herald.broker.shard.PartitionEntity.Inspected;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.routing.ShardHost;
+import io.herald.config.NodeClock;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
@@ -107,7 +108,7 @@ final class RecoveredShard {
             .whenComplete(
                 (done, failure) -> {
                   if (!result.isDone()) {
-                    String ending = listLog.suffix(System.nanoTime());
+                    String ending = listLog.suffix(NodeClock.monotonicNanos());
                     if (ending != null) {
                       LOG.warn(
                           "Cannot list the partitions of a recovered Raft group's topics; retrying: {}{}",

@@ -6,6 +6,7 @@ import akka.actor.typed.Props;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.shard.PartitionEntity.Inspected;
 import io.herald.config.NodeClock;
+import io.herald.config.RandomName;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
@@ -22,7 +23,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.BiFunction;
@@ -99,7 +99,7 @@ public record RecoveredStore(ActorSystem<?> system, Consumer<String> damage) {
       this.keeper =
           store.system.systemActorOf(
               EventKeeper.durable(id, PersistencePlugins.DEFAULTS, empty, apply, replies::add),
-              "keeper-" + UUID.randomUUID(),
+              RandomName.of("keeper-"),
               Props.empty());
     }
 

@@ -26,6 +26,7 @@ import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.PartitionProtocol.Subscribe;
 import io.herald.broker.api.Subscriber;
 import io.herald.cluster.node.NodeActors;
+import io.herald.config.NodeClock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -155,7 +156,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     if (!timers.isTimerActive(AppendTick.INSTANCE)) {
       timers.startTimerWithFixedDelay(AppendTick.INSTANCE, DEADLINE_CHECK);
     }
-    appends.add(append, System.nanoTime());
+    appends.add(append, NodeClock.monotonicNanos());
   }
 
   /** Each message between nodes costs a TLS record and a system call, so appends share them. */
@@ -180,7 +181,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
 
   private void onTick() {
     appends.expire(
-        System.nanoTime(),
+        NodeClock.monotonicNanos(),
         "no response from " + node() + " within " + settings.appendDeadline().toSeconds() + " s");
     if (appends.isEmpty()) {
       timers.cancel(AppendTick.INSTANCE);

@@ -16,6 +16,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.config.NodeClock;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
@@ -324,7 +325,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
   /** Neither queue can starve the other. */
   private void startBatch() {
-    batchNanos = System.nanoTime();
+    batchNanos = NodeClock.monotonicNanos();
     fillBatch(due, BATCH / 2);
     if (!timers.isTimerActive(Timer.HEAD_START)) {
       fillBatch(unloaded, BATCH);
@@ -386,7 +387,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     if (activity.shouldYield()) {
       timers.startSingleTimer(
           Timer.RESTED,
-          Duration.ofNanos(Math.min(BATCH_TIMEOUT.toNanos(), System.nanoTime() - batchNanos)));
+          Duration.ofNanos(
+              Math.min(BATCH_TIMEOUT.toNanos(), NodeClock.monotonicNanos() - batchNanos)));
     }
   }
 

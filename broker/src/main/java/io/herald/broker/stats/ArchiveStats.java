@@ -1,5 +1,6 @@
 package io.herald.broker.stats;
 
+import io.herald.config.NodeClock;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
@@ -59,7 +60,7 @@ public final class ArchiveStats {
 
   public void failed(Operation operation, String reason) {
     failures.incrementAndGet(operation.ordinal());
-    lastFailures.set(operation.ordinal(), new Failure(reason, System.nanoTime()));
+    lastFailures.set(operation.ordinal(), new Failure(reason, NodeClock.monotonicNanos()));
   }
 
   /**
@@ -80,7 +81,7 @@ public final class ArchiveStats {
   private Optional<String> recentFailure() {
     return IntStream.range(0, lastFailures.length())
         .mapToObj(lastFailures::get)
-        .filter(last -> last != null && System.nanoTime() - last.nanos() < ERROR_NANOS)
+        .filter(last -> last != null && NodeClock.monotonicNanos() - last.nanos() < ERROR_NANOS)
         .map(Failure::reason)
         .findFirst();
   }

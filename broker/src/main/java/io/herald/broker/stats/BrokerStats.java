@@ -3,6 +3,7 @@ package io.herald.broker.stats;
 import io.herald.broker.limit.PublishTraffic;
 import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.cluster.node.Rejections;
+import io.herald.config.NodeClock;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
@@ -31,10 +32,10 @@ public final class BrokerStats {
       new ConcurrentSkipListMap<>();
   private final Map<Long, ClientStats> connections = new ConcurrentHashMap<>();
   private final ConnectionCounters connectionCounters =
-      new ConnectionCounters(new Rejections(this::knows, System::nanoTime));
+      new ConnectionCounters(new Rejections(this::knows, NodeClock::monotonicNanos));
   private final Set<CompletableFuture<Void>> loading = ConcurrentHashMap.newKeySet();
 
-  private final Discards discards = new Discards(System::nanoTime);
+  private final Discards discards = new Discards(NodeClock::monotonicNanos);
   private final DiskStats disk = new DiskStats();
   private final ArchiveStats archive = new ArchiveStats();
   private final MetricsSampler sampler = new MetricsSampler(topics);

@@ -1,6 +1,7 @@
 package io.herald.broker.stats;
 
 import io.herald.config.BrokerSettings;
+import io.herald.config.NodeClock;
 import io.herald.config.OrderBy;
 import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
@@ -119,7 +120,7 @@ public final class ChannelStats extends PartitionedCounts {
 
   /** The end-to-end latencies of the channel. */
   public LatencyWindow.Summary latency() {
-    return LatencyWindow.sum(latencyWindow().toList(), System.nanoTime());
+    return LatencyWindow.sum(latencyWindow().toList(), NodeClock.monotonicNanos());
   }
 
   Stream<LatencyWindow> latencyWindow() {

@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
 import io.herald.config.NodeClock;
+import io.herald.config.RandomName;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -11,14 +12,12 @@ import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -133,7 +132,7 @@ public final class MetricsHistory {
   /** Opens the metrics history in a directory, which need not exist. */
   public static MetricsHistory open(Path directory) {
     Path file = directory.resolve("id");
-    String id = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
+    String id = RandomName.of("");
     try {
       PrivateDirectory.create(directory);
       String known = Files.exists(file) ? Files.readString(file).strip() : "";

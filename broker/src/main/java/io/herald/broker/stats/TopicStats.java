@@ -1,5 +1,6 @@
 package io.herald.broker.stats;
 
+import io.herald.config.NodeClock;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.HashSet;
@@ -127,7 +128,7 @@ public final class TopicStats extends PartitionedCounts {
   public LatencyWindow.Summary latency() {
     return LatencyWindow.sum(
         channels.values().stream().flatMap(ChannelStats::latencyWindow).toList(),
-        System.nanoTime());
+        NodeClock.monotonicNanos());
   }
 
   public NavigableMap<ChannelName, ChannelStats> channels() {

@@ -15,6 +15,7 @@ import io.herald.broker.request.Reconfiguration.AdoptChannels;
 import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.TopicRequest;
+import io.herald.config.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.lookup.announce.Listing;
 import io.herald.protocol.name.ChannelName;
@@ -72,7 +73,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
   private final TopicName name;
   private final ActorRef<TopicProtocol.Command> topic;
   private final KnownChannels known;
-  private final long startedNanos = System.nanoTime();
+  private final long startedNanos = NodeClock.monotonicNanos();
   private final Set<ChannelName> deleted = new HashSet<>();
 
   /** Each finding is applied once, so that a retry does not undo an operator's unpause. */
@@ -190,7 +191,8 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
                   Set.of(),
                   Set.of()));
     }
-    boolean isOutOfTime = System.nanoTime() - startedNanos >= known.retryTimeout().toNanos();
+    boolean isOutOfTime =
+        NodeClock.monotonicNanos() - startedNanos >= known.retryTimeout().toNanos();
     if (problems.isEmpty()) {
       onChannelsComplete(listing.pauseProblems(), isOutOfTime);
     } else if (isOutOfTime) {

@@ -1037,7 +1037,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     private boolean isIdle; // so far in this attempt
 
     void used() {
-      usedNanos = OptionalLong.of(System.nanoTime());
+      usedNanos = OptionalLong.of(NodeClock.monotonicNanos());
       interrupt();
     }
 
@@ -1065,7 +1065,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       unusedMillis = wantedMillis;
       isIdle =
           usedNanos.isEmpty()
-              || System.nanoTime() - usedNanos.getAsLong()
+              || NodeClock.monotonicNanos() - usedNanos.getAsLong()
                   >= TimeUnit.MILLISECONDS.toNanos(wantedMillis);
       if (mayStop()) {
         tickAfter(timeout);

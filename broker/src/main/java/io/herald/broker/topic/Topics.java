@@ -59,6 +59,8 @@ import io.herald.broker.request.ReplyCollector.Retry;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -70,9 +72,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -485,10 +484,15 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     Consumer<StatusReply<Published>> reject =
         error -> take.get().ifPresent(taken -> taken.replyTo().tell(error));
     Runnable discard = () -> reject.accept(StatusReply.error(Cancellation.error()));
-    Executor afterGrace =
-        CompletableFuture.delayedExecutor(
-            Cancellation.TOPIC_GRACE.toMillis(), TimeUnit.MILLISECONDS, Runnable::run);
-    publish.cancellation().on(Signal.CLOSED, () -> afterGrace.execute(discard));
+
+    publish
+        .cancellation()
+        .on(
+            Signal.CLOSED,
+            () -> {
+              var unused =
+                  NodeRuntime.current().schedule(Cancellation.TOPIC_GRACE.toNanos(), discard);
+            });
     use(
         publish.topic(),
         TopicSpec.UNSPECIFIED,
@@ -881,7 +885,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   private void limitWait(TopicName name, TopicEntry entry) {
     String ending =
-        entry.waitingTicks() == WAITING_TICKS_QUIET ? waitingLog.suffix(System.nanoTime()) : null;
+        entry.waitingTicks() == WAITING_TICKS_QUIET
+            ? waitingLog.suffix(NodeClock.monotonicNanos())
+            : null;
     if (ending != null) {
       getContext()
           .getLog()

@@ -1,5 +1,6 @@
 package io.herald.cluster.leadership;
 
+import io.herald.config.NodeClock;
 import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
@@ -48,7 +49,7 @@ public final class TransferDamper {
 
   /** A damper for a node that runs no topics and knows no other nodes. */
   public static TransferDamper detached() {
-    return new TransferDamper(() -> false, () -> true, System::nanoTime);
+    return new TransferDamper(() -> false, () -> true, NodeClock::monotonicNanos);
   }
 
   /** Records that this node was deposed, or gave up a shard because others could not reach it. */

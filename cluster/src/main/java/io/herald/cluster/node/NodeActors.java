@@ -16,6 +16,7 @@ import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.Patterns;
 import io.herald.config.Endpoint;
+import io.herald.config.NodeClock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -49,7 +50,7 @@ public final class NodeActors implements Extension {
   private final List<ActorRef<?>> actors = new CopyOnWriteArrayList<>();
   private CompletableFuture<Optional<String>> newest =
       CompletableFuture.completedFuture(Optional.empty());
-  private long askedAt = System.nanoTime() - FRESH.toNanos();
+  private long askedAt = NodeClock.monotonicNanos() - FRESH.toNanos();
   private volatile Optional<String> last = Optional.empty();
 
   private NodeActors() {}
@@ -96,7 +97,7 @@ public final class NodeActors implements Extension {
    * Completes within seconds with a description of an unresponsive actor, or empty if all respond.
    */
   public synchronized CompletionStage<Optional<String>> checkHealth() {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     if (newest.isDone() && now - askedAt >= FRESH.toNanos()) {
       askedAt = now;
       newest = CompletableFuture.completedFuture(Optional.empty());

@@ -1,5 +1,6 @@
 package io.herald.cluster.node;
 
+import io.herald.config.NodeClock;
 import io.herald.config.Secrets;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.LogLimit;
@@ -102,7 +103,7 @@ public final class Rejections {
 
   /** Creates the counters of a server that has no topics. */
   public Rejections() {
-    this(topic -> false, System::nanoTime);
+    this(topic -> false, NodeClock::monotonicNanos);
   }
 
   /**

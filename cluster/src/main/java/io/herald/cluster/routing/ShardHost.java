@@ -19,6 +19,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.config.Endpoint;
+import io.herald.config.NodeClock;
 import io.herald.protocol.retry.Backoff;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
@@ -228,7 +229,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   @Override
   public Behavior<Command> onMessage(Command command) {
     if (command instanceof Envelope envelope) {
-      route(new Waiting(envelope, System.nanoTime()));
+      route(new Waiting(envelope, NodeClock.monotonicNanos()));
     } else if (command instanceof MayStart may) {
       onMayStart(may.entity());
     } else if (command instanceof Restart restart) {
@@ -308,7 +309,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     if (command.envelope().command() instanceof Batch batch) {
       batch.replyTo().tell(batch.reply());
       for (Request each : batch.requests()) {
-        route(new Waiting(new Envelope(each.key(), each.command(), 0), System.nanoTime()));
+        route(new Waiting(new Envelope(each.key(), each.command(), 0), NodeClock.monotonicNanos()));
       }
       return;
     }
@@ -382,7 +383,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     entity.actor = getContext().spawnAnonymous(behavior, factory.props(entity.key));
     getContext().watch(entity.actor);
     byActor.put(entity.actor, entity);
-    entity.startedNanos = System.nanoTime();
+    entity.startedNanos = NodeClock.monotonicNanos();
   }
 
   /**
@@ -424,7 +425,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       return;
     }
     factory.failed(entity.key);
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     String ending = failure instanceof LeadershipLostException ? restartLog.suffix(now) : null;
     if (ending != null) { // Akka has logged any other failure
       LOG.warn(
@@ -500,7 +501,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     }
     if (!shard.isStopping) {
       shard.isStopping = true;
-      shard.stoppingSinceNanos = System.nanoTime();
+      shard.stoppingSinceNanos = NodeClock.monotonicNanos();
       for (Entity entity : List.copyOf(shard.entities)) {
         reroute(entity.waiting);
         if (entity.actor == null) {
@@ -534,7 +535,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   }
 
   private void onTick() {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     List<Queue<Waiting>> queues = new ArrayList<>(unrouted.values());
     boolean isAnyStopping = false;
     for (Shard shard : shards.values()) {

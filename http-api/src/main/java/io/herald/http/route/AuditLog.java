@@ -1,5 +1,6 @@
 package io.herald.http.route;
 
+import io.herald.config.NodeClock;
 import io.herald.config.Secrets;
 import java.time.Instant;
 import java.util.ArrayDeque;
@@ -67,7 +68,7 @@ public final class AuditLog {
       int result) {
     private static Entry of(String who, Exchange exchange, int status) {
       return new Entry(
-          Instant.now(),
+          NodeClock.instant(),
           cut(who),
           cut(exchange.method() + " " + exchange.path()),
           cut(exchange.queryOrEmpty("topic")),
@@ -88,7 +89,7 @@ public final class AuditLog {
 
   /** Logs a rejection; {@code who} is empty if the caller is unknown. */
   static void refused(String who, Exchange exchange, int status) {
-    String ending = exchange.runtime().refusals().suffix(System.nanoTime());
+    String ending = exchange.runtime().refusals().suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       remember(Entry.of(who, exchange, status), REFUSALS, REFUSALS_MAX);
       LOG.warn(line(who, exchange, status) + ending);

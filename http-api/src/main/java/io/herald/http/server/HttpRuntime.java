@@ -6,6 +6,7 @@ import akka.stream.ActorMaterializer;
 import akka.stream.ActorMaterializerSettings;
 import akka.stream.Materializer;
 import io.herald.config.ClientMemory;
+import io.herald.config.NodeClock;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.Executor;
@@ -38,7 +39,7 @@ public record HttpRuntime(
     ActorMaterializerSettings settings =
         ActorMaterializerSettings.create(system.classicSystem()).withDispatcher(DISPATCHER);
     Executor executor = system.classicSystem().dispatchers().lookup(DISPATCHER);
-    QueryTime queryTime = new QueryTime(executor, System::nanoTime);
+    QueryTime queryTime = new QueryTime(executor, NodeClock::monotonicNanos);
     return new HttpRuntime(
         system,
         ActorMaterializer.create(settings, system.classicSystem(), "http"),

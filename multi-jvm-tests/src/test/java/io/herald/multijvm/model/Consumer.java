@@ -1,6 +1,7 @@
 package io.herald.multijvm.model;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.config.NodeRuntime;
 import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.ChannelHistory;
@@ -23,7 +24,10 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -59,7 +63,8 @@ final class Consumer {
   private final NsqConnection connection;
   private final Call subscription;
   private final ConsumerSession session;
-  private final Thread reader = new Thread(this::read, "model-consumer");
+  private final Lock lock = new ReentrantLock();
+  private CompletableFuture<Void> reader;
   private final Map<Long, Receipt> received = new ConcurrentHashMap<>();
   private final Set<Long> finished = new HashSet<>();
   private volatile long lastNews;
@@ -90,7 +95,7 @@ final class Consumer {
             step.number("rdy", READY));
     NsqConnection connection = null;
     try {
-      connection = NsqConnection.open(run.node(step).addresses.tcp());
+      connection = run.node(step).connect();
       connection.readTimeout(Run.STALL_LIMIT).identify(identity(step));
       connection.sub(channel.topic.name, channel.name);
       run.end(creation, Outcome.OK);
@@ -111,8 +116,8 @@ final class Consumer {
       channel.hideConsumer(subscription);
     }
     Consumer consumer = new Consumer(run, step, connection, subscription, session);
+    consumer.reader = CompletableFuture.runAsync(consumer::read, run.threads);
     run.consumers.add(consumer);
-    consumer.reader.start();
     return Optional.of(consumer);
   }
 
@@ -135,7 +140,13 @@ final class Consumer {
   }
 
   boolean isOpen() {
-    return reader.isAlive();
+    return !reader.isDone();
+  }
+
+  /** When it last received a message with its original ID; 0 if it has not. */
+  long receivedAt(Message message) {
+    Receipt last = received.get(message.id);
+    return last == null ? 0 : last.receivedAt;
   }
 
   /** How often it has received a message with its original ID. */
@@ -144,25 +155,33 @@ final class Consumer {
     return last == null ? 0 : last.count;
   }
 
+  /** Polls, because a simulated thread must not block on a lock. */
+  private void acquire() {
+    Await.until(() -> "a consumer's request hangs", Duration.ofHours(1), lock::tryLock);
+  }
+
   private void read() {
     try {
       connection.rdy(step.number("rdy", READY));
       while (true) {
         Frame frame = connection.poll(Duration.ofDays(1)).orElseThrow();
-        synchronized (this) {
+        acquire();
+        try {
           if (!isClosing || frame.type() == Frame.ERROR) {
             handle(frame);
           }
+        } finally {
+          lock.unlock();
         }
       }
     } catch (IOException closed) {
-      synchronized (this) {
-        if (!isClosing) { // its last answers may be lost
-          isBroken = true;
-          run.history.closed(session, closed.toString());
-          channel.depart(run.history.begin().end(Outcome.UNKNOWN));
-        }
+      acquire();
+      if (!isClosing) { // its last answers may be lost
+        isBroken = true;
+        run.history.closed(session, closed.toString());
+        channel.depart(run.history.begin().end(Outcome.UNKNOWN));
       }
+      lock.unlock();
     } catch (Exception | AssertionError failure) {
       run.fail(failure);
     }
@@ -245,9 +264,9 @@ final class Consumer {
    * @param isDrained whether the channel is known to be empty, so that no delivery fails
    */
   void close(boolean isDrained) throws InterruptedException {
-    synchronized (this) {
-      isClosing = true;
-    }
+    acquire();
+    isClosing = true;
+    lock.unlock();
     run.consumers.remove(this);
     run.history.closed(session, "CLS");
     Call departure = run.history.begin();
@@ -257,7 +276,9 @@ final class Consumer {
     try (connection) {
       connection.send(CommandBytes.cls());
       connection.shutdownOutput();
-      reader.join(Await.limitMillis());
+      NodeRuntime runtime = NodeRuntime.current();
+      runtime.await(
+          runtime.completeAfter(Duration.ofMillis(Await.limitMillis()), reader.copy(), null));
       // The refusal of a FIN that came after its timeout may not have arrived.
       if (!isBroken && !step.options().containsKey("timeout")) {
         session.wasHeard();
@@ -265,7 +286,7 @@ final class Consumer {
     } catch (IOException alreadyClosed) {
       run.note("the consumer of " + channel + " was already disconnected");
     }
-    reader.join();
+    NodeRuntime.current().await(reader);
     departure.end(Outcome.UNKNOWN); // the channel notices it later
     subscription.end(Outcome.UNKNOWN);
   }

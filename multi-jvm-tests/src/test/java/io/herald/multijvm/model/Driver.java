@@ -1,19 +1,17 @@
 package io.herald.multijvm.model;
 
-import io.herald.multijvm.LaunchOptions;
+import io.herald.config.NodeRuntime;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Runs scripts against one deployment, each with the new topics {@code a} and {@code b}, and
@@ -33,23 +31,21 @@ final class Driver implements AutoCloseable {
     }
   }
 
-  private final Store store;
-  private final Callable<LaunchOptions> options;
-  private final ExecutorService threads = Executors.newCachedThreadPool();
-  final Tally tally = new Tally();
-  private Deployment deployment;
+  private final Callable<Deployment<?>> deployments;
+  private final Tally tally;
+  private Deployment<?> deployment;
+  private int runs;
 
-  /** Creates a driver; {@code options} supplies the base options of each new deployment. */
-  Driver(Store store, Callable<LaunchOptions> options) {
-    this.store = store;
-    this.options = options;
+  Driver(Callable<Deployment<?>> deployments, Tally tally) {
+    this.deployments = deployments;
+    this.tally = tally;
   }
 
   Optional<Failure> run(Script script) throws Exception {
     if (deployment == null) {
-      deployment = new Deployment(store, options.call());
+      deployment = deployments.call();
     }
-    Execution execution = new Execution(new Run(deployment, tally));
+    Execution execution = new Execution(new Run(deployment, tally, ++runs));
     try {
       execution.begin();
       for (String line : script.lines()) {
@@ -57,7 +53,7 @@ final class Driver implements AutoCloseable {
       }
       execution.finish();
       execution.run.history.delete();
-      if (deployment.hasGrown()) {
+      if (!deployment.isReusable()) {
         deployment.close();
         deployment = null;
       }
@@ -70,13 +66,14 @@ final class Driver implements AutoCloseable {
       execution.run.closeConsumers(null);
       return Optional.of(failure);
     } finally {
+      execution.run.threads.shutdown();
       execution.run.history.close();
     }
   }
 
   @Override
   public void close() throws IOException {
-    threads.shutdownNow();
+
     if (deployment != null) {
       deployment.close();
     }
@@ -100,21 +97,24 @@ final class Driver implements AutoCloseable {
 
     /** Without its topic, a request for a channel or a setting would only return 404. */
     void begin() throws Exception {
+      deployment.begin(run);
       for (String topic : Run.TOPICS) {
         Step step = Step.parse("/topic/create " + topic);
         run.await(() -> "topics cannot be created", () -> operator.request(step).isOk());
       }
     }
 
-    void execute(String line) throws InterruptedException {
+    void execute(String line) {
       run.note("== " + line);
-      List<Callable<Object>> tasks = new ArrayList<>();
-      for (Step step : Script.steps(line)) {
-        tasks.add(Executors.callable(() -> attempt(step)));
-      }
-      steps += tasks.size();
-      run.isStepAlone = tasks.size() == 1;
-      threads.invokeAll(tasks);
+      List<Step> all = Script.steps(line);
+      steps += all.size();
+      run.isStepAlone = all.size() == 1;
+      NodeRuntime.current()
+          .await(
+              CompletableFuture.allOf(
+                  all.stream()
+                      .map(step -> CompletableFuture.runAsync(() -> attempt(step), run.threads))
+                      .toArray(CompletableFuture<?>[]::new)));
       run.isStepAlone = true;
       run.check();
     }
@@ -122,10 +122,12 @@ final class Driver implements AutoCloseable {
     private void attempt(Step step) {
       try {
         Await.pass(Duration.ofMillis(step.number("after", 0)));
+        deployment.step(step, true);
         dispatch(step);
       } catch (Exception | AssertionError failure) {
         run.fail(failure);
       }
+      deployment.step(step, false);
     }
 
     private void dispatch(Step step) throws Exception {
@@ -147,7 +149,7 @@ final class Driver implements AutoCloseable {
               run.await(
                   () -> "the topics are not passivated",
                   () -> deployment.idleTopics() >= Run.TOPICS.size());
-          case "wait" -> Await.pass(Run.scaled(step.number("millis", 0)));
+          case "wait" -> deployment.pass(Run.scaled(step.number("millis", 0)));
           default -> operator.request(step);
         }
       }

@@ -1,6 +1,5 @@
 package io.herald.multijvm.model;
 
-import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.Finding;
@@ -8,6 +7,7 @@ import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Message;
 import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.FaultyBucket.SegmentObject;
+import io.herald.multijvm.model.ProcessDeployment.NodeProcess;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
@@ -38,7 +38,13 @@ final class Faults {
           "small-disk",
           "archive",
           "damage-object",
-          "replace-archive");
+          "replace-archive",
+          "power-cut",
+          "stall-disk",
+          "fail-disk",
+          "isolate",
+          "bad-links",
+          "transfer");
 
   /**
    * Retries must not fill the bucket. A few are possible until a node's next probe finds the fault.
@@ -48,7 +54,7 @@ final class Faults {
   private record Backup(Call call, byte[] file, Map<String, byte[]> objects) {}
 
   private final Run run;
-  private final Deployment deployment;
+  private final Deployment<?> deployment;
   private final FaultyBucket bucket;
   private final List<Call> outages = new CopyOnWriteArrayList<>();
   private volatile Backup backup;
@@ -71,7 +77,7 @@ final class Faults {
         startNodes();
       }
       case "kill" -> { // until the next step that starts nodes
-        if (deployment.store != Store.EMBEDDED && deployment.isComplete()) {
+        if (deployment.store.nodes > 1 && deployment.isComplete()) {
           stop(List.of(run.node(step)), true);
         }
       }
@@ -84,7 +90,7 @@ final class Faults {
       case "repair" -> { // the node stays down until the next step that starts nodes
         grow();
         stop(List.of(run.node(step)), true);
-        deployment.awaitSettled();
+        processes().awaitSettled();
       }
       case "/cluster/remove" -> shrink(step);
       case "/cluster/recover" -> recover(step);
@@ -96,11 +102,17 @@ final class Faults {
       }
       case "archive" -> failArchive(step.text("faults"));
       case "damage-object" -> damage(step);
-      default -> replaceArchive();
+      case "replace-archive" -> replaceArchive();
+      case "power-cut" -> {
+        outages.add(run.history.trouble("power cut"));
+        deployment.inject(step);
+        startNodes();
+      }
+      default -> deployment.inject(step);
     }
   }
 
-  private void stop(List<Deployment.Node> nodes, boolean isKill) {
+  private void stop(List<? extends Deployment.Node> nodes, boolean isKill) {
     outages.add(run.history.trouble(isKill ? "kill" : "stop"));
     nodes.forEach(each -> each.stop(isKill));
   }
@@ -111,10 +123,15 @@ final class Faults {
     outages.clear();
   }
 
+  /** Only real nodes have a membership. */
+  private ProcessDeployment processes() {
+    return (ProcessDeployment) deployment;
+  }
+
   /** Adds a fourth node. Groups split and move during the following steps. */
   private void grow() throws Exception {
     if (deployment.nodes.size() == deployment.store.nodes) {
-      deployment.add();
+      processes().add();
     }
     startNodes();
   }
@@ -123,11 +140,11 @@ final class Faults {
   private void shrink(Step step) throws Exception {
     startNodes();
     if (deployment.nodes.size() > deployment.store.nodes) {
-      Deployment.Node leaving = run.node(step);
+      NodeProcess leaving = processes().node(step.number("node", 0));
       stop(step.is("dead") ? List.of(leaving) : List.of(), true);
-      deployment.others(leaving).get(0).admin().remove(leaving.clusterAddress());
+      processes().others(leaving).get(0).admin().remove(leaving.clusterAddress());
       leaving.stop(false);
-      deployment.discard(leaving);
+      processes().discard(leaving);
       startNodes();
     }
   }
@@ -138,21 +155,22 @@ final class Faults {
    */
   private void recover(Step step) throws Exception {
     shrink(step);
-    deployment.awaitSettled();
-    Deployment.Node survivor = run.node(step);
-    List<Deployment.Node> lost = deployment.others(survivor);
+    processes().awaitSettled();
+    NodeProcess survivor = processes().node(step.number("node", 0));
+    List<NodeProcess> lost = processes().others(survivor);
     stop(lost.subList(0, 1), true);
     survivor.admin().commitInEveryGroup();
-    for (Deployment.Node node : lost) {
+    for (NodeProcess node : lost) {
       node.wipe();
     }
-    survivor.admin().recover(lost.stream().map(Deployment.Node::clusterAddress).toList());
+    survivor.admin().recover(lost.stream().map(NodeProcess::clusterAddress).toList());
     startNodes();
-    deployment.awaitSettled();
+    processes().awaitSettled();
   }
 
   /** Ends all faults, except that disks stay small and lost objects stay lost. */
   void end() throws Exception {
+    deployment.heal();
     failArchive("");
     startNodes();
   }
@@ -161,11 +179,11 @@ final class Faults {
     Map<String, byte[]> objects = new HashMap<>(bucket.objects());
     Call call = run.history.begin();
     try {
-      HttpProbe.Response response = run.node(step).http().get("/backup");
+      Deployment.Response response = run.node(step).get("/backup");
       run.end(call, Outcome.OK);
       objects.putAll(bucket.objects());
       if (response.status() == 200 && !bucket.faults().contains("private")) {
-        backup = new Backup(call, response.response().body(), objects);
+        backup = new Backup(call, response.body(), objects);
       }
     } catch (IOException broken) {
       run.note("GET /backup -> " + broken);

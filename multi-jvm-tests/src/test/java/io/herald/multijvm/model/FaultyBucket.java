@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.herald.persistence.archive.SimulatedArchive;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -27,11 +28,11 @@ import java.util.regex.Pattern;
  * An S3 bucket in memory that fails on demand, which a real server cannot do for single verbs and
  * objects. It knows each node by its access key. Thread-safe.
  */
-final class FaultyBucket implements AutoCloseable {
+final class FaultyBucket implements SimulatedArchive.Bucket, AutoCloseable {
   static final String NAME = "bucket";
 
   private static final Pattern SEGMENT =
-      Pattern.compile(".*/topic=([^/]+)/[^/]+/(\\d+)/(\\d+)-[^/]+");
+      Pattern.compile("(?:.*/)?topic=([^/]+)/[^/]+/(\\d+)/(\\d+)-[^/]+");
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d+)-(\\d+)");
   private static final Pattern CALLER = Pattern.compile("Credential=([^/]+)/");
 
@@ -42,7 +43,7 @@ final class FaultyBucket implements AutoCloseable {
    */
   record SegmentObject(String key, String topic, int partition, long offset) {}
 
-  private final HttpServer server;
+  private HttpServer server; // null until it is used over HTTP
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final NavigableMap<String, byte[]> shared = new ConcurrentSkipListMap<>();
   private final Map<String, NavigableMap<String, byte[]>> separate = new ConcurrentHashMap<>();
@@ -50,14 +51,12 @@ final class FaultyBucket implements AutoCloseable {
   private volatile Set<String> faults = Set.of();
   private volatile CountDownLatch repair = new CountDownLatch(1);
 
-  FaultyBucket() throws IOException {
+  /** Starts to serve the bucket, and returns its URL. */
+  String serve() throws IOException {
     server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 100);
     server.setExecutor(threads);
     server.createContext("/" + NAME, this::serve);
     server.start();
-  }
-
-  String endpoint() {
     return "http://127.0.0.1:" + server.getAddress().getPort();
   }
 
@@ -74,7 +73,8 @@ final class FaultyBucket implements AutoCloseable {
     repair = new CountDownLatch(1);
   }
 
-  Set<String> faults() {
+  @Override
+  public Set<String> faults() {
     return faults;
   }
 
@@ -84,8 +84,16 @@ final class FaultyBucket implements AutoCloseable {
   }
 
   /** The objects, by key; changes are visible to the nodes. */
-  Map<String, byte[]> objects() {
+  @Override
+  public Map<String, byte[]> objects() {
     return shared;
+  }
+
+  @Override
+  public void uploading(String key) {
+    if (faults.contains("GET") && SEGMENT.matcher(key).matches()) {
+      unreadUploads.merge(key.substring(0, key.lastIndexOf('-')), 1, Integer::sum);
+    }
   }
 
   List<SegmentObject> segmentsOf(String topic) {
@@ -137,9 +145,7 @@ final class FaultyBucket implements AutoCloseable {
       case "LIST" -> list(exchange, objects, active.contains("short-list"));
       case "GET" -> get(exchange, objects.get(key));
       case "PUT" -> {
-        if (active.contains("GET") && SEGMENT.matcher(key).matches()) {
-          unreadUploads.merge(key.substring(0, key.lastIndexOf('-')), 1, Integer::sum);
-        }
+        uploading(key);
         boolean isChunked =
             exchange.getRequestHeaders().containsKey("x-amz-decoded-content-length");
         objects.put(key, isChunked ? withoutChunks(body) : body);
@@ -216,7 +222,9 @@ final class FaultyBucket implements AutoCloseable {
   @Override
   public void close() {
     fail(Set.of());
-    server.stop(0);
+    if (server != null) {
+      server.stop(0);
+    }
     threads.shutdownNow();
   }
 }

@@ -30,7 +30,8 @@ final class Generator {
       Pattern.compile("settle|probe|restore|small-disk|archive|-object|republish|wait|CLS| & ");
 
   private static final Pattern NODE_FAULT =
-      Pattern.compile("^(crash|restart|kill|freeze|grow|repair|/cluster/)");
+      Pattern.compile(
+          "^(crash|power-cut|restart|kill|freeze|isolate|transfer|grow|repair|/cluster/)");
   private static final String KEY = "{key=k1|key=k1|key=k2|key=k3|}";
   private static final String POISON = "{poison=true|}";
   private static final String SUB = "SUB T/C rdy={1|4|100|100} {stay=true||}";
@@ -70,7 +71,7 @@ final class Generator {
               "{PUB|MPUB|PUB_EXT} T batches={4|20} count=2 pipelined=true " + KEY + " " + POISON,
               SUB + " poison={FIN|hold|TOUCH|REQ|REQ delay={200|2500}}",
               SUB + " poison={hold|REQ}",
-              "{CLS T/C|inspect T/C|probe T/C {timeout=true|}|wait millis={300|1200}|{settle|wait millis=100}}"),
+              "{CLS T/C|inspect T/C|probe T/C {timeout=true|} {defer=700|}|wait millis={300|1200}|{settle|wait millis=100}}"),
           feature("otlp", 20, "", "/v1/logs T count={1|5|40} " + POISON),
           feature(
               "events",
@@ -179,7 +180,38 @@ final class Generator {
               Store.ELASTIC::equals,
               "",
               List.of("{grow|grow;*;*;/cluster/remove {dead=true|}|repair|/cluster/recover}")),
-          onDisk("backups", 15, "", "{backup|backup;" + SUB + " poison=dead;restore}"),
+          new Feature(
+              "power-cuts",
+              40,
+              Store::isSimulated,
+              "",
+              List.of("{power-cut|power-cut all=true|crash}")),
+          new Feature(
+              "disk-faults",
+              20,
+              Store.SIMULATED::equals,
+              "",
+              List.of(
+                  "{stall-disk millis={300|7000}|fail-disk millis={20|300|3000} percent={10|100}}")),
+          new Feature(
+              "failovers",
+              70,
+              Store.SIMULATED_CLUSTER::equals,
+              "",
+              List.of(
+                  "{transfer|transfer|isolate millis={500|3000|8000}|freeze millis={1000|6000}}")),
+          new Feature(
+              "bad-links",
+              40,
+              Store.SIMULATED_CLUSTER::equals,
+              "",
+              List.of("bad-links millis={300|3000} {percent={2|20}|delay={20|700}}")),
+          new Feature(
+              "backups",
+              15,
+              store -> store.isOnDisk() && store != Store.SIMULATED_CLUSTER,
+              "",
+              List.of("{backup|backup;" + SUB + " poison=dead;restore}")),
           onDisk(
               "tiering",
               40,
@@ -204,7 +236,8 @@ final class Generator {
           new Feature(
               "small-disk",
               15,
-              Set.of(Store.EMBEDDED, Store.REPLICATED)::contains, // replicas need space to move
+              Set.of(Store.EMBEDDED, Store.REPLICATED, Store.SIMULATED)
+                  ::contains, // replicas need space to move
               "{/topic/config a archive=false|archive faults=down|};small-disk free={20|28}",
               List.of(
                   "MPUB T batches=60 count=8 size=65000 poison=true "

@@ -22,6 +22,9 @@ import java.util.stream.Stream;
 final class Liveness {
   private static final Duration OPTIONAL_WAIT = Duration.ofMillis(500);
 
+  /** How late a delay and a timeout may end together, and the poll that notices it. */
+  private static final long LATE_MILLIS_MAX = 300;
+
   private final Run run;
   private final Operator operator;
   private final Publisher publisher;
@@ -74,7 +77,7 @@ final class Liveness {
                 .flatMap(topic -> topic.channels.stream())
                 .mapToLong(ChannelHistory::failedBytes)
                 .sum()
-            > 1 << 20;
+            > (1 << 20) / run.deployment.scale;
   }
 
   /** Lets consumers finish poison messages too, redrives, and checks that nothing is missing. */
@@ -225,9 +228,12 @@ final class Liveness {
     boolean mayWait =
         channel.mayBeUnfinished().stream()
             .anyMatch(each -> faults.mayBeUnreadable(channel.topic, each));
+    boolean isIdle = channel.mayBeUnfinished().isEmpty();
     Message[] probe = new Message[1];
     Step publish =
-        Step.parse("/pub %s poison=true key=p%d".formatted(step.topic(), run.history.now()));
+        Step.parse(
+            "/pub %s poison=true key=p%d defer=%d"
+                .formatted(step.topic(), run.history.now(), step.number("defer", 0)));
     run.await(
         () -> channel.topic + " rejects publishes during a fault that they do not depend on",
         () -> {
@@ -248,7 +254,22 @@ final class Liveness {
           return count > 1
               || (count == 0 && mayWait && run.history.now() - begin > OPTIONAL_WAIT.toMillis());
         });
+    long sent = probe[0].publish.begin;
+    long due = sent + step.number("defer", 0) + (step.is("timeout") ? 1000 : 0);
+    long late = consumer[0] == null ? 0 : consumer[0].receivedAt(probe[0]) - due;
+    if (isIdle
+        && late > LATE_MILLIS_MAX
+        && run.deployment.isPunctualSince(sent)
+        && isUnlimited(channel, sent)) {
+      throw new Finding(
+          Invariant.I6_TIMELY, "%s retried %s %d ms late".formatted(channel, probe[0], late));
+    }
     run.closeConsumers(channel);
+  }
+
+  private static boolean isUnlimited(ChannelHistory channel, long since) {
+    return Stream.of("rate-limit", "rate-limit-bytes")
+        .allMatch(each -> channel.settings.isUnsetSince(each, since));
   }
 
   /** Whether no setting can reject, remove or hold up a message with a new key. */

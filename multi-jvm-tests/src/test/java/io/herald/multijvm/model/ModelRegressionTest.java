@@ -13,7 +13,9 @@ import org.junit.jupiter.api.Test;
 @HeraldOnly("loses messages in a crash")
 @Tag("long")
 class ModelRegressionTest {
-  private static final Driver DRIVER = new Driver(Store.EMBEDDED, LaunchOptions::defaults);
+  private static final Driver DRIVER =
+      new Driver(
+          () -> new ProcessDeployment(Store.EMBEDDED, LaunchOptions.defaults()), new Tally());
 
   @AfterAll
   static void stopNodes() throws IOException {

@@ -85,6 +85,7 @@ abstract class ModelSuite {
   private final Store store;
   private final List<Long> seeds;
   private final Duration campaign;
+  private final Tally tally = new Tally();
   private final Driver driver;
 
   /**
@@ -98,7 +99,7 @@ abstract class ModelSuite {
     this.store = store;
     this.seeds = seeds;
     this.campaign = Duration.ofSeconds(Long.getLong("model.seconds", usual.toSeconds()));
-    this.driver = new Driver(store, options);
+    this.driver = new Driver(() -> new ProcessDeployment(store, options.call()), tally);
   }
 
   @AfterAll
@@ -119,8 +120,8 @@ abstract class ModelSuite {
           .as("-Dmodel.seed=%d", seed)
           .isEmpty();
     }
-    System.out.println(store + ": " + driver.tally);
-    driver.tally.assertExercised(EXERCISED);
+    System.out.println(store + ": " + tally);
+    tally.assertExercised(EXERCISED);
   }
 
   @Test
@@ -160,7 +161,7 @@ abstract class ModelSuite {
       seed++;
     } while (System.nanoTime() < end);
     System.out.printf("%s: %d scripts with %d steps match the model%n", store, seed - first, steps);
-    driver.tally.assertExercised(Set.of("delivery"));
+    tally.assertExercised(Set.of("delivery"));
   }
 
   private void report(long seed, int steps, Script script, Failure failure) {

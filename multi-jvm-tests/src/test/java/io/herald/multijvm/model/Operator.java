@@ -40,6 +40,11 @@ final class Operator {
   Reply request(Step step) throws Exception {
     Map<String, String> parameters = new LinkedHashMap<>(step.options());
     parameters.keySet().removeAll(Set.of("node", "after", "message"));
+    parameters.replaceAll(
+        (name, value) ->
+            value.endsWith("MiB")
+                ? Long.toString(Settings.bytes(value) / run.deployment.scale)
+                : value);
     boolean isValid = isCertainlyValid(step);
     Call call = run.history.begin();
     String body =
@@ -264,7 +269,7 @@ final class Operator {
       }
     }
     Outcome outcome = Outcome.UNKNOWN;
-    try (NsqConnection connection = NsqConnection.open(run.node(step).addresses.tcp())) {
+    try (NsqConnection connection = run.node(step).connect()) {
       connection.send(line + "\n");
       Frame reply = connection.readTimeout(Run.STALL_LIMIT).reply();
       run.note(line + " -> " + reply.text());

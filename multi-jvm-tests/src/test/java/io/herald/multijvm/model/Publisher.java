@@ -3,7 +3,6 @@ package io.herald.multijvm.model;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
-import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.History;
@@ -164,7 +163,7 @@ final class Publisher {
     Send send =
         run.history.invoke(numbers.getAndAdd(count), count, topic.name, dueAt, step.text("key"));
     for (Message message : send.messages) {
-      byte[] noise = new byte[step.number("size", 20) * 3 / 4];
+      byte[] noise = new byte[Math.max(20, step.number("size", 0) / run.deployment.scale) * 3 / 4];
       if (!step.is("compressible")) {
         new Random(message.number).nextBytes(noise);
       }
@@ -249,7 +248,7 @@ final class Publisher {
     }
     options.add(0, step.verb() + Run.query(batch.topic()));
     String path = String.join("&", options);
-    HttpProbe http = run.node(step).http();
+    Deployment.Node http = run.node(step);
     Run.Reply reply =
         run.request(
             path + " from m" + batch.first().number,
@@ -258,18 +257,20 @@ final class Publisher {
   }
 
   /** A structured event supports no key, because the JSON path would be inside its data. */
-  private static HttpProbe.Response post(HttpProbe http, Step step, String path, String body)
+  private static Deployment.Response post(Deployment.Node http, Step step, String path, String body)
       throws IOException, InterruptedException {
     return switch (step.text("event")) {
-      case "binary" -> http.postWith(BINARY_EVENT, path, body.getBytes(UTF_8));
+      case "binary" -> http.post(path, BINARY_EVENT, body);
       case "structured" ->
-          http.postWith(
-              Map.of("Content-Type", "application/cloudevents+json"),
+          http.post(
               path,
+              Map.of("Content-Type", "application/cloudevents+json"),
               "{\"data\":%s,\"specversion\":\"1.0\",\"id\":\"1\",\"source\":\"/m\",\"type\":\"t\"}"
-                  .formatted(body)
-                  .getBytes(UTF_8));
-      default -> step.is("gzip") ? http.postGzip(path, gzip(body)) : http.post(path, body);
+                  .formatted(body));
+      default ->
+          step.is("gzip")
+              ? http.send("POST", path, Map.of("Content-Encoding", "gzip"), gzip(body))
+              : http.post(path, Map.of(), body);
     };
   }
 
@@ -281,9 +282,11 @@ final class Publisher {
             .map(each -> "{\"body\":{\"stringValue\":\"" + payload(each) + "\"}}")
             .collect(
                 joining(",", "{\"resourceLogs\":[{\"scopeLogs\":[{\"logRecords\":[", "]}]}]}"));
-    HttpProbe http = run.node(batch.step()).http();
+    Deployment.Node http = run.node(batch.step());
     Run.Reply reply =
-        run.request(path + " from m" + batch.first().number, () -> http.postJson(path, request));
+        run.request(
+            path + " from m" + batch.first().number,
+            () -> http.post(path, Map.of("Content-Type", "application/json"), request));
     return new Result(reply.outcome(), reply.id());
   }
 
@@ -299,8 +302,7 @@ final class Publisher {
   private List<Result> overTcp(List<Batch> batches) {
     List<Result> results = new ArrayList<>();
     Outcome ifBroken = Outcome.REJECTED;
-    try (NsqConnection connection =
-        NsqConnection.open(run.node(batches.get(0).step()).addresses.tcp())) {
+    try (NsqConnection connection = run.node(batches.get(0).step()).connect()) {
       connection
           .readTimeout(Run.STALL_LIMIT)
           .identify("{\"client_id\":\"model\",\"message_ids\":true}");

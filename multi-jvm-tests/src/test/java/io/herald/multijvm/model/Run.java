@@ -2,9 +2,8 @@ package io.herald.multijvm.model;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.multijvm.HttpProbe;
+import io.herald.config.NodeRuntime;
 import io.herald.multijvm.WorkDirectory;
-import io.herald.multijvm.faults.harness.LoggedDisruptions;
 import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.ChannelHistory;
@@ -12,20 +11,18 @@ import io.herald.multijvm.faults.history.Checker;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
-import io.herald.multijvm.faults.history.Limits;
 import io.herald.multijvm.faults.history.Message;
 import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -37,13 +34,9 @@ final class Run {
 
   private static final List<String> CHANNELS = List.of("c", "d");
 
-  /** How long an idle node may take for what has no response, such as storing a FIN. */
-  private static final Duration LATE = Duration.ofSeconds(3);
-
   /** How long a node may make no progress, on an idle machine. Retries back off for up to 30 s. */
   static final Duration STALL_LIMIT = Duration.ofSeconds(Long.getLong("model.stall-seconds", 50));
 
-  private static final AtomicInteger RUNS = new AtomicInteger();
   private static final Pattern NUMBER = Pattern.compile("<m(\\d+)>");
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -62,26 +55,27 @@ final class Run {
    */
   record Content(Message message, String payload, boolean isPoison) {}
 
-  final Deployment deployment;
+  final Deployment<?> deployment;
+  final ExecutorService threads = NodeRuntime.current().pool("model", 64);
   final Tally tally;
   final History history;
   final List<TopicHistory> topics;
   final List<Consumer> consumers = new CopyOnWriteArrayList<>();
   final Map<Long, Content> contents = new ConcurrentHashMap<>();
 
-  private final long startMillis = System.currentTimeMillis();
+  private final long startMillis;
   private final AtomicReference<Throwable> failure = new AtomicReference<>();
-  private volatile Duration late = LATE;
 
   /** Whether no other step runs. */
   volatile boolean isStepAlone = true;
 
-  Run(Deployment deployment, Tally tally) throws IOException {
+  Run(Deployment<?> deployment, Tally tally, int number) throws IOException {
     this.deployment = deployment;
     this.tally = tally;
-    this.history = new History(WorkDirectory.newLog("model"), System::currentTimeMillis);
-    String suffix = Integer.toString(RUNS.incrementAndGet());
-    this.topics = TOPICS.stream().map(each -> history.topic(each + suffix)).toList();
+    this.history = new History(WorkDirectory.newLog("model"), deployment::millis);
+    this.startMillis = deployment.millis();
+
+    this.topics = TOPICS.stream().map(each -> history.topic(each + number)).toList();
     topics.forEach(topic -> CHANNELS.forEach(topic::channel));
   }
 
@@ -123,17 +117,17 @@ final class Run {
   }
 
   Reply get(Deployment.Node node, String path) throws InterruptedException {
-    return request("GET " + path, () -> node.http().get(path));
+    return request("GET " + path, () -> node.get(path));
   }
 
   Reply post(Deployment.Node node, String path, String body) throws InterruptedException {
-    return request("POST " + path, () -> node.http().post(path, body));
+    return request("POST " + path, () -> node.post(path, Map.of(), body));
   }
 
   /** Sends a request, and classifies its outcome as docs/guide/errors.md does. */
-  Reply request(String what, Callable<HttpProbe.Response> send) throws InterruptedException {
+  Reply request(String what, Callable<Deployment.Response> send) throws InterruptedException {
     try {
-      HttpProbe.Response response = send.call();
+      Deployment.Response response = send.call();
       int status = response.status();
       note("%s -> %d %s".formatted(what, status, response.text()));
       if (status == 500) {
@@ -143,8 +137,9 @@ final class Run {
           status == 200
               ? Outcome.OK
               : status <= 503 && status != 502 ? Outcome.REJECTED : Outcome.UNKNOWN;
-      JsonNode json = response.text().startsWith("{") ? response.json() : JSON.missingNode();
-      return new Reply(outcome, status, json, response.header("Herald-Message-Id").orElse(""));
+      JsonNode json =
+          response.text().startsWith("{") ? JSON.readTree(response.body()) : JSON.missingNode();
+      return new Reply(outcome, status, json, response.messageId());
     } catch (InterruptedException e) {
       throw e;
     } catch (Exception broken) {
@@ -217,29 +212,18 @@ final class Run {
       throw new IllegalStateException(cause);
     }
     deployment.checkAlive();
-    late = Collections.max(List.of(late, Await.scaled(LATE)));
   }
 
   /** Adds the failovers and moves that the nodes have logged to the history. */
   void readLogs() {
-    if (deployment.store != Store.EMBEDDED) {
-      LoggedDisruptions.tell(deployment.outputs(), history, startMillis - 1000); // in whole seconds
-    }
+    deployment.tellDisruptions(history, startMillis);
   }
 
   /** Throws the first violation in the history, if there is one. All clients must have stopped. */
   void checkHistory() {
     readLogs();
-    Limits usual = Limits.DEFAULT;
-    Limits limits =
-        new Limits(
-            usual.settle(),
-            late,
-            usual.recovery(),
-            usual.duplicateShare(),
-            usual.residentBytes(),
-            Duration.ofMillis(TopicHistory.CLOCK_ERROR_MILLIS));
-    List<Finding> findings = new Checker(limits).check(history);
+
+    List<Finding> findings = new Checker(deployment.limits()).check(history);
     findings.forEach(finding -> note(finding.getMessage()));
     if (!findings.isEmpty()) {
       throw findings.get(0);

@@ -13,7 +13,11 @@ record Script(List<String> lines) {
   static final String AND = " & ";
 
   static Script parse(String text) {
-    return new Script(text.lines().map(String::trim).filter(line -> !line.isEmpty()).toList());
+    return new Script(
+        text.lines()
+            .map(String::trim)
+            .filter(line -> !line.isEmpty() && !line.startsWith("#"))
+            .toList());
   }
 
   static List<Step> steps(String line) {

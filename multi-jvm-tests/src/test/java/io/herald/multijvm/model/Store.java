@@ -6,7 +6,11 @@ enum Store {
   REPLICATED(3),
   /** The replicated store, with steps that add, lose and remove nodes. */
   ELASTIC(3),
-  CASSANDRA(2);
+  CASSANDRA(2),
+  /** The embedded store in the simulation. */
+  SIMULATED(1),
+  /** The replicated store in the simulation, with a model of Raft. */
+  SIMULATED_CLUSTER(3);
 
   final int nodes;
 
@@ -17,5 +21,9 @@ enum Store {
   /** Whether messages are on the nodes' disks, which archives and backups require. */
   boolean isOnDisk() {
     return this != CASSANDRA;
+  }
+
+  boolean isSimulated() {
+    return this == SIMULATED || this == SIMULATED_CLUSTER;
   }
 }

@@ -10,6 +10,7 @@ import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
 import io.herald.config.ArchiveSettings;
 import io.herald.config.HeapBudget;
+import io.herald.config.NodeClock;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ObjectStore.Digest;
 import io.herald.persistence.archive.ObjectStore.Page;
@@ -108,8 +109,8 @@ public final class ObjectArchive implements SegmentArchive {
     if (bytesPerSecond == 0) {
       return bytes -> 0;
     }
-    var throttle = new ByteThrottle(bytesPerSecond, System.nanoTime());
-    return bytes -> throttle.charge(bytes, System.nanoTime());
+    var throttle = new ByteThrottle(bytesPerSecond, NodeClock.monotonicNanos());
+    return bytes -> throttle.charge(bytes, NodeClock.monotonicNanos());
   }
 
   /**

@@ -1,8 +1,7 @@
 package io.herald.persistence.archive;
 
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
-
-import io.herald.config.DaemonThread;
+import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.protocol.text.GoDuration;
 import java.io.IOException;
@@ -13,12 +12,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -31,19 +27,19 @@ import java.util.function.LongUnaryOperator;
  */
 final class Workers {
   private static final ThreadLocal<Call<?>> CURRENT = new ThreadLocal<>();
-  private static final ScheduledThreadPoolExecutor TIMER = timer();
 
   /** Closing a connection can block, so the timer does not do it. */
-  private static final Executor ABORTS = new DaemonThread("herald-archive-abort").pool(4);
+  private static final NodeRuntime.Local<Executor> ABORTS =
+      new NodeRuntime.Local<>(() -> NodeRuntime.current().pool("herald-archive-abort", 4));
 
   /** How often a paused call reports progress, and so notices that it has been canceled. */
   private static final long PAUSE_STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  private final ThreadPoolExecutor pool;
+  private final ExecutorService pool;
   private final LongUnaryOperator pauseNanos;
   private final Duration timeout;
   private final Set<Call<?>> running = ConcurrentHashMap.newKeySet();
-  private volatile long progressNanos = System.nanoTime();
+  private volatile long progressNanos = NodeClock.monotonicNanos();
   private volatile boolean isClosed;
 
   Workers(String name, int threads, Duration timeout) {
@@ -54,37 +50,21 @@ final class Workers {
   Workers(String name, int threads, Duration timeout, LongUnaryOperator pauseNanos) {
     this.pauseNanos = pauseNanos;
     this.timeout = timeout;
-    this.pool =
-        new ThreadPoolExecutor(
-            threads,
-            threads,
-            30,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            new DaemonThread(name));
-    pool.allowCoreThreadTimeOut(true);
-  }
-
-  private static ScheduledThreadPoolExecutor timer() {
-    var timer = new ScheduledThreadPoolExecutor(1, new DaemonThread("herald-archive-timer"));
-    timer.setRemoveOnCancelPolicy(true);
-    timer.setKeepAliveTime(1, TimeUnit.MINUTES);
-    timer.allowCoreThreadTimeOut(true);
-    return timer;
+    this.pool = NodeRuntime.current().pool(name, threads);
   }
 
   /** Queues a call. If the returned future is canceled first, the call does not start. */
   <T> CompletableFuture<T> submit(Blocking<T> work) {
     var call = new Call<>(work);
     call.watch();
-    var unused = call.result.whenComplete((value, failure) -> call.finish());
-    pool.execute(call);
+    Future<?> queued = pool.submit(call);
+    var unused = call.result.whenComplete((value, failure) -> call.finish(queued));
     return call.result;
   }
 
   /** The longest time for which a running call has made no progress. */
   Duration silence() {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     return Duration.ofNanos(
         running.stream().mapToLong(call -> now - call.ownProgressNanos).max().orElse(0));
   }
@@ -92,7 +72,7 @@ final class Workers {
   /** Waits for another call, and counts its completion as progress. */
   static <T> T await(CompletableFuture<T> call) throws IOException {
     try {
-      T value = call.join();
+      T value = NodeRuntime.current().await(call);
       progress();
       return value;
     } catch (CancellationException e) {
@@ -148,7 +128,7 @@ final class Workers {
   private final class Call<T> implements Runnable {
     private final Blocking<T> work;
     private final CompletableFuture<T> result = new CompletableFuture<>();
-    private volatile long ownProgressNanos = System.nanoTime();
+    private volatile long ownProgressNanos = NodeClock.monotonicNanos();
     private volatile boolean isStarted;
     private volatile Runnable abort = () -> {};
     private volatile Future<?> check;
@@ -162,11 +142,11 @@ final class Workers {
       CURRENT.set(this);
       try {
         checkIsWanted();
-        ownProgressNanos = System.nanoTime();
+        ownProgressNanos = NodeClock.monotonicNanos();
         isStarted = true;
         running.add(this);
         T value = work.run();
-        progressNanos = System.nanoTime();
+        progressNanos = NodeClock.monotonicNanos();
         CURRENT.remove();
         result.complete(value);
       } catch (Throwable failure) {
@@ -179,15 +159,17 @@ final class Workers {
 
     void advance() throws IOException {
       checkIsWanted();
-      ownProgressNanos = System.nanoTime();
+      ownProgressNanos = NodeClock.monotonicNanos();
       progressNanos = ownProgressNanos;
     }
 
     void pauseFor(int bytes) throws IOException {
       advance();
       long left = pauseNanos.applyAsLong(bytes);
-      for (long end = System.nanoTime() + left; left > 0; left = end - System.nanoTime()) {
-        LockSupport.parkNanos(Math.min(left, PAUSE_STEP_NANOS));
+      for (long end = NodeClock.monotonicNanos() + left;
+          left > 0;
+          left = end - NodeClock.monotonicNanos()) {
+        NodeRuntime.current().pause(Math.min(left, PAUSE_STEP_NANOS));
         advance();
       }
     }
@@ -199,28 +181,28 @@ final class Workers {
     }
 
     void watch() {
-      long now = System.nanoTime();
+      long now = NodeClock.monotonicNanos();
       long idle = now - ownProgressNanos;
       long left = timeout.toNanos() - (isStarted ? idle : Math.min(idle, now - progressNanos));
       if (result.isDone()) {
         return;
       }
       if (left > 0) {
-        check = TIMER.schedule(this::watch, left, NANOSECONDS);
+        check = NodeRuntime.current().schedule(left, this::watch);
       } else if (result.completeExceptionally(
           new IOException("no response for " + GoDuration.format(timeout)))) {
-        ABORTS.execute(abort);
+        ABORTS.get().execute(abort);
       }
     }
 
-    void finish() {
+    void finish(Future<?> queued) {
       running.remove(this); // its thread may stay blocked forever
       Future<?> scheduled = check;
       if (scheduled != null) {
         scheduled.cancel(false);
       }
       if (!isStarted) {
-        pool.remove(this);
+        queued.cancel(false); // releases the work
       }
     }
   }

@@ -1,14 +1,16 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
+import io.herald.config.NodeRuntime;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 
 /**
  * Fsyncs every written file within the sync interval and updates its sparse index. This limits both
@@ -20,15 +22,45 @@ final class BackgroundSync {
   private final Runnable writeBack;
   private final Map<LogFile, EventLog> written = new ConcurrentHashMap<>();
   private final FsyncThreads fsync;
-  private final ScheduledExecutorService timer;
+  private final long intervalNanos;
+  private final ExecutorService thread = NodeRuntime.current().pool("herald-store-sync", 1);
+  private volatile boolean isClosed;
+  private volatile Future<?> timer;
 
   BackgroundSync(StoreMonitor monitor, EmbeddedStoreSettings settings, Runnable writeBack) {
     this.monitor = monitor;
     this.writeBack = writeBack;
-    this.fsync = new FsyncThreads(new DaemonThread("herald-store-sync"), settings.fsyncThreads());
-    this.timer = Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-store-sync"));
-    long nanos = settings.syncInterval().toNanos();
-    var unused = timer.scheduleWithFixedDelay(this::syncAll, nanos, nanos, TimeUnit.NANOSECONDS);
+    this.fsync = new FsyncThreads("herald-store-sync", settings.fsyncThreads());
+    this.intervalNanos = settings.syncInterval().toNanos();
+    scheduleRound();
+  }
+
+  private void scheduleRound() {
+    timer =
+        NodeRuntime.current()
+            .schedule(
+                intervalNanos,
+                () -> {
+                  var unused =
+                      round()
+                          .whenComplete(
+                              (done, failure) -> {
+                                if (!isClosed) {
+                                  scheduleRound();
+                                }
+                              });
+                });
+  }
+
+  /** One thread runs all rounds, so none is still syncing when a later one ends. */
+  private CompletableFuture<Void> round() {
+    try {
+      return CompletableFuture.runAsync(this::syncWritten, thread);
+    } catch (RejectedExecutionException closed) {
+      return CompletableFuture.completedFuture(null);
+    } catch (OutOfMemoryError noThread) {
+      return CompletableFuture.failedFuture(noThread);
+    }
   }
 
   /**
@@ -42,10 +74,14 @@ final class BackgroundSync {
   }
 
   /** Fsyncs everything written so far. A failure makes the store unhealthy. */
-  synchronized void syncAll() { // so that no other thread is still syncing on return
+  void syncAll() {
+    NodeRuntime.current().await(round());
+  }
+
+  private void syncWritten() {
     writeBack.run();
     var files = new ArrayList<Runnable>();
-    Map.copyOf(written).forEach((file, log) -> files.add(() -> sync(file, log)));
+    new HashMap<>(written).forEach((file, log) -> files.add(() -> sync(file, log)));
     fsync.runAll(files);
   }
 
@@ -66,15 +102,10 @@ final class BackgroundSync {
 
   /** Stops the timer and fsyncs the remaining files. Returns whether that succeeded. */
   boolean close() {
-    timer.shutdown();
-    try {
-      if (!timer.awaitTermination(1, TimeUnit.MINUTES)) {
-        timer.shutdownNow();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
+    isClosed = true;
+    timer.cancel(false);
     syncAll();
+    thread.shutdown();
     fsync.close();
     return written.isEmpty();
   }

@@ -2,6 +2,8 @@ package io.herald.persistence.journal;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.herald.config.NodeRuntime;
+import io.herald.config.RandomName;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -15,7 +17,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
-import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -63,7 +64,7 @@ public final class Checkpoint implements AutoCloseable {
 
   public Checkpoint(EmbeddedStore store) {
     this.store = store;
-    this.links = store.dataDirectory().trash().resolve(PREFIX + UUID.randomUUID());
+    this.links = store.dataDirectory().trash().resolve(RandomName.of(PREFIX));
   }
 
   /**
@@ -102,7 +103,7 @@ public final class Checkpoint implements AutoCloseable {
 
   private EventLog afterWrites(String persistenceId) throws IOException {
     try {
-      return store.afterWrites(persistenceId).join();
+      return NodeRuntime.current().await(store.afterWrites(persistenceId));
     } catch (CompletionException unreadable) {
       throw new IOException(EmbeddedStore.unwrap(unreadable).getMessage(), unreadable);
     }

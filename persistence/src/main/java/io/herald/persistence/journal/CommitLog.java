@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
+import io.herald.config.NodeRuntime;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -15,11 +15,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -51,8 +49,7 @@ final class CommitLog {
   private final long unwrittenBytesMax;
   private final StoreMonitor monitor;
   private final FsyncThreads fsync;
-  private final ExecutorService flusher =
-      Executors.newSingleThreadExecutor(new DaemonThread("herald-store-flush"));
+  private final ExecutorService flusher = NodeRuntime.current().pool("herald-store-flush", 1);
 
   private final ReentrantLock offering = new ReentrantLock();
   private volatile boolean offersEnded;
@@ -72,7 +69,7 @@ final class CommitLog {
     this.fileBytesMax = settings.commitLogBytes();
     this.unwrittenBytesMax = settings.commitLogBufferBytes();
     this.monitor = monitor;
-    this.fsync = new FsyncThreads(new DaemonThread("herald-store-flush"), settings.fsyncThreads());
+    this.fsync = new FsyncThreads("herald-store-flush", settings.fsyncThreads());
   }
 
   /**
@@ -210,7 +207,7 @@ final class CommitLog {
           "the commit log is full because its batches cannot be written to their log" + " files");
     }
     CommitFile full = active;
-    CommitFile flushed = flushing.join();
+    CommitFile flushed = NodeRuntime.current().await(flushing);
     active = flushed == null ? create() : flushed;
     flushing = CompletableFuture.supplyAsync(() -> flushWithRetries(full), flusher);
   }
@@ -228,7 +225,7 @@ final class CommitLog {
         if (closing) {
           throw new CompletionException(e);
         }
-        LockSupport.parkNanos(RETRY_NANOS);
+        NodeRuntime.current().pause(RETRY_NANOS);
       }
     }
   }
@@ -318,7 +315,7 @@ final class CommitLog {
       offering.unlock();
     }
     try {
-      CommitFile other = flushing.join();
+      CommitFile other = NodeRuntime.current().await(flushing);
       if (other != null) {
         other.delete();
       }

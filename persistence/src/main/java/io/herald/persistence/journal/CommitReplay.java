@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.config.Incident;
+import io.herald.config.NodeClock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -64,7 +65,7 @@ final class CommitReplay {
 
   /** Renames the file, because a later replay could overwrite newer events. */
   private static void keep(Path path) throws IOException {
-    Path kept = Files.move(path, Path.of(path + "." + System.currentTimeMillis() + ".damaged"));
+    Path kept = Files.move(path, Path.of(path + "." + NodeClock.millis() + ".damaged"));
     Incident.DISK_DAMAGE.report();
     LOG.warn(
         "Found damaged data: the commit log is unreadable before its end, so acknowledged writes"

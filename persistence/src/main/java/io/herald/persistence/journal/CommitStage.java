@@ -1,19 +1,19 @@
 package io.herald.persistence.journal;
 
 import akka.Done;
-import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
+import io.herald.config.NodeRuntime;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.BlockingQueue;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Writes batches, makes them as durable as its {@link Durability} requires, makes them visible to
@@ -26,6 +26,17 @@ interface CommitStage extends AutoCloseable {
   /** Commits everything submitted so far, then stops. */
   @Override
   void close();
+
+  /** Lets a thread finish its tasks, and stops it. */
+  static void stop(ExecutorService thread) {
+    var finished = new CompletableFuture<Void>();
+    thread.execute(
+        () -> {
+          thread.shutdown();
+          finished.complete(null);
+        });
+    NodeRuntime.current().await(finished);
+  }
 
   /**
    * A batch that is waiting to be committed.
@@ -60,9 +71,17 @@ interface CommitStage extends AutoCloseable {
         return;
       }
       try {
-        thread.execute(() -> write(commit));
+        thread.execute(() -> writeUnlessClosed(commit));
       } catch (RejectedExecutionException e) {
         commit.fail(new IOException("the store is closed", e));
+      }
+    }
+
+    private void writeUnlessClosed(Commit commit) {
+      if (thread.isShutdown()) {
+        commit.fail(new IOException("the store is closed"));
+      } else {
+        write(commit);
       }
     }
 
@@ -88,12 +107,7 @@ interface CommitStage extends AutoCloseable {
     @Override
     public void close() {
       if (thread != null) {
-        thread.shutdown();
-        try {
-          var unused = thread.awaitTermination(Long.MAX_VALUE, TimeUnit.NANOSECONDS);
-        } catch (InterruptedException e) {
-          Thread.currentThread().interrupt();
-        }
+        stop(thread);
       }
     }
   }
@@ -108,24 +122,21 @@ interface CommitStage extends AutoCloseable {
    * EventLog#canReserve} excludes, such as the first batch in a file.
    */
   final class GroupCommit implements CommitStage {
-    private static final Commit STOP = new Commit(null, null);
 
     private final StoreMonitor monitor;
     private final CommitLog commitLog;
     private final long directBytes;
     private final FsyncThreads fsync;
-    private final BlockingQueue<Commit> queue = new LinkedBlockingQueue<>();
-    private final Thread thread = new Thread(this::run, "herald-store-commit");
+    private final Queue<Commit> queue = new ConcurrentLinkedQueue<>();
+    private final ExecutorService thread = NodeRuntime.current().pool("herald-store-commit", 1);
+    private final AtomicBoolean isScheduled = new AtomicBoolean();
     private volatile boolean open = true;
 
     GroupCommit(StoreMonitor monitor, CommitLog commitLog, EmbeddedStoreSettings settings) {
       this.monitor = monitor;
       this.commitLog = commitLog;
       this.directBytes = settings.directCommitBytes();
-      this.fsync =
-          new FsyncThreads(new DaemonThread("herald-store-commit"), settings.fsyncThreads());
-      thread.setDaemon(true);
-      thread.start();
+      this.fsync = new FsyncThreads("herald-store-commit", settings.fsyncThreads());
     }
 
     @Override
@@ -133,31 +144,33 @@ interface CommitStage extends AutoCloseable {
       queue.add(commit);
       if (!open && queue.remove(commit)) {
         commit.fail(new IOException("the store is closed"));
+      } else if (isScheduled.compareAndSet(false, true)) {
+        try {
+          thread.execute(this::commitQueued);
+        } catch (RejectedExecutionException | OutOfMemoryError noThread) {
+          isScheduled.set(false);
+          if (queue.remove(commit)) {
+            commit.fail(new IOException("the store cannot start its commit thread", noThread));
+          }
+        }
       }
     }
 
-    private void run() {
+    private void commitQueued() {
+      isScheduled.set(false);
       var group = new ArrayList<Commit>();
-      boolean last = false;
-      while (!last) {
-        try {
-          group.add(queue.take());
-        } catch (InterruptedException e) {
-          // The store never interrupts this thread, because that would close the files it is
-          // writing.
-          continue;
-        }
-        queue.drainTo(group);
-        last = group.remove(STOP);
-        try {
+      for (Commit next = queue.poll(); next != null; next = queue.poll()) {
+        group.add(next);
+      }
+      try {
+        if (!group.isEmpty()) {
           commit(group);
-        } catch (Throwable e) {
-          // For example an OutOfMemoryError: fail these batches and continue with the next group.
-          monitor.failed("group commit", e);
-          group.forEach(commit -> commit.log().rollBack(e));
-          group.forEach(commit -> commit.fail(e));
         }
-        group.clear();
+      } catch (Throwable e) {
+        // For example an OutOfMemoryError: fail these batches and continue with the next group.
+        monitor.failed("group commit", e);
+        group.forEach(commit -> commit.log().rollBack(e));
+        group.forEach(commit -> commit.fail(e));
       }
     }
 
@@ -233,12 +246,8 @@ interface CommitStage extends AutoCloseable {
     @Override
     public void close() {
       open = false;
-      queue.add(STOP);
-      try {
-        thread.join();
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      }
+      thread.execute(this::commitQueued);
+      stop(thread);
       fsync.close();
     }
 

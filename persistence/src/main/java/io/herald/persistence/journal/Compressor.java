@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.DaemonThread;
+import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -15,7 +16,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,9 +71,11 @@ public final class Compressor implements Compression {
   // Guarded by this.
   private final Set<String> changed = new LinkedHashSet<>();
   private final Map<String, Job> queue = new LinkedHashMap<>();
-  private Thread thread;
+  private ExecutorService thread; // null until started
+  private boolean isScheduled; // a task is queued or running
+  private Future<?> timer = CompletableFuture.completedFuture(null);
   private long delayNanos;
-  private long hurriedNanos = System.nanoTime();
+  private long hurriedNanos = NodeClock.monotonicNanos();
   private long restEndNanos = hurriedNanos;
   private boolean isWorking;
   private boolean isFailing;
@@ -91,8 +97,9 @@ public final class Compressor implements Compression {
       policy = chosen;
       delayNanos = delay.toNanos();
       isWorking = true;
-      thread = new DaemonThread("herald-store-compress").newThread(this::run);
-      thread.start();
+      isScheduled = true;
+      thread = NodeRuntime.current().pool("herald-store-compress", 1);
+      thread.execute(() -> run(() -> check("the store", this::findAll)));
     }
   }
 
@@ -108,7 +115,7 @@ public final class Compressor implements Compression {
   /** Makes the thread look at a log again. */
   synchronized void changed(String persistenceId) {
     if (thread != null && changed.add(persistenceId)) {
-      notifyAll();
+      wake();
     }
   }
 
@@ -145,8 +152,8 @@ public final class Compressor implements Compression {
   @Override
   public synchronized void hurry() {
     // Includes the logs that are sealed but have not reached the queue yet.
-    hurriedNanos = System.nanoTime() + delayNanos;
-    notifyAll();
+    hurriedNanos = NodeClock.monotonicNanos() + delayNanos;
+    wake();
   }
 
   @Override
@@ -160,10 +167,10 @@ public final class Compressor implements Compression {
    */
   public synchronized void awaitBacklog(long bytesMax, Duration timeout)
       throws InterruptedIOException {
-    long deadline = System.nanoTime() + timeout.toNanos();
+    long deadline = NodeClock.monotonicNanos() + timeout.toNanos();
     try {
-      while (pendingBytes > bytesMax && isPending() && deadline - System.nanoTime() > 0) {
-        TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+      while (pendingBytes > bytesMax && isPending() && deadline - NodeClock.monotonicNanos() > 0) {
+        TimeUnit.NANOSECONDS.timedWait(this, deadline - NodeClock.monotonicNanos());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -171,10 +178,21 @@ public final class Compressor implements Compression {
     }
   }
 
-  private void run() {
-    check("the store", this::findAll);
-    for (Runnable next = next(); next != null; next = next()) {
-      next.run();
+  private synchronized void wake() {
+    if (thread != null && !isScheduled && !isClosed) {
+      isScheduled = true;
+      thread.execute(() -> run(() -> {}));
+    }
+  }
+
+  private void run(Runnable task) {
+    task.run();
+    synchronized (this) {
+      Runnable next = next();
+      isScheduled = next != null;
+      if (isScheduled) {
+        thread.execute(() -> run(next));
+      }
     }
   }
 
@@ -190,34 +208,33 @@ public final class Compressor implements Compression {
     enqueueAll(modified.keySet().stream().sorted(Comparator.comparing(modified::get)).toList());
   }
 
-  /** Waits for the next task; null once the store is closing. */
+  /** The next task; null if none is due, in which case a timer is set for the next one. */
   private synchronized Runnable next() {
     isWorking = false;
     notifyAll(); // for awaitBacklog
-    while (!isClosed) {
-      if (!changed.isEmpty()) {
-        String id = changed.iterator().next();
-        changed.remove(id);
-        isWorking = true;
-        return () -> check(id, () -> examine(id));
-      }
-      Job oldest = queue.isEmpty() ? null : queue.values().iterator().next();
-      long nanos = oldest == null ? Long.MAX_VALUE : nanosUntil(oldest);
-      if (nanos <= 0) {
-        return () -> attempt(oldest, () -> compress(oldest));
-      }
-      isFailing &= oldest != null;
-      try {
-        TimeUnit.NANOSECONDS.timedWait(this, nanos);
-      } catch (InterruptedException e) {
-        return null;
-      }
+    timer.cancel(false);
+    if (isClosed) {
+      return null;
+    } else if (!changed.isEmpty()) {
+      String id = changed.iterator().next();
+      changed.remove(id);
+      isWorking = true;
+      return () -> check(id, () -> examine(id));
+    } else if (queue.isEmpty()) {
+      isFailing = false;
+      return null;
     }
-    return null;
+    Job oldest = queue.values().iterator().next();
+    long nanos = nanosUntil(oldest);
+    if (nanos > 0) {
+      timer = NodeRuntime.current().schedule(nanos, this::wake);
+      return null;
+    }
+    return () -> attempt(oldest, () -> compress(oldest));
   }
 
   private long nanosUntil(Job job) {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     long delay = job.queuedNanos() - hurriedNanos <= 0 ? 0 : job.queuedNanos() + delayNanos - now;
     return Math.max(delay, restEndNanos - now);
   }
@@ -258,7 +275,7 @@ public final class Compressor implements Compression {
     Job old = queue.remove(id);
     pendingBytes += bytes - (old == null ? 0 : old.bytes());
     if (bytes > 0) {
-      queue.put(id, new Job(id, bytes, System.nanoTime()));
+      queue.put(id, new Job(id, bytes, NodeClock.monotonicNanos()));
     }
   }
 
@@ -276,12 +293,12 @@ public final class Compressor implements Compression {
 
   /** Runs a task. If it fails, its job is retried after the others. */
   private void attempt(Job job, EventLog.FileTask task) {
-    long begun = System.nanoTime();
+    long begun = NodeClock.monotonicNanos();
     try {
       task.run();
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
       if (!isClosed) {
-        failed(job, e, System.nanoTime() - begun);
+        failed(job, e, NodeClock.monotonicNanos() - begun);
       }
     }
   }
@@ -300,7 +317,7 @@ public final class Compressor implements Compression {
     synchronized (this) {
       failures++;
     }
-    String suffix = isClosed ? null : failureLog.suffix(System.nanoTime());
+    String suffix = isClosed ? null : failureLog.suffix(NodeClock.monotonicNanos());
     if (suffix != null) {
       LOG.warn(
           "Cannot read {} to find segments to compress: {}; they stay uncompressed until it changes"
@@ -316,10 +333,10 @@ public final class Compressor implements Compression {
     synchronized (this) {
       failures++;
       isFailing = true;
-      restEndNanos = System.nanoTime() + rest;
+      restEndNanos = NodeClock.monotonicNanos() + rest;
       enqueue(job.persistenceId(), job.bytes());
     }
-    String suffix = failureLog.suffix(System.nanoTime());
+    String suffix = failureLog.suffix(NodeClock.monotonicNanos());
     if (suffix != null) {
       LOG.warn(
           "Cannot compress {}: {}; its messages are intact, and compression will be retried{}",
@@ -331,18 +348,15 @@ public final class Compressor implements Compression {
 
   /** Abandons the current file and waits for the thread. An interrupt would close shared files. */
   void close() {
-    Thread running;
+    ExecutorService running;
     synchronized (this) {
       isClosed = true;
       running = thread;
+      timer.cancel(false);
       notifyAll();
     }
-    try {
-      if (running != null) {
-        running.join();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+    if (running != null) {
+      CommitStage.stop(running);
     }
   }
 

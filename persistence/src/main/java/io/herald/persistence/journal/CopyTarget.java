@@ -1,11 +1,12 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.NodeRuntime;
+import io.herald.config.RandomName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.function.LongFunction;
 
 /** A local log that receives what a {@link StoreCopy} has read on another node. Blocking. */
@@ -25,7 +26,7 @@ public final class CopyTarget {
 
   /** A log to which nothing else writes meanwhile. */
   public static CopyTarget of(EmbeddedStore store, String persistenceId) {
-    return new CopyTarget(store, store.afterWrites(persistenceId).join());
+    return new CopyTarget(store, NodeRuntime.current().await(store.afterWrites(persistenceId)));
   }
 
   /** Whether this process can read compressed files. */
@@ -47,7 +48,7 @@ public final class CopyTarget {
    * @throws IOException if the local disk fails or lacks the space
    */
   public boolean add(StoreCopy.FileOffer offer, LongFunction<ByteBuffer> parts) throws IOException {
-    Path temporary = store.dataDirectory().trash().resolve("copy-" + UUID.randomUUID());
+    Path temporary = store.dataDirectory().trash().resolve(RandomName.of("copy-"));
     if (DiskSpace.of(temporary.getParent()).freeBytes() < offer.bytes()) {
       throw new IOException("this node's disk has no space for " + log.persistenceId());
     }

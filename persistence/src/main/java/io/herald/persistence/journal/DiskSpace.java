@@ -2,7 +2,6 @@ package io.herald.persistence.journal;
 
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 
 /** The disk that a store writes to. Thread-safe; a call takes about a microsecond. */
 public interface DiskSpace {
@@ -125,7 +124,12 @@ public interface DiskSpace {
 
       @Override
       public void abortBackups() {
-        var unused = CompletableFuture.runAsync(() -> Checkpoint.endAll(data));
+        var unused =
+            store.async(
+                () -> {
+                  Checkpoint.endAll(data);
+                  return null;
+                });
       }
 
       /** Checked because writes to open files succeed even after the files have been deleted. */

@@ -7,6 +7,7 @@ import akka.persistence.AtomicWrite;
 import akka.persistence.PersistentRepr;
 import akka.persistence.journal.japi.AsyncWriteJournal;
 import io.herald.config.Durability;
+import io.herald.config.NodeClock;
 import io.herald.persistence.serialization.LazilyStored;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -45,7 +46,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
   @Override
   public Future<Iterable<Optional<Exception>>> doAsyncWriteMessages(
       Iterable<AtomicWrite> messages) {
-    long now = System.currentTimeMillis();
+    long now = NodeClock.millis();
     var rejections = new ArrayList<Optional<Exception>>();
     Map<String, List<List<LogRecord>>> writes = new LinkedHashMap<>(2);
     boolean anyRejected = false;

@@ -4,9 +4,9 @@ import akka.Done;
 import akka.actor.ClassicActorSystemProvider;
 import akka.actor.Extension;
 import akka.persistence.SnapshotSelectionCriteria;
-import io.herald.config.DaemonThread;
 import io.herald.config.Durability;
 import io.herald.config.Incident;
+import io.herald.config.NodeRuntime;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -23,7 +23,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
+import java.util.concurrent.ExecutorService;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -39,7 +39,12 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   private static final Logger log = LoggerFactory.getLogger(EmbeddedStore.class);
 
   /** Copying blocks on another node, so it must not use the store's small thread pool. */
-  private static final Executor COPYING = task -> new Thread(task, "herald-store-copy").start();
+  private static final Executor COPYING =
+      task -> {
+        ExecutorService thread = NodeRuntime.current().pool("herald-store-copy", 1);
+        thread.execute(task);
+        thread.shutdown();
+      };
 
   private final DataDirectory data;
   private final Durability durability;
@@ -93,9 +98,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             new CommitStage.CachedCommit(
                 monitor,
                 isPower || isReplicated ? null : commitLog,
-                isPower
-                    ? Executors.newSingleThreadExecutor(new DaemonThread("herald-store-cursors"))
-                    : null));
+                isPower ? NodeRuntime.current().pool("herald-store-cursors", 1) : null));
     this.trash = new Trash(storage, data);
     this.snapshots = new SnapshotFiles(data, storage, context.repairs());
   }

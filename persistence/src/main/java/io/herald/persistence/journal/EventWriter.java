@@ -5,6 +5,7 @@ import akka.actor.ExtendedActorSystem;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Adapter;
 import io.herald.config.Durability;
+import io.herald.config.NodeClock;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -62,8 +63,7 @@ public interface EventWriter {
       @Override
       public CompletableFuture<Done> saveSnapshot(
           String persistenceId, long sequenceNr, Object state) {
-        return store.saveSnapshot(
-            persistenceId, record(sequenceNr, state), System.currentTimeMillis());
+        return store.saveSnapshot(persistenceId, record(sequenceNr, state), NodeClock.millis());
       }
 
       @Override
@@ -99,7 +99,7 @@ public interface EventWriter {
       }
 
       private LogRecord record(long sequenceNr, Object payload) {
-        return converter.record(sequenceNr, System.currentTimeMillis(), payload, Option.empty());
+        return converter.record(sequenceNr, NodeClock.millis(), payload, Option.empty());
       }
     };
   }

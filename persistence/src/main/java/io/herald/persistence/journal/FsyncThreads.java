@@ -1,24 +1,23 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.NodeRuntime;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ExecutorService;
 
 /**
  * Fsyncs many files concurrently. File systems merge the journal commits of concurrent fsyncs:
  * eight files took 20 ms sequentially and 1.5 ms on eight threads (ext4, virtual disk).
  */
 final class FsyncThreads implements AutoCloseable {
-  private final ThreadPoolExecutor threads;
+  private final ExecutorService threads;
 
-  FsyncThreads(ThreadFactory factory, int threadCount) {
-    this.threads =
-        new ThreadPoolExecutor(
-            threadCount, threadCount, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), factory);
-    threads.allowCoreThreadTimeOut(true);
+  FsyncThreads(String name, int threadCount) {
+    this(NodeRuntime.current().pool(name, threadCount));
+  }
+
+  FsyncThreads(ExecutorService threads) {
+    this.threads = threads;
   }
 
   /**
@@ -30,7 +29,7 @@ final class FsyncThreads implements AutoCloseable {
     for (int n = all.length - 1; n >= 0; n--) {
       all[n] = CompletableFuture.runAsync(tasks.get(n), n == 0 ? Runnable::run : this::execute);
     }
-    CompletableFuture.allOf(all).join();
+    NodeRuntime.current().await(CompletableFuture.allOf(all));
   }
 
   /** Runs a task on another thread, or on this one if no thread can be created. */

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.NodeRuntime;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletionException;
@@ -32,7 +33,7 @@ public record LogChecksum(
       throws IOException {
     EventLog log;
     try {
-      log = store.afterWrites(persistenceId).join();
+      log = NodeRuntime.current().await(store.afterWrites(persistenceId));
     } catch (CompletionException e) {
       throw new IOException(FileErrors.describe(e.getCause()), e);
     }

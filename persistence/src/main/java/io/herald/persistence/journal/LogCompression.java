@@ -1,15 +1,15 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.NodeRuntime;
+import io.herald.config.RandomName;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
@@ -37,7 +37,7 @@ final class LogCompression {
   /** A file that would keep more than this fraction of its size is left alone. */
   private static final double RATIO_MAX = 0.9;
 
-  private static final long CLOSE_CHECK_MILLIS = 100;
+  private static final Duration CLOSE_CHECK = Duration.ofMillis(100);
 
   private final EmbeddedStore store;
   private final Storage storage;
@@ -127,16 +127,15 @@ final class LogCompression {
   /** See {@link Compressor#open}. */
   EventLog open(String persistenceId) throws IOException {
     CompletableFuture<EventLog> opening = store.afterWrites(persistenceId);
+    NodeRuntime runtime = NodeRuntime.current();
     while (!isClosing.getAsBoolean()) { // the store's executor may have stopped
-      try {
-        return opening.get(CLOSE_CHECK_MILLIS, TimeUnit.MILLISECONDS);
-      } catch (TimeoutException e) {
-        LOG.trace("Waiting for {}", persistenceId);
-      } catch (ExecutionException e) {
-        throw new IOException(FileErrors.describe(e.getCause()), e);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        break;
+      var ended = opening.handle((log, failure) -> true);
+      if (runtime.await(runtime.completeAfter(CLOSE_CHECK, ended, false))) {
+        try {
+          return opening.join();
+        } catch (CompletionException e) {
+          throw new IOException(FileErrors.describe(e.getCause()), e);
+        }
       }
     }
     throw new IOException("the store is closed");
@@ -180,7 +179,7 @@ final class LogCompression {
   }
 
   private void compress(EventLog log, LogFile file) throws IOException {
-    Path temporary = store.dataDirectory().trash().resolve("compress-" + UUID.randomUUID());
+    Path temporary = store.dataDirectory().trash().resolve(RandomName.of("compress-"));
     try (Storage.File original = storage.open(file.path())) {
       long bytes = original.bytes();
       long estimate = (long) (bytes * CompressedFileWriter.estimateRatio(original, bytes));

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.config.NodeRuntime;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
@@ -214,7 +215,7 @@ public final class StoreCopy {
 
   private static EventLog open(EmbeddedStore store, String id) throws IOException {
     try {
-      return store.afterWrites(id).join();
+      return NodeRuntime.current().await(store.afterWrites(id));
     } catch (CompletionException e) {
       throw new IOException(FileErrors.describe(e.getCause()), e);
     }

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.DaemonThread;
+import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
 import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,8 +13,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,12 +40,11 @@ final class StoreMonitor implements AutoCloseable {
   private final Storage storage;
   private final Path directory; // for log messages
   private final Map<Thread, Operation> running = new ConcurrentHashMap<>();
-  private final ScheduledExecutorService timer =
-      Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-store-watch"));
+  private volatile boolean isClosed;
   private volatile Operation
       stalled; // the oldest stalled operation; null if the disk is responding
   private final LogLimit stallLog = new LogLimit(STALL_LOG_INTERVAL);
-  private volatile StoreHealth lastWrite = new StoreHealth(true, "OK", Instant.now());
+  private volatile StoreHealth lastWrite = new StoreHealth(true, "OK", NodeClock.instant());
   private boolean isFailing; // the state that was last logged
   private long failedNanos;
   private Set<Operation> seen = Set.of(); // running at the last check
@@ -60,7 +58,14 @@ final class StoreMonitor implements AutoCloseable {
   /** Starts checking once a second. */
   StoreMonitor start() {
     var unused =
-        timer.scheduleWithFixedDelay(() -> check(System.nanoTime()), 1, 1, TimeUnit.SECONDS);
+        NodeRuntime.current()
+            .schedule(
+                TimeUnit.SECONDS.toNanos(1),
+                () -> {
+                  if (!isClosed) {
+                    start().check(NodeClock.monotonicNanos());
+                  }
+                });
     return this;
   }
 
@@ -76,12 +81,12 @@ final class StoreMonitor implements AutoCloseable {
 
   void succeeded() {
     if (!lastWrite.isHealthy()) {
-      lastWrite = new StoreHealth(true, "OK", Instant.now());
+      lastWrite = new StoreHealth(true, "OK", NodeClock.instant());
     }
   }
 
   synchronized void failed(String operation, Throwable cause) {
-    failedNanos = System.nanoTime();
+    failedNanos = NodeClock.monotonicNanos();
     StoreHealth before = lastWrite;
     if (failureLog.allows(failedNanos)) {
       isFailing = true;
@@ -91,19 +96,20 @@ final class StoreMonitor implements AutoCloseable {
           FileErrors.describe(cause));
       log.debug("Stack trace of the failed write", cause);
     }
-    Instant since = before.isHealthy() ? Instant.now() : before.since();
+    Instant since = before.isHealthy() ? NodeClock.instant() : before.since();
     lastWrite = new StoreHealth(false, operation + ": " + FileErrors.describe(cause), since);
   }
 
   /** Describes the stalled operation; empty if the disk is responding. */
   Optional<String> stall() {
-    return Optional.ofNullable(stalled).map(operation -> describe(operation, System.nanoTime()));
+    return Optional.ofNullable(stalled)
+        .map(operation -> describe(operation, NodeClock.monotonicNanos()));
   }
 
   /**
    * Checks for operations that take too long, and whether writes have stopped failing.
    *
-   * @param now {@code System.nanoTime()}
+   * @param now {@code NodeClock.monotonicNanos()}
    */
   synchronized void check(long now) {
     if (isFailing && lastWrite.isHealthy() && now - failedNanos >= FAILURE_LOG_INTERVAL.toNanos()) {
@@ -144,7 +150,7 @@ final class StoreMonitor implements AutoCloseable {
 
   private <T> T watched(String name, Path path, EmbeddedStore.Blocking<T> work) throws IOException {
     Thread thread = Thread.currentThread();
-    running.put(thread, new Operation(name, path, System.nanoTime()));
+    running.put(thread, new Operation(name, path, NodeClock.monotonicNanos()));
     try {
       return work.run();
     } finally {
@@ -164,7 +170,7 @@ final class StoreMonitor implements AutoCloseable {
 
   @Override
   public void close() {
-    timer.shutdownNow();
+    isClosed = true;
   }
 
   private final class WatchedStorage implements Storage {

@@ -1,12 +1,12 @@
 package io.herald.persistence.journal;
 
+import io.herald.config.RandomName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.UUID;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,7 +54,7 @@ record Trash(Storage storage, DataDirectory data) {
       PrivateDirectory.delete(snapshots);
       storage.syncDirectory(data.snapshots());
     }
-    Path entry = data.trash().resolve(UUID.randomUUID().toString());
+    Path entry = data.trash().resolve(RandomName.of(""));
     if (!Files.exists(snapshots)) {
       Files.move(journal, entry, StandardCopyOption.ATOMIC_MOVE);
       storage.syncDirectory(data.trash());

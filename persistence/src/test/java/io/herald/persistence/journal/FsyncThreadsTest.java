@@ -3,9 +3,9 @@ package io.herald.persistence.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.config.DaemonThread;
 import io.herald.testkit.Await;
 import java.util.List;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -16,10 +16,10 @@ class FsyncThreadsTest {
   void allTasksRunIfTheSystemHasNoMoreThreads() {
     try (var threads =
         new FsyncThreads(
-            task -> {
-              throw new OutOfMemoryError("unable to create native thread");
-            },
-            4)) {
+            Executors.newCachedThreadPool(
+                task -> {
+                  throw new OutOfMemoryError("unable to create native thread");
+                }))) {
       threads.runAll(List.of(done::incrementAndGet, done::incrementAndGet, done::incrementAndGet));
     }
     assertThat(done).hasValue(3);
@@ -38,7 +38,7 @@ class FsyncThreadsTest {
         () -> {
           throw new OutOfMemoryError("for a test");
         };
-    try (var threads = new FsyncThreads(new DaemonThread("test"), 4)) {
+    try (var threads = new FsyncThreads("test", 4)) {
       assertThatThrownBy(() -> threads.runAll(List.of(failing, slow)))
           .hasRootCauseInstanceOf(OutOfMemoryError.class);
     }

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -29,7 +30,7 @@ import java.util.stream.Stream;
 final class PowerCutStorage implements Storage {
   private final Storage.Disk disk = new Storage.Disk();
   private final Map<Object, Content> contents = new ConcurrentHashMap<>();
-  private final Map<Path, Optional<Content>> durableNames = new ConcurrentHashMap<>();
+  private final Map<Path, Optional<Content>> durableNames = new ConcurrentSkipListMap<>();
 
   /**
    * A power failure happens between operations: the thread that captures the image holds the write

@@ -24,7 +24,7 @@ public final class Receipt {
 
   final ConsumerSession session;
   final int attempt;
-  final long receivedAt;
+  public final long receivedAt;
 
   /** Its index among the deliveries of its channel. */
   final int position;

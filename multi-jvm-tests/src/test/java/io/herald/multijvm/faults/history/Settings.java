@@ -70,8 +70,8 @@ public final class Settings {
     return 1000 * Long.parseLong(seconds.replace("s", ""));
   }
 
-  /** Parses a size in whole mebibytes, such as {@code 2MiB}. */
-  static long bytes(String mebibytes) {
-    return Long.parseLong(mebibytes.replace("MiB", "")) << 20;
+  /** Parses a size in bytes or whole mebibytes, such as {@code 2MiB}. */
+  public static long bytes(String size) {
+    return Long.parseLong(size.replace("MiB", "")) << (size.endsWith("MiB") ? 20 : 0);
   }
 }

@@ -1,0 +1,109 @@
+package io.herald.config;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+
+/**
+ * What a node gets from its process besides Akka and the {@link NodeClock}: threads, timers, a heap
+ * and singletons. The simulation substitutes one for each of its nodes (decision 76). Thread-safe.
+ */
+public class NodeRuntime {
+  private static volatile NodeRuntime current = new NodeRuntime();
+
+  private final Map<Local<?>, Object> locals = new ConcurrentHashMap<>();
+
+  protected NodeRuntime() {}
+
+  /** The runtime of the calling code's node. */
+  public static NodeRuntime current() {
+    return current;
+  }
+
+  /** Replaces the runtime of this process. */
+  public static void install(NodeRuntime runtime) {
+    current = runtime;
+  }
+
+  /** A pool of daemon threads for blocking work. They exit when they are idle. */
+  public ExecutorService pool(String name, int threads) {
+    return new DaemonThread(name).pool(threads);
+  }
+
+  /** Runs a task after a delay. All tasks share a thread, so it must not block. */
+  public Future<?> schedule(long delayNanos, Runnable task) {
+    return Timer.THREAD.schedule(task, delayNanos, NANOSECONDS);
+  }
+
+  /** Blocks like {@link CompletableFuture#join}. Hold no lock that another thread may want. */
+  public <T> T await(CompletableFuture<T> future) {
+    return future.join();
+  }
+
+  /** Blocks for up to this long. Hold no lock that another thread may want. */
+  public void pause(long nanos) {
+    LockSupport.parkNanos(nanos);
+  }
+
+  /** The size of the heap, in bytes. */
+  public long heapBytes() {
+    return Runtime.getRuntime().maxMemory();
+  }
+
+  /** Like {@link CompletableFuture#completeOnTimeout}, on this runtime's timer. */
+  public final <T> CompletableFuture<T> completeAfter(
+      Duration timeout, CompletableFuture<T> future, T value) {
+    if (!future.isDone()) {
+      Future<?> timer = schedule(timeout.toNanos(), () -> future.complete(value));
+      var unused = future.whenComplete((result, failure) -> timer.cancel(false));
+    }
+    return future;
+  }
+
+  /** A singleton that is created on first use. Use it for all static state that changes. */
+  public static final class Local<T> implements Supplier<T> {
+    private record Value<T>(NodeRuntime owner, T value) {}
+
+    private final Supplier<T> factory;
+    private Value<T> last = new Value<>(null, null); // may be stale, but its fields are final
+
+    public Local(Supplier<T> factory) {
+      this.factory = factory;
+    }
+
+    @Override
+    public T get() {
+      Value<T> known = last;
+      return known.owner() == current ? known.value() : find(current);
+    }
+
+    @SuppressWarnings("unchecked") // only this method stores the value
+    private T find(NodeRuntime runtime) {
+      synchronized (this) {
+        if (!runtime.locals.containsKey(this)) { // not computeIfAbsent: it may use other singletons
+          runtime.locals.put(this, factory.get());
+        }
+      }
+      T value = (T) runtime.locals.get(this);
+      last = new Value<>(runtime, value);
+      return value;
+    }
+  }
+
+  private static final class Timer {
+    static final ScheduledThreadPoolExecutor THREAD =
+        new ScheduledThreadPoolExecutor(1, new DaemonThread("herald-timer"));
+
+    static {
+      THREAD.setRemoveOnCancelPolicy(true);
+    }
+  }
+}

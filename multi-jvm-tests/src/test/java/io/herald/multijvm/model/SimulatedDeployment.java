@@ -1,0 +1,387 @@
+package io.herald.multijvm.model;
+
+import akka.http.javadsl.model.ContentTypes;
+import akka.http.javadsl.model.HttpEntity;
+import akka.http.javadsl.model.HttpHeader;
+import akka.http.javadsl.model.HttpMethods;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.headers.RawHeader;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.ThrowableProxyUtil;
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.History;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.faults.history.Limits;
+import io.herald.multijvm.simulation.SimulatedNode;
+import io.herald.multijvm.simulation.SimulatedNode.Tuning;
+import io.herald.multijvm.simulation.Simulation;
+import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.multijvm.simulation.World;
+import io.herald.persistence.journal.SimulatedDisk;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.testkit.NsqConnection;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
+
+/** Nodes in a {@link Simulation}, for one script. It knows exactly when each fault is in effect. */
+final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> {
+  private static final Duration START_LIMIT = Duration.ofMinutes(1);
+
+  /** A FIN is stored within 100 ms; the rest is for the delays of the simulated threads. */
+  private static final Duration SETTLE = Duration.ofMillis(150);
+
+  private static final Duration LATE = Duration.ofMillis(250);
+
+  /** The default {@code --sync-interval}, and the time for one round. */
+  private static final long UNSYNCED_MILLIS = 1100;
+
+  /** How long the nodes may take to notice that a message between them was lost. */
+  private static final long AFTERMATH_MILLIS = 15_000;
+
+  private final Host clients = Host.running();
+  private final Simulation simulation = clients.simulation();
+  private final World world;
+  private final Tuning tuning;
+  private final Tally situations;
+  private final List<String> verbs = new ArrayList<>(); // of the steps that are running
+  private final List<Runnable> repairs = new ArrayList<>();
+  private final List<String> stackTraces = new ArrayList<>();
+  private CompletableFuture<Void> segmentChanged = new CompletableFuture<>();
+  private long disturbedUntil;
+  private Run run; // null until the script begins
+
+  /** A node's disk, and its process if it has one. */
+  final class Machine implements Node {
+    private final int index;
+    private final SimulatedDisk disk;
+    private SimulatedNode process; // null while it is down
+
+    private Machine(int index, Path directory) throws IOException {
+      this.index = index;
+      this.disk =
+          new SimulatedDisk(simulation, directory.resolve("node" + index), (256L << 20) / scale);
+    }
+
+    private SimulatedNode process() throws ConnectException {
+      if (process == null) {
+        throw new ConnectException("Connection refused");
+      }
+      return process;
+    }
+
+    @Override
+    public Response send(String method, String path, Map<String, String> headers, byte[] body)
+        throws IOException {
+      String type = headers.getOrDefault("Content-Type", "application/octet-stream");
+      HttpRequest request =
+          HttpRequest.create("http://localhost" + path)
+              .withMethod(HttpMethods.lookup(method).orElseThrow())
+              .withEntity(ContentTypes.parse(type), body)
+              .addHeaders(
+                  headers.entrySet().stream()
+                      .filter(each -> !each.getKey().equals("Content-Type"))
+                      .<HttpHeader>map(each -> RawHeader.create(each.getKey(), each.getValue()))
+                      .toList());
+      HttpResponse response = process().request(request).orElse(null);
+      if (response == null) {
+        run.fail(new Finding(Invariant.I9_RECOVERED, method + " " + path + " is never answered"));
+        throw new IOException("no response");
+      }
+      return new Response(
+          response.status().intValue(),
+          ((HttpEntity.Strict) response.entity()).getData().toArrayUnsafe(),
+          response.getHeader(MESSAGE_ID).map(HttpHeader::value).orElse(""));
+    }
+
+    @Override
+    public NsqConnection connect() throws IOException {
+      return NsqConnection.open(process().connect(), UnaryOperator.identity());
+    }
+
+    @Override
+    public boolean isRunning() {
+      return process != null;
+    }
+
+    /** Half of all crashes are in the middle of the disk's work, if there is any. */
+    @Override
+    public void stop(boolean isKill) {
+      SimulatedNode running = process;
+      if (running == null) {
+        return;
+      }
+      if (!isKill) {
+        await("stop", running.drain());
+      } else if (simulation.random().nextBoolean()) {
+        disk.crashAt(1 + simulation.random().nextInt(8));
+        clients.pause(TimeUnit.MILLISECONDS.toNanos(30));
+        situations.count("crash at a disk operation", !running.host.isAlive());
+      }
+      running.kill();
+      process = null;
+      disturbedUntil = Math.max(disturbedUntil, millis() + AFTERMATH_MILLIS);
+    }
+
+    @Override
+    public void freeze(Duration span) {
+      Host host = process.host;
+      host.freeze();
+      clients.pause(span.toNanos());
+      host.thaw();
+      disturb("freeze", 0, LATE.toMillis());
+    }
+  }
+
+  /** Starts the nodes, with their disks in a directory. */
+  SimulatedDeployment(Store store, int scale, Path directory, Tally situations) throws IOException {
+    super(store, scale);
+    this.situations = situations;
+    this.world = new World(simulation, store.nodes, scale, bucket);
+    this.tuning = Tuning.of(world);
+    world.onStored = this::onStored;
+    for (int index = 0; index < store.nodes; index++) {
+      nodes.add(new Machine(index, directory));
+    }
+  }
+
+  @Override
+  void begin(Run begun) {
+    run = begun;
+    run.note("scale " + scale + ", " + tuning);
+    world.raft.ifPresent(raft -> raft.onElection = this::onElection);
+    startAll();
+  }
+
+  private void onElection(long sinceNanos) {
+    long since = millis() - TimeUnit.NANOSECONDS.toMillis(simulation.nanos() - sinceNanos);
+    run.history.moved(since, millis() + AFTERMATH_MILLIS);
+    disturbedUntil = Math.max(disturbedUntil, millis() + AFTERMATH_MILLIS);
+    occurred("election");
+  }
+
+  private void onStored(Object record) {
+    occurred(record.getClass().getSimpleName());
+    if (record instanceof ManifestEvent && !(record instanceof ManifestEvent.SegmentOpened)) {
+      segmentChanged.complete(null);
+    }
+  }
+
+  private void occurred(String what) {
+    situations.count(what, true);
+    verbs.forEach(verb -> situations.count(what + " during " + verb, true));
+  }
+
+  /** Adds a line of a node's log to the trace. */
+  void log(ILoggingEvent event) {
+    String line =
+        "%s %s %s: %s"
+            .formatted(
+                Host.running().name,
+                event.getLevel(),
+                event.getLoggerName().replaceAll(".*\\.", ""),
+                event.getFormattedMessage());
+    if (event.getThrowableProxy() != null) {
+      line += "\n" + ThrowableProxyUtil.asString(event.getThrowableProxy());
+      stackTraces.add(line);
+    }
+    run.history.note(line);
+  }
+
+  /** Some waits end as soon as a segment changes, so that the next step overlaps that. */
+  @Override
+  void pass(Duration span) {
+    segmentChanged = new CompletableFuture<>();
+    boolean mayEndEarly = simulation.random().nextInt(3) == 0;
+    var unused = clients.await(mayEndEarly ? segmentChanged : new CompletableFuture<>(), span);
+  }
+
+  @Override
+  void step(Step step, boolean isRunning) {
+    if (isRunning) {
+      verbs.forEach(other -> situations.count(step.verb() + " during " + other, true));
+      verbs.add(step.verb());
+    } else {
+      verbs.remove(step.verb());
+    }
+  }
+
+  @Override
+  void inject(Step step) throws IOException {
+    Machine machine = node(step.number("node", 0));
+    int millis = step.number("millis", 0);
+    switch (step.verb()) {
+      case "power-cut" -> cutPower(step.is("all") ? running() : List.of(machine));
+      case "transfer" -> world.raft.orElseThrow().transfer(step.number("node", 0));
+      case "stall-disk" -> {
+        if (machine.isRunning()) {
+          machine.process.host.stallDisk(TimeUnit.MILLISECONDS.toNanos(millis));
+          disturb(step.verb(), 0, millis + LATE.toMillis());
+        }
+      }
+      case "fail-disk" -> {
+        machine.disk.fail(step.number("percent", 100));
+        repairLater(step, () -> machine.disk.fail(0));
+      }
+      case "isolate" -> {
+        world.isolated.add(machine.index);
+        repairLater(step, () -> world.isolated.remove(machine.index));
+      }
+      default -> {
+        world.resetPercent = step.number("percent", 0);
+        world.delayMillis = step.number("delay", 0);
+        repairLater(
+            step,
+            () -> {
+              world.resetPercent = 0;
+              world.delayMillis = 0;
+            });
+      }
+    }
+  }
+
+  private void repairLater(Step step, Runnable repair) {
+    int millis = step.number("millis", 0);
+    disturb(step.verb(), 0, millis + AFTERMATH_MILLIS);
+    repairs.add(repair);
+    clients.after(TimeUnit.MILLISECONDS.toNanos(millis), repair);
+  }
+
+  private void disturb(String how, long agoMillis, long forMillis) {
+    run.history.troubled(millis() - agoMillis, millis() + forMillis, how);
+    disturbedUntil = Math.max(disturbedUntil, millis() + forMillis);
+  }
+
+  /** With {@code --durability=process}, only the process dies, because the model allows no loss. */
+  private void cutPower(List<Machine> machines) throws IOException {
+    boolean isEmbedded = world.raft.isEmpty();
+    for (Machine machine : machines) {
+      machine.stop(true);
+      if (!isEmbedded || !tuning.acknowledgesBeforeFsync()) {
+        machine.disk.cutPower();
+      }
+    }
+    if (isEmbedded) {
+      run.topics.forEach(topic -> topic.mayLoseStoredFins = true);
+      disturb("power cut", UNSYNCED_MILLIS, 0);
+    }
+  }
+
+  @Override
+  void heal() {
+    repairs.forEach(Runnable::run);
+    repairs.clear();
+  }
+
+  @Override
+  boolean isPunctualSince(long millis) {
+    return disturbedUntil < millis && bucket.faults().isEmpty() && isComplete();
+  }
+
+  @Override
+  boolean isReusable() {
+    return false;
+  }
+
+  @Override
+  long millis() {
+    return simulation.millis();
+  }
+
+  @Override
+  Limits limits() {
+    Limits usual = Limits.DEFAULT;
+    return new Limits(
+        SETTLE,
+        LATE,
+        usual.recovery(),
+        usual.duplicateShare(),
+        usual.residentBytes(),
+        Duration.ZERO);
+  }
+
+  /** A node whose disk fails while it starts may exit, so the disks work again first. */
+  @Override
+  void startAll() {
+    for (Machine machine : nodes) {
+      if (machine.process == null) {
+        machine.disk.fail(0);
+        machine.process = new SimulatedNode(world, machine.index, machine.disk, tuning);
+      }
+    }
+    for (Machine machine : nodes) {
+      await("start", machine.process.started());
+    }
+  }
+
+  private void await(String what, CompletableFuture<Void> done) {
+    if (!clients.await(done, START_LIMIT)) {
+      throw new Finding(Invariant.I9_RECOVERED, "a node does not " + what);
+    } else if (done.isCompletedExceptionally()) {
+      Throwable cause = done.handle((never, failure) -> failure.getCause()).join();
+      throw unexpected("a node fails to " + what, cause);
+    }
+  }
+
+  private static Finding unexpected(String what, Throwable cause) {
+    Finding finding = new Finding(Invariant.I10_ORDERLY, what + ": " + cause);
+    finding.addSuppressed(cause);
+    return finding;
+  }
+
+  @Override
+  void shrinkDisks(int freeMebibytes) {
+    nodes.forEach(machine -> machine.disk.leaveFree(((long) freeMebibytes << 20) / scale));
+  }
+
+  @Override
+  void growDisks() {
+    shrinkDisks(Integer.MAX_VALUE);
+  }
+
+  @Override
+  void restore(byte[] backup, Map<String, byte[]> objects) throws IOException {
+    growDisks();
+    bucket.objects().putAll(objects);
+    nodes.get(0).disk.restore(backup);
+    startAll();
+  }
+
+  @Override
+  void tellDisruptions(History history, long sinceMillis) {} // they are recorded as they happen
+
+  @Override
+  void checkAlive() {
+    if (!simulation.failures().isEmpty()) {
+      throw unexpected("a task has failed", simulation.failures().get(0));
+    } else if (!stackTraces.isEmpty()) {
+      throw new Finding(
+          Invariant.I10_ORDERLY, "a node has logged a stack trace: " + stackTraces.get(0));
+    }
+  }
+
+  @Override
+  void checkLogs() {
+    checkAlive();
+  }
+
+  @Override
+  List<Path> logs() {
+    return List.of();
+  }
+
+  @Override
+  public void close() {
+    for (Machine machine : running()) {
+      machine.process.kill();
+    }
+  }
+}

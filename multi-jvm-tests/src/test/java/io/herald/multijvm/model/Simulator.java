@@ -1,0 +1,192 @@
+package io.herald.multijvm.model;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.UnsynchronizedAppenderBase;
+import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.model.Driver.Failure;
+import io.herald.multijvm.simulation.Determinism;
+import io.herald.multijvm.simulation.Simulation;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the model's scripts in the simulation, in a JVM with {@link Determinism#JVM_OPTIONS}. The
+ * seed decides the script, the nodes' limits and every delay. Each argument is a job:
+ *
+ * <pre>
+ *   NODES:SEED          one seed, on 1 or 3 nodes
+ *   NODES:SEED+COUNT    that many seeds
+ *   NODES:SEED+Ns       as many seeds as fit in N seconds
+ *   NODES:SEED=FILE     the scripts in a file, which empty lines separate
+ * </pre>
+ *
+ * <p>It prints one line with the trace hash for each script, and in the end the situations that
+ * have occurred. It shrinks the first failure and exits with 1.
+ */
+final class Simulator {
+  private static final long SHRINK_NANOS =
+      TimeUnit.SECONDS.toNanos(Long.getLong("model.shrink-seconds", 60));
+
+  private final Path directory;
+  private final Tally tally = new Tally();
+  private final Tally situations = new Tally();
+  private SimulatedDeployment deployment; // null between scripts
+  private long steps;
+
+  private record Result(Optional<Failure> failure, long hash, long events, long seconds) {}
+
+  private Simulator(Path directory) {
+    this.directory = directory;
+  }
+
+  public static void main(String[] jobs) throws Exception {
+    Determinism.install();
+    Path memory = Path.of("/dev/shm");
+    Path directory =
+        Files.isWritable(memory)
+            ? Files.createTempDirectory(memory, "herald-")
+            : WorkDirectory.create();
+    Simulator simulator = new Simulator(directory);
+    simulator.captureLog();
+    boolean hasPassed = true;
+    try {
+      for (int n = 0; n < jobs.length && hasPassed; n++) {
+        hasPassed = simulator.runJob(jobs[n]);
+      }
+    } finally {
+      WorkDirectory.delete(directory);
+    }
+    System.out.println("steps: " + simulator.tally + "\nsituations: " + simulator.situations);
+    System.exit(hasPassed ? 0 : 1);
+  }
+
+  private void captureLog() {
+    LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
+    context.reset();
+    var trace =
+        new UnsynchronizedAppenderBase<ILoggingEvent>() {
+          @Override
+          protected void append(ILoggingEvent event) {
+            if (deployment != null) {
+              deployment.log(event);
+            }
+          }
+        };
+    trace.start();
+    context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.WARN);
+    context
+        .getLogger("io.herald")
+        .setLevel(Level.toLevel(System.getProperty("model.log"), Level.INFO));
+    context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(trace);
+  }
+
+  private boolean runJob(String job) throws Exception {
+    String[] words = job.split("[:+=]", 3);
+    Store store = words[0].equals("1") ? Store.SIMULATED : Store.SIMULATED_CLUSTER;
+    long first = Long.parseLong(words[1]);
+    if (job.contains("=")) {
+      for (String script : Files.readString(Path.of(words[2])).split("\n\n", -1)) {
+        if (!check(store, first, Script.parse(script), job)) {
+          return false;
+        }
+      }
+      return true;
+    }
+    String limit = words.length > 2 ? words[2] : "1";
+    long count = Long.parseLong(limit.replace("s", ""));
+    String only = System.getProperty("model.features");
+    Set<String> features = only == null ? Set.of() : Set.of(only.split(",", -1));
+    long began = System.nanoTime();
+    long before = steps;
+    boolean hasPassed = true;
+    long seconds = 0;
+    for (long n = 0;
+        (hasPassed || Boolean.getBoolean("model.continue"))
+            && (limit.endsWith("s") ? seconds : n) < count;
+        n++) {
+      hasPassed &=
+          check(
+              store,
+              first + n,
+              Generator.script(first + n, store, features),
+              words[0] + ":" + (first + n));
+      seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - began);
+    }
+    System.out.printf("%s ran %d steps in %d s%n", job, steps - before, seconds);
+    return hasPassed;
+  }
+
+  private boolean check(Store store, long seed, Script script, String job) throws Exception {
+    Result result = run(store, seed, script);
+    steps += result.failure().map(Failure::steps).orElse(script.stepCount());
+    System.out.printf(
+        "%s hash %016x, %d events, %d simulated seconds%n",
+        job, result.hash(), result.events(), result.seconds());
+    if (result.failure().isPresent()) {
+      report(store, seed, script, job, result.failure().get());
+    }
+    return result.failure().isEmpty();
+  }
+
+  private void report(Store store, long seed, Script script, String job, Failure failure)
+      throws IOException {
+    System.out.printf("FAILED %s: %s%nreplay: make simulate JOBS=%s%n", job, failure, job);
+    Stream.of(failure.finding().getSuppressed())
+        .forEach(cause -> cause.printStackTrace(System.out));
+    long end = System.nanoTime() + SHRINK_NANOS;
+    Failure[] last = {failure};
+    Script shrunk =
+        script.shrink(
+            shorter -> {
+              Optional<Failure> again =
+                  System.nanoTime() - end > 0
+                      ? Optional.empty()
+                      : run(store, seed, shorter)
+                          .failure()
+                          .filter(each -> each.finding().invariant == failure.finding().invariant);
+              last[0] = again.orElse(last[0]);
+              return again.isPresent();
+            });
+    Path file = Files.writeString(Path.of(last[0].trace() + ".script"), shrunk + "\n");
+    System.out.printf(
+        "shrunk to:%n%s%n%s%nreplay: make simulate JOBS=%d:%d=%s%n",
+        shrunk, last[0], store.nodes, seed, file);
+  }
+
+  private Result run(Store store, long seed, Script script) {
+    Simulation simulation = new Simulation(seed);
+    int scale = simulation.oneOf(16, 64, 256);
+    boolean fillsDisk = script.toString().contains("small-disk"); // its reserve must hold cursors
+    try {
+      Optional<Failure> failure =
+          simulation.run(
+              () -> {
+                deployment =
+                    new SimulatedDeployment(store, fillsDisk ? 16 : scale, directory, situations);
+                try {
+                  return new Driver(() -> deployment, tally).run(script);
+                } finally {
+                  deployment = null;
+                }
+              });
+      WorkDirectory.delete(directory);
+      Files.createDirectory(directory);
+      return new Result(
+          failure,
+          simulation.hash(),
+          simulation.events(),
+          TimeUnit.NANOSECONDS.toSeconds(simulation.nanos()));
+    } catch (Exception broken) {
+      throw new IllegalStateException("seed " + seed + " with\n" + script, broken);
+    }
+  }
+}

@@ -1,0 +1,389 @@
+package io.herald.multijvm.simulation;
+
+import akka.actor.ActorRef;
+import akka.actor.Address;
+import akka.actor.BootstrapSetup;
+import akka.actor.ExtendedActorSystem;
+import akka.actor.setup.ActorSystemSetup;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.http.javadsl.model.AttributeKeys;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.RemoteAddress;
+import akka.persistence.query.PersistenceQuery;
+import akka.serialization.Serialization;
+import akka.serialization.SerializationExtension;
+import akka.serialization.Serializer;
+import akka.serialization.Serializers;
+import io.herald.broker.BrokerStore;
+import io.herald.broker.LocalBroker;
+import io.herald.broker.connection.TcpListener;
+import io.herald.broker.partition.TopicListener;
+import io.herald.broker.youzan.YouzanCommands;
+import io.herald.cluster.leadership.Leadership;
+import io.herald.cluster.leadership.SoleLeader;
+import io.herald.cluster.routing.RemoteWatch;
+import io.herald.config.HeraldVersion;
+import io.herald.config.LoadedSettings;
+import io.herald.config.NodeClock;
+import io.herald.config.NodeRuntime;
+import io.herald.config.Settings;
+import io.herald.config.SettingsLoader;
+import io.herald.http.NodeInfo;
+import io.herald.http.NodeStatus;
+import io.herald.http.NsqdRoutes;
+import io.herald.http.response.ClusterResponse;
+import io.herald.http.route.HttpGate;
+import io.herald.http.server.HttpRuntime;
+import io.herald.lookup.announce.Listing;
+import io.herald.lookup.announce.Nsqlookupds;
+import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.RegistryRules;
+import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.persistence.LocalBackupPart;
+import io.herald.persistence.PersistencePlugins;
+import io.herald.persistence.SealedSegments;
+import io.herald.persistence.archive.SimulatedArchive;
+import io.herald.persistence.journal.Backup;
+import io.herald.persistence.journal.EmbeddedReadJournal;
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.EventWriter;
+import io.herald.persistence.journal.RestoreMark;
+import io.herald.persistence.journal.SimulatedDisk;
+import io.herald.persistence.replicated.SimulatedRaft;
+import java.io.IOException;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Proxy;
+import java.lang.reflect.RecordComponent;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * One run of a node: the real store, broker and HTTP routes on a simulated host, wired as {@code
+ * io.herald.apps.Node} does. It has no gossip, lookups or HTTP server.
+ */
+public final class SimulatedNode {
+  private static final NodeRuntime.Local<SimulatedNode[]> OF_HOST =
+      new NodeRuntime.Local<>(() -> new SimulatedNode[1]);
+  private static final PersistencePlugins PLUGINS =
+      new PersistencePlugins(
+          "herald.persistence.embedded-journal",
+          "herald.persistence.embedded-snapshot-store",
+          EmbeddedReadJournal.IDENTIFIER);
+
+  /** The server's request timeout, and some more. */
+  private static final Duration REQUEST_LIMIT = Duration.ofSeconds(70);
+
+  public final Host host;
+  final World world;
+  final int index;
+  final Address address;
+  private final SimulatedDisk disk;
+  private final Tuning tuning;
+  private final Optional<SimulatedRaft.Member> member;
+  private final List<CompletableFuture<?>> requests = new ArrayList<>();
+  private final CompletableFuture<Void> started;
+  private SimulatedSockets sockets;
+  private ActorSystem<Void> system;
+  private EmbeddedStore store;
+  private LocalBroker broker;
+  private TcpListener tcp;
+  private HttpRuntime http;
+  private NsqdRoutes routes; // null unless the port is open
+
+  /** The sizes and timeouts that the seed chooses for all nodes, most of them tiny. */
+  public record Tuning(long heapBytes, int loops, List<String> flags, Map<String, Object> akka) {
+    public static Tuning of(World world) {
+      Simulation random = world.simulation;
+      Map<String, Object> akka = new HashMap<>();
+      String store = "herald.embedded-store.";
+      boolean isProcess = world.raft.isPresent() || random.oneOf(0, 0, 0, 1) == 1;
+      akka.put(store + "durability", isProcess ? "process" : "power");
+      akka.put(store + "segment-file-bytes", (1 << 20) / world.scale);
+      akka.put(store + "commit-log-bytes", random.oneOf(16, 128) << 10);
+      akka.put(store + "commit-log-buffer-bytes", random.oneOf(1, 64) << 10);
+      akka.put(store + "direct-commit-bytes", random.oneOf(2, 256) << 10);
+      akka.put(store + "index-interval-bytes", random.oneOf(256, 64 << 10));
+      akka.put(store + "roll-deleted-bytes", random.oneOf(1, 256) << 10);
+      akka.put(store + "read-chunk-bytes", random.oneOf(4, 256) << 10);
+      akka.put(store + "open-files-max", random.oneOf(8, 2048));
+      akka.put("herald.remote.append-window-count", random.oneOf(2, 128));
+      akka.put("herald.topic-idle-timeout", random.oneOf(100, 1000, 30_000) + "ms");
+      akka.put("akka.actor.default-dispatcher.throughput", random.oneOf(1, 64));
+      List<String> flags =
+          List.of(
+              "--store=" + (world.raft.isPresent() ? "replicated" : "embedded"),
+              "--retention-check-interval=" + random.oneOf(200, 1000) + "ms",
+              "--min-free-space=" + (16 << 20) / world.scale,
+              "--broadcast-address=node");
+      return new Tuning(random.oneOf(16, 128) * (1L << 20), random.oneOf(1, 2), flags, akka);
+    }
+
+    /** Whether a power cut may lose the messages of the last sync interval. */
+    public boolean acknowledgesBeforeFsync() {
+      return akka.containsValue("process");
+    }
+  }
+
+  /** Starts a node in the background. */
+  public SimulatedNode(World world, int index, SimulatedDisk disk, Tuning tuning) {
+    this.world = world;
+    this.index = index;
+    this.disk = disk;
+    this.tuning = tuning;
+    this.address = new Address("akka", "herald", SimulatedRaft.endpoint(index).host(), 1);
+    this.host = world.simulation.new Host("node" + index, tuning.heapBytes());
+    this.member = world.raft.map(raft -> raft.new Member(index, host));
+    this.started = CompletableFuture.runAsync(this::start, host.lane("main", 2));
+  }
+
+  static SimulatedNode starting() {
+    return OF_HOST.get()[0];
+  }
+
+  /** Completes when the node serves requests. */
+  public CompletableFuture<Void> started() {
+    return started;
+  }
+
+  private void start() {
+    OF_HOST.get()[0] = this;
+    LoadedSettings loaded = settings();
+    Settings settings = loaded.settings();
+    sockets = new SimulatedSockets(host, tuning.loops());
+    ActorSystemSetup setup =
+        ActorSystemSetup.create(
+            BootstrapSetup.create(SimulatedAkka.config(tuning.akka())),
+            disk.mount(host, member.map(each -> each), this::kill));
+    NodeClock.resume(settings.node().clockFile(), line -> {});
+    system = ActorSystem.create(Behaviors.empty(), "herald", setup);
+    world.running.add(this);
+    store = EmbeddedStore.of(system);
+    disk.forgetModificationTimes();
+    SealedSegments.compress(store);
+    host.pause(20_000_000); // until the compressor has read those times
+    try {
+      broker =
+          new LocalBroker(
+              system,
+              sockets.loops,
+              settings,
+              () -> settings,
+              brokerStore(),
+              new TopicListener() {},
+              topic -> CompletableFuture.completedFuture(Listing.NONE));
+    } catch (Exception unexpected) {
+      throw new IllegalStateException(unexpected);
+    }
+    if (member.isPresent()) {
+      RemoteWatch.useHeartbeats(system, this::reachable);
+      await(member.get().start(store));
+    } else {
+      await(store.findMissing());
+    }
+    await(broker.findStoredTopics());
+    listen(loaded);
+  }
+
+  private <T> T await(CompletionStage<T> stage) {
+    return host.await(stage.toCompletableFuture());
+  }
+
+  /** The settings, with a segment size below the range of its flag. */
+  private LoadedSettings settings() {
+    List<String> flags = new ArrayList<>(tuning.flags());
+    flags.add("--data-path=" + disk.path());
+    world.raft.ifPresent(
+        raft ->
+            flags.addAll(
+                List.of(
+                    "--cluster-address=127.0.0.1:4180",
+                    "--cluster-seed=127.0.0.1:4180,127.0.0.2:4180,127.0.0.3:4180")));
+    LoadedSettings loaded = SettingsLoader.load(flags, Map.of());
+    Record small = with(loaded.settings().store(), "segmentBytes", (1L << 20) / world.scale);
+    return with(loaded, "settings", with(loaded.settings(), "store", small));
+  }
+
+  @SuppressWarnings("unchecked") // the constructor is that of the same record
+  private static <R extends Record> R with(R record, String component, Object value) {
+    try {
+      List<Class<?>> types = new ArrayList<>();
+      List<Object> values = new ArrayList<>();
+      for (RecordComponent each : record.getClass().getRecordComponents()) {
+        types.add(each.getType());
+        values.add(each.getName().equals(component) ? value : each.getAccessor().invoke(record));
+      }
+      Constructor<?> all = record.getClass().getConstructor(types.toArray(Class<?>[]::new));
+      return (R) all.newInstance(values.toArray());
+    } catch (ReflectiveOperationException unexpected) {
+      throw new IllegalStateException(unexpected);
+    }
+  }
+
+  private BrokerStore brokerStore() {
+    long restoredMillis = RestoreMark.millis(disk.path());
+    return new BrokerStore(
+        PLUGINS,
+        Optional.of(EventWriter.of(system)),
+        store,
+        PersistenceQuery.get(system)
+            .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
+        disk.space(store),
+        member.<Leadership>map(each -> each).orElse(SoleLeader.INSTANCE),
+        member.map(each -> each),
+        () -> restoredMillis,
+        () ->
+            store.health().isHealthy()
+                ? member.flatMap(each -> each.unavailableReason(0))
+                : Optional.of(store.health().reason()),
+        Optional.of(SimulatedArchive.open(system, world.bucket)));
+  }
+
+  private List<Address> reachable() {
+    return world.running.stream()
+        .filter(other -> other != this && other.host.isRunning() && world.areConnected(this, other))
+        .map(other -> other.address)
+        .toList();
+  }
+
+  private void listen(LoadedSettings loaded) {
+    Settings settings = loaded.settings();
+    tcp =
+        await(
+            broker.listen(
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                HeraldVersion.NSQ_VERSION,
+                Optional.empty(),
+                new YouzanCommands(broker, settings)::execute));
+    http = HttpRuntime.of(system);
+    routes =
+        new NsqdRoutes(
+            http,
+            HttpGate.start(system, settings, Optional.empty(), () -> 0),
+            broker,
+            LookupRegistry.start(system, RegistryRules.DEFAULT),
+            new Nsqlookupds(system, List.of(), Nsqlookupds.Timing.of(Duration.ofSeconds(5))),
+            loaded,
+            () -> new NodeInfo(host.name, 4150, 4151, broker.stats().startedAt()),
+            status());
+  }
+
+  /** Only the methods that the model's requests reach. */
+  private NodeStatus status() {
+    return (NodeStatus)
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(),
+            new Class<?>[] {NodeStatus.class},
+            (proxy, method, arguments) ->
+                switch (method.getName()) {
+                  case "backup" ->
+                      new Backup(List.of(new LocalBackupPart(store, any -> true, () -> {})));
+                  case "cluster" -> new ClusterResponse("herald", host.name, "", List.of());
+                  case "settingsInEffect" -> Optional.empty();
+                  default -> throw new AssertionError(method);
+                });
+  }
+
+  public Socket connect() throws IOException {
+    if (sockets == null) {
+      throw new ConnectException("Connection refused");
+    }
+    return sockets.connect();
+  }
+
+  /**
+   * Sends a request from the running host, and returns the response with its whole body.
+   *
+   * @return empty if there is none in time
+   */
+  public Optional<HttpResponse> request(HttpRequest request) throws IOException {
+    Host client = Host.running();
+    client.pause(world.simulation.delay(200));
+    NsqdRoutes open = routes;
+    if (open == null || !host.isAlive()) {
+      throw new ConnectException("Connection refused");
+    }
+    CompletableFuture<HttpResponse> response = new CompletableFuture<>();
+    requests.add(response);
+    RemoteAddress peer = RemoteAddress.create(InetAddress.getLoopbackAddress());
+    http.executor()
+        .execute(
+            () -> {
+              var unused =
+                  open.handle(request.addAttribute(AttributeKeys.remoteAddress, peer))
+                      .thenCompose(
+                          head ->
+                              head.entity()
+                                  .toStrict(REQUEST_LIMIT.toMillis(), 1L << 30, http.materializer())
+                                  .thenApply(head::withEntity))
+                      .whenComplete(
+                          (whole, broken) ->
+                              client.after(
+                                  world.simulation.delay(200), () -> response.complete(whole)));
+            });
+    boolean isAnswered = client.await(response, REQUEST_LIMIT);
+    requests.remove(response);
+    if (isAnswered && response.join() == null) {
+      throw new SocketException("Connection reset");
+    }
+    return Optional.ofNullable(response.getNow(null));
+  }
+
+  /** Sends a message to an actor on another node, through the real serializers. */
+  void send(Address to, String path, Object message) {
+    Serialization serialization = SerializationExtension.get(system.classicSystem());
+    Serializer serializer = serialization.findSerializerFor(message);
+    String manifest = Serializers.manifestFor(serializer, message);
+    byte[] bytes = serialization.serialize(message).get();
+    world.send(this, to, node -> node.receive(path, serializer.identifier(), manifest, bytes));
+  }
+
+  private void receive(String path, int serializer, String manifest, byte[] bytes) {
+    ExtendedActorSystem own = (ExtendedActorSystem) system.classicSystem();
+    Object message = SerializationExtension.get(own).deserialize(bytes, serializer, manifest).get();
+    own.provider().resolveActorRef(path).tell(message, ActorRef.noSender());
+  }
+
+  /** Shuts down as after SIGTERM. Completes just before the process would exit. */
+  public CompletableFuture<Void> drain() {
+    return CompletableFuture.runAsync(
+        () -> {
+          await(tcp.unbind());
+          if (member.isPresent()) {
+            await(broker.prepareHandOff());
+            host.await(broker.handOff().toCompletableFuture(), Duration.ofSeconds(1));
+          }
+          routes = null;
+          host.await(
+              broker.drain(Duration.ofSeconds(1)).toCompletableFuture(), Duration.ofSeconds(5));
+          member.ifPresent(SimulatedRaft.Member::stop);
+          system.terminate();
+          await(system.getWhenTerminated());
+        },
+        host.lane("main", 2));
+  }
+
+  /** Ends the process. If one of its own tasks calls this, it never returns. */
+  public void kill() {
+    if (world.running.remove(this) || host.isAlive()) {
+      List.copyOf(requests).forEach(response -> response.complete(null));
+      if (sockets != null) {
+        sockets.reset();
+      }
+      disk.unmount();
+      host.kill();
+    }
+  }
+}

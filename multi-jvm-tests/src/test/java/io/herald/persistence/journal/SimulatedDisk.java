@@ -1,0 +1,278 @@
+package io.herald.persistence.journal;
+
+import io.herald.multijvm.simulation.Simulation;
+import io.herald.multijvm.simulation.Simulation.Host;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
+import java.util.LinkedHashSet;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * A node's disk in the simulation, which outlives its processes. The files are real, and {@link
+ * PowerCutStorage} tracks what is durable. It fills up, stalls and fails, and a process can die in
+ * the middle of any of its operations.
+ */
+public final class SimulatedDisk {
+  private static final int BLOCK_BYTES = 256;
+
+  private final Simulation simulation;
+  private final Path parent;
+  private final long totalBytes;
+  private final Set<Storage.File> open = new LinkedHashSet<>();
+  private int images;
+  private Path root;
+  private PowerCutStorage storage;
+  private DataDirectory lock; // null unless it is mounted
+  private long capacity;
+  private long usedAtMost;
+  private int failingPercent;
+  private int operationsToCrash; // 0 = never
+  private Runnable crash;
+
+  /** Creates an empty disk in a directory. */
+  public SimulatedDisk(Simulation simulation, Path parent, long totalBytes) throws IOException {
+    this.simulation = simulation;
+    this.parent = parent;
+    this.totalBytes = totalBytes;
+    this.capacity = totalBytes;
+    use(Files.createDirectories(nextImage()));
+  }
+
+  private Path nextImage() {
+    return parent.resolve("%03d".formatted(images++));
+  }
+
+  private void use(Path image) throws IOException {
+    root = image.toRealPath();
+    Files.writeString(root.resolve("archive-owner"), parent.getFileName() + "\n");
+    storage = new PowerCutStorage(root);
+    measure();
+  }
+
+  /** The data directory, which changes with each power cut or restore. */
+  public Path path() {
+    return root;
+  }
+
+  /** Locks the directory for a process, which {@code kill} ends. */
+  public EmbeddedStoreSetup mount(Host host, Optional<Replication> replication, Runnable kill) {
+    lock = DataDirectory.open(root);
+    crash = kill;
+    operationsToCrash = 0;
+    return new EmbeddedStoreSetup(lock, new Mounted(host), replication);
+  }
+
+  /** Closes the files of a process that has ended. */
+  public void unmount() {
+    try {
+      for (Storage.File file : open) {
+        file.close();
+      }
+    } catch (IOException unexpected) {
+      throw new UncheckedIOException(unexpected);
+    }
+    open.clear();
+    if (lock != null) {
+      lock.close();
+      lock = null;
+    }
+  }
+
+  /** Kills the process just before one of its next writes or fsyncs, counted from 1. */
+  public void crashAt(int operation) {
+    operationsToCrash = operation;
+  }
+
+  /** Loses what is not durable, except for some sectors. It must not be mounted. */
+  public void cutPower() throws IOException {
+    Path image = nextImage();
+    storage.copyAfterCut(root, image, new Random(simulation.random().nextLong()));
+    if (Files.exists(root.resolve(RestoreMark.FILE))) { // its content is its modification time
+      Files.copy(
+          root.resolve(RestoreMark.FILE),
+          image.resolve(RestoreMark.FILE),
+          StandardCopyOption.REPLACE_EXISTING,
+          StandardCopyOption.COPY_ATTRIBUTES);
+    }
+    use(image);
+  }
+
+  /** Replaces all data with a backup. It must not be mounted. */
+  public void restore(byte[] backup) throws IOException {
+    Path image = nextImage();
+    Restore.run(new ByteArrayInputStream(backup), image, (bytes, total) -> {});
+    Files.setLastModifiedTime(
+        image.resolve(RestoreMark.FILE), FileTime.fromMillis(simulation.millis()));
+    use(image);
+  }
+
+  /** Those are in real time, and decide which segment is compressed first. */
+  public void forgetModificationTimes() {
+    for (java.io.File log : root.resolve("journal").toFile().listFiles()) {
+      var unused = log.setLastModified(0);
+    }
+  }
+
+  /** Fills the disk, except for this many bytes; all of them undoes that. */
+  public void leaveFree(long bytes) {
+    capacity = Math.min(totalBytes, measure() + bytes);
+  }
+
+  /** Makes this percentage of all writes and fsyncs fail. */
+  public void fail(int percent) {
+    failingPercent = percent;
+  }
+
+  private long measure() {
+    usedAtMost =
+        Stream.of("journal", "snapshots", "trash")
+            .mapToLong(each -> bytes(root.resolve(each).toFile()))
+            .sum();
+    return usedAtMost;
+  }
+
+  private static long bytes(java.io.File file) {
+    java.io.File[] children = file.listFiles();
+    return children == null
+        ? (file.length() + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES
+        : Stream.of(children).mapToLong(SimulatedDisk::bytes).sum();
+  }
+
+  /** What the broker sees of this disk. */
+  public DiskSpace space(EmbeddedStore store) {
+    DiskSpace real = DiskSpace.of(store);
+    return new DiskSpace() {
+      @Override
+      public long freeBytes() {
+        return Math.max(
+            0,
+            capacity
+                - (usedAtMost < capacity / 2 && capacity == totalBytes ? usedAtMost : measure()));
+      }
+
+      @Override
+      public long totalBytes() {
+        return totalBytes;
+      }
+
+      @Override
+      public Compression compression() {
+        return real.compression();
+      }
+
+      @Override
+      public void abortBackups() {
+        real.abortBackups();
+      }
+    };
+  }
+
+  private final class Mounted implements Storage {
+    private final Host host;
+
+    Mounted(Host host) {
+      this.host = host;
+    }
+
+    /** Returns whether the operation is to fail. */
+    private boolean begin() {
+      if (operationsToCrash > 0 && --operationsToCrash == 0) {
+        crash.run();
+      }
+      return failingPercent > 0 && simulation.random().nextInt(100) < failingPercent;
+    }
+
+    private void beginOrFail() throws IOException {
+      if (begin()) {
+        throw new IOException("Input/output error");
+      }
+    }
+
+    @Override
+    public File open(Path path) throws IOException {
+      return new SimulatedFile(path, storage.open(path));
+    }
+
+    @Override
+    public File create(Path path) throws IOException {
+      beginOrFail();
+      return new SimulatedFile(path, storage.create(path));
+    }
+
+    @Override
+    public File createMapped(Path path, long mappedBytes) throws IOException {
+      return create(path);
+    }
+
+    @Override
+    public void syncDirectory(Path directory) throws IOException {
+      if (directory.startsWith(root)) {
+        beginOrFail();
+        storage.syncDirectory(directory);
+      }
+    }
+
+    private final class SimulatedFile implements Storage.File {
+      private final Storage.File file;
+      private final boolean isCommitLog; // which is allocated in advance
+
+      SimulatedFile(Path path, Storage.File file) {
+        this.file = file;
+        this.isCommitLog = path.toString().endsWith(CommitLog.SUFFIX);
+        open.add(file);
+      }
+
+      @Override
+      public int read(ByteBuffer target, long position) throws IOException {
+        return file.read(target, position);
+      }
+
+      @Override
+      public int write(ByteBuffer source, long position) throws IOException {
+        beginOrFail();
+        long growth = isCommitLog ? 0 : Math.max(0, position + source.remaining() - file.bytes());
+        if (growth > 0 && usedAtMost + growth > capacity && measure() + growth > capacity) {
+          throw new IOException("No space left on device");
+        }
+        usedAtMost += growth;
+        return file.write(source, position);
+      }
+
+      /** Only an fsync of the commit log takes time, because the others hold locks. */
+      @Override
+      public void force() throws IOException {
+        if (isCommitLog) {
+          host.pause(simulation.delay(2000) + host.diskStall());
+        }
+        storage.failForces(begin() ? 1 : 0, simulation.random().nextBoolean());
+        file.force();
+      }
+
+      @Override
+      public void truncate(long bytes) throws IOException {
+        beginOrFail();
+        file.truncate(bytes);
+      }
+
+      @Override
+      public long bytes() throws IOException {
+        return file.bytes();
+      }
+
+      @Override
+      public void close() throws IOException {
+        open.remove(file);
+        file.close();
+      }
+    }
+  }
+}
