@@ -8,7 +8,10 @@ import io.herald.multijvm.faults.history.Message;
 import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.FaultyBucket.SegmentObject;
 import io.herald.multijvm.model.ProcessDeployment.NodeProcess;
+import io.herald.persistence.journal.Restore;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -183,6 +186,11 @@ final class Faults {
       run.end(call, Outcome.OK);
       objects.putAll(bucket.objects());
       if (response.status() == 200 && !bucket.faults().contains("private")) {
+        // As in herald backup, this fails if the node has aborted the stream.
+        Restore.copy(
+            new ByteArrayInputStream(response.body()),
+            OutputStream.nullOutputStream(),
+            (bytes, total) -> {});
         backup = new Backup(call, response.body(), objects);
       }
     } catch (IOException broken) {

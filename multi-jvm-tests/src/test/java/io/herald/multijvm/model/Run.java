@@ -209,7 +209,7 @@ final class Run {
     if (cause instanceof Finding finding) {
       throw finding;
     } else if (cause != null) {
-      throw new IllegalStateException(cause);
+      throw Finding.unexpected("a step has failed", cause);
     }
     deployment.checkAlive();
   }

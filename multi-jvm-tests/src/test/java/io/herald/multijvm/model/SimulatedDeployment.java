@@ -65,10 +65,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     private final SimulatedDisk disk;
     private SimulatedNode process; // null while it is down
 
-    private Machine(int index, Path directory) throws IOException {
+    private Machine(int index, Path directory, long bytes) throws IOException {
       this.index = index;
-      this.disk =
-          new SimulatedDisk(simulation, directory.resolve("node" + index), (256L << 20) / scale);
+      this.disk = new SimulatedDisk(simulation, directory.resolve("node" + index), bytes);
     }
 
     private SimulatedNode process() throws ConnectException {
@@ -141,15 +140,18 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     }
   }
 
-  /** Starts the nodes, with their disks in a directory. */
-  SimulatedDeployment(Store store, int scale, Path directory, Tally situations) throws IOException {
-    super(store, scale);
+  /**
+   * Creates the nodes' disks in a directory. The reserve of one that fills up must hold cursors.
+   */
+  SimulatedDeployment(Store store, boolean fillsDisk, Path directory, Tally situations)
+      throws IOException {
+    super(store, fillsDisk ? 16 : Host.running().simulation().oneOf(32, 64, 256));
     this.situations = situations;
     this.world = new World(simulation, store.nodes, scale, bucket);
     this.tuning = Tuning.of(world);
     world.onStored = this::onStored;
     for (int index = 0; index < store.nodes; index++) {
-      nodes.add(new Machine(index, directory));
+      nodes.add(new Machine(index, directory, fillsDisk ? (256L << 20) / scale : 1L << 30));
     }
   }
 
@@ -327,14 +329,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       throw new Finding(Invariant.I9_RECOVERED, "a node does not " + what);
     } else if (done.isCompletedExceptionally()) {
       Throwable cause = done.handle((never, failure) -> failure.getCause()).join();
-      throw unexpected("a node fails to " + what, cause);
+      throw Finding.unexpected("a node fails to " + what, cause);
     }
-  }
-
-  private static Finding unexpected(String what, Throwable cause) {
-    Finding finding = new Finding(Invariant.I10_ORDERLY, what + ": " + cause);
-    finding.addSuppressed(cause);
-    return finding;
   }
 
   @Override
@@ -361,7 +357,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   @Override
   void checkAlive() {
     if (!simulation.failures().isEmpty()) {
-      throw unexpected("a task has failed", simulation.failures().get(0));
+      throw Finding.unexpected("a task has failed", simulation.failures().get(0));
     } else if (!stackTraces.isEmpty()) {
       throw new Finding(
           Invariant.I10_ORDERLY, "a node has logged a stack trace: " + stackTraces.get(0));

@@ -164,14 +164,13 @@ final class Simulator {
 
   private Result run(Store store, long seed, Script script) {
     Simulation simulation = new Simulation(seed);
-    int scale = simulation.oneOf(16, 64, 256);
-    boolean fillsDisk = script.toString().contains("small-disk"); // its reserve must hold cursors
+
+    boolean fillsDisk = script.toString().contains("small-disk");
     try {
       Optional<Failure> failure =
           simulation.run(
               () -> {
-                deployment =
-                    new SimulatedDeployment(store, fillsDisk ? 16 : scale, directory, situations);
+                deployment = new SimulatedDeployment(store, fillsDisk, directory, situations);
                 try {
                   return new Driver(() -> deployment, tally).run(script);
                 } finally {

@@ -69,6 +69,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /**
  * One run of a node: the real store, broker and HTTP routes on a simulated host, wired as {@code
@@ -206,11 +207,7 @@ public final class SimulatedNode {
     List<String> flags = new ArrayList<>(tuning.flags());
     flags.add("--data-path=" + disk.path());
     world.raft.ifPresent(
-        raft ->
-            flags.addAll(
-                List.of(
-                    "--cluster-address=127.0.0.1:4180",
-                    "--cluster-seed=127.0.0.1:4180,127.0.0.2:4180,127.0.0.3:4180")));
+        raft -> Stream.of(1, 2, 3).forEach(n -> flags.add("--cluster-seed=127.0.0." + n)));
     LoadedSettings loaded = SettingsLoader.load(flags, Map.of());
     Record small = with(loaded.settings().store(), "segmentBytes", (1L << 20) / world.scale);
     return with(loaded, "settings", with(loaded.settings(), "store", small));

@@ -86,7 +86,7 @@ final class CommitLog {
       roll();
     }
     try {
-      active.append(group);
+      active.append(group, fileBytesMax);
     } catch (Throwable e) {
       broken = true;
       throw e;
@@ -116,7 +116,7 @@ final class CommitLog {
       PlacedBatch placed = log.reserve(batch);
       var group = new Group(nextGroup++, List.of(placed));
       try {
-        active.append(group);
+        active.append(group, fileBytesMax);
       } catch (Throwable e) {
         monitor.failed("write to the commit log", e);
         log.rollBack(e);
@@ -395,9 +395,9 @@ final class CommitLog {
      * Appends a group. The first append after creating or clearing the file also writes the file
      * header.
      */
-    void append(Group group) throws IOException {
+    void append(Group group, long bytesMax) throws IOException {
       long bytes = HEADER_BYTES + group.bytes();
-      allocate(end + bytes);
+      allocate(end + bytes, bytesMax);
       WriteBuffer buffer = file.writeAt(end);
       if (end == 0) {
         putHeader(buffer.room(HEADER_BYTES), group.number());
@@ -416,12 +416,12 @@ final class CommitLog {
       target.put(header.flip());
     }
 
-    private void allocate(long needed) throws IOException {
+    private void allocate(long needed, long bytesMax) throws IOException {
       if (needed <= allocated) {
         return;
       }
-      var zeros = ByteBuffer.allocateDirect(WriteBuffer.BYTES);
-      long wanted = needed + ALLOCATED_AHEAD;
+      long wanted = Math.max(needed, Math.min(bytesMax, needed + ALLOCATED_AHEAD));
+      var zeros = ByteBuffer.allocateDirect((int) Math.min(WriteBuffer.BYTES, wanted - allocated));
       while (allocated < wanted) {
         allocated = file.writeFully(zeros.clear(), allocated);
       }

@@ -8,4 +8,11 @@ public final class Finding extends AssertionError {
     super(invariant + ": " + text);
     this.invariant = invariant;
   }
+
+  /** A finding for an exception, which it includes as a suppressed one. */
+  public static Finding unexpected(String what, Throwable cause) {
+    Finding finding = new Finding(Invariant.I10_ORDERLY, what + ": " + cause);
+    finding.addSuppressed(cause);
+    return finding;
+  }
 }

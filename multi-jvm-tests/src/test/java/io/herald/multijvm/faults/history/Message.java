@@ -48,4 +48,15 @@ public final class Message {
   public String toString() {
     return StampedMessage.text(number) + (publish.key.isEmpty() ? "" : " of " + publish.key);
   }
+
+  /** Identity hash codes are all equal in the simulation's JVM. */
+  @Override
+  public int hashCode() {
+    return Long.hashCode(number);
+  }
+
+  @Override
+  public boolean equals(Object other) {
+    return this == other;
+  }
 }
