@@ -272,7 +272,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       }
     }
     if (isEmbedded) {
-      run.topics.forEach(topic -> topic.mayLoseStoredFins = true);
+      run.topics.forEach(topic -> topic.cutPower(millis() - UNSYNCED_MILLIS));
       disturb("power cut", UNSYNCED_MILLIS, 0);
     }
   }

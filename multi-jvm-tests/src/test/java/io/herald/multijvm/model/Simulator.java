@@ -36,6 +36,8 @@ final class Simulator {
   private static final long SHRINK_NANOS =
       TimeUnit.SECONDS.toNanos(Long.getLong("model.shrink-seconds", 60));
 
+  private static final boolean CONTINUES = Boolean.getBoolean("model.continue");
+
   private final Path directory;
   private final Tally tally = new Tally();
   private final Tally situations = new Tally();
@@ -59,8 +61,8 @@ final class Simulator {
     simulator.captureLog();
     boolean hasPassed = true;
     try {
-      for (int n = 0; n < jobs.length && hasPassed; n++) {
-        hasPassed = simulator.runJob(jobs[n]);
+      for (int n = 0; n < jobs.length && (hasPassed || CONTINUES); n++) {
+        hasPassed &= simulator.runJob(jobs[n]);
       }
     } finally {
       WorkDirectory.delete(directory);
@@ -109,10 +111,7 @@ final class Simulator {
     long before = steps;
     boolean hasPassed = true;
     long seconds = 0;
-    for (long n = 0;
-        (hasPassed || Boolean.getBoolean("model.continue"))
-            && (limit.endsWith("s") ? seconds : n) < count;
-        n++) {
+    for (long n = 0; (hasPassed || CONTINUES) && (limit.endsWith("s") ? seconds : n) < count; n++) {
       hasPassed &=
           check(
               store,

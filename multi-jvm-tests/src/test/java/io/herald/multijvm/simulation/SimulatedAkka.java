@@ -6,6 +6,7 @@ import akka.actor.ActorPaths;
 import akka.actor.ActorRef;
 import akka.actor.ActorSystem;
 import akka.actor.Address;
+import akka.actor.BootstrapSetup;
 import akka.actor.Cancellable;
 import akka.actor.DynamicAccess;
 import akka.actor.EmptyLocalActorRef;
@@ -21,7 +22,11 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.RecordSerializer;
+import java.io.IOException;
 import java.io.NotSerializableException;
+import java.net.URL;
+import java.util.Collections;
+import java.util.Enumeration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.Future;
@@ -32,6 +37,15 @@ import scala.concurrent.duration.FiniteDuration;
 /** The classes that Akka instantiates from its configuration to run on a simulated host. */
 public final class SimulatedAkka {
   private static final Config BASE = base();
+
+  /** Akka reads the manifests of all jars at each start, which would take most of the time. */
+  private static final ClassLoader WITHOUT_MANIFESTS =
+      new ClassLoader(SimulatedAkka.class.getClassLoader()) {
+        @Override
+        public Enumeration<URL> getResources(String name) throws IOException {
+          return name.endsWith(".MF") ? Collections.emptyEnumeration() : super.getResources(name);
+        }
+      };
 
   private SimulatedAkka() {}
 
@@ -59,9 +73,10 @@ public final class SimulatedAkka {
     return ConfigFactory.parseMap(own).withFallback(node);
   }
 
-  /** A node's configuration, with some values replaced. */
-  static Config config(Map<String, Object> values) {
-    return ConfigFactory.parseMap(values).withFallback(BASE);
+  /** The setup of a node's actor system, with some values of its configuration replaced. */
+  static BootstrapSetup setup(Map<String, Object> values) {
+    return BootstrapSetup.create(ConfigFactory.parseMap(values).withFallback(BASE))
+        .withClassloader(WITHOUT_MANIFESTS);
   }
 
   /** The executor of every dispatcher. */

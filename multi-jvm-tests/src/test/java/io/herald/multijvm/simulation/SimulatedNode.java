@@ -2,7 +2,6 @@ package io.herald.multijvm.simulation;
 
 import akka.actor.ActorRef;
 import akka.actor.Address;
-import akka.actor.BootstrapSetup;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
@@ -166,7 +165,7 @@ public final class SimulatedNode {
     sockets = new SimulatedSockets(host, tuning.loops());
     ActorSystemSetup setup =
         ActorSystemSetup.create(
-            BootstrapSetup.create(SimulatedAkka.config(tuning.akka())),
+            SimulatedAkka.setup(tuning.akka()),
             disk.mount(host, member.map(each -> each), this::kill));
     NodeClock.resume(settings.node().clockFile(), line -> {});
     system = ActorSystem.create(Behaviors.empty(), "herald", setup);

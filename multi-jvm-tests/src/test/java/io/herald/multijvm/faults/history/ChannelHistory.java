@@ -133,7 +133,13 @@ public final class ChannelHistory {
   public void drained(Call call) {
     drains.add(call);
     Call after = history.between(call.end() + 1, call.end() + 1);
-    changes.add(new Change(after, false, any -> Effect.CERTAIN));
+    changes.add(
+        new Change(
+            after,
+            false,
+            any ->
+                Effect.CERTAIN.certainIf(
+                    !Call.anyOverlaps(topic.powerCuts, after.begin, after.begin))));
   }
 
   synchronized Receipt add(ConsumerSession session, Message message, long id, int attempt) {

@@ -46,6 +46,10 @@ public final class TopicHistory {
   public volatile boolean mayLoseStoredFins;
 
   final History history;
+
+  /** The times before power cuts, in which stored FINs were not durable yet. */
+  final List<Call> powerCuts = new CopyOnWriteArrayList<>();
+
   private final List<Call> emptyings = new CopyOnWriteArrayList<>();
   private final List<Call> deletions = new CopyOnWriteArrayList<>();
 
@@ -163,6 +167,12 @@ public final class TopicHistory {
     return history.wasDiskSmall
         || !settings.isUnsetSince("local-retention-age", message.publish.begin)
         || !settings.isUnsetSince("local-retention-bytes", message.publish.begin);
+  }
+
+  /** Lets a power cut undo the FINs that were stored from some time until now. */
+  public void cutPower(long since) {
+    mayLoseStoredFins = true;
+    powerCuts.add(history.between(since, history.now()));
   }
 
   /** Lets a recovery lose what has happened to it from some time until now. */
