@@ -249,6 +249,15 @@ final class ChannelCursor {
     flush(ledger);
   }
 
+  /** Makes the flushes so far as durable as a publish. They are otherwise fsynced later. */
+  void sync(Runnable onSynced, Runnable onFailed) {
+    if (kept == null || !ownership.isValid()) {
+      onSynced.run();
+    } else {
+      kept.fence(onSynced, onFailed);
+    }
+  }
+
   /**
    * Whether messages may be delivered. After a failover, the new owner would redeliver any messages
    * that were finished here but not stored as finished.

@@ -882,9 +882,13 @@ public final class ChannelLedger {
     dispatcher.yieldWhen(condition);
   }
 
-  /** Messages that are ready, unreadable, blocked, or waiting for their key. */
+  /** Messages that are ready, unreadable, blocked, or waiting for their key or dead letter. */
   public int waitingCount() {
-    return readyCount() + redeliveries.unreadable.size() + order.stalledCount();
+    return readyCount()
+        + redeliveries.unreadable.size()
+        + order.stalledCount()
+        + messages.count(SPENT)
+        + deadLetters.inProgress();
   }
 
   /** Messages that have been read and wait only for a consumer, including those being fetched. */

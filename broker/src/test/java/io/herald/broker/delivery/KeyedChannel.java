@@ -535,7 +535,7 @@ final class KeyedChannel {
     LedgerView view = ledger.view();
     LedgerCounts counts = view.counts();
     assertThat(counts.differences()).isEmpty();
-    assertThat(counts.waiting()).isEqualTo(ledger.waitingCount());
+    assertThat(counts.waiting() + counts.deadLettering()).isEqualTo(ledger.waitingCount());
     long[] waiting =
         LongStream.range(0, log.size()).filter(at -> place(at) == Place.WAITING_FOR_KEY).toArray();
     assertThat(view.waitingForKey(Integer.MAX_VALUE)).isEqualTo(waiting);

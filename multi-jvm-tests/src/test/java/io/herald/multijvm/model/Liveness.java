@@ -66,6 +66,7 @@ final class Liveness {
             () -> publisher.publish(step).publish.isOk());
       }
     }
+    run.await(() -> "a channel does not drain: " + state, () -> isDrained(true));
     closeConsumers();
     finishEverything();
   }

@@ -193,7 +193,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
                 event.getFormattedMessage());
     if (event.getThrowableProxy() != null) {
       line += "\n" + ThrowableProxyUtil.asString(event.getThrowableProxy());
-      stackTraces.add(line);
+      if (!line.contains(SimulatedDisk.ERROR)) {
+        stackTraces.add(line);
+      }
     }
     run.history.note(line);
   }
@@ -230,8 +232,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
         }
       }
       case "fail-disk" -> {
-        machine.disk.fail(step.number("percent", 100));
-        repairLater(step, () -> machine.disk.fail(0));
+        machine.disk.fail(step.number("percent", 100), !tuning.acknowledgesBeforeFsync());
+        repairLater(step, () -> machine.disk.fail(0, false));
       }
       case "isolate" -> {
         world.isolated.add(machine.index);
@@ -315,7 +317,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   void startAll() {
     for (Machine machine : nodes) {
       if (machine.process == null) {
-        machine.disk.fail(0);
+        machine.disk.fail(0, false);
         machine.process = new SimulatedNode(world, machine.index, machine.disk, tuning);
       }
     }

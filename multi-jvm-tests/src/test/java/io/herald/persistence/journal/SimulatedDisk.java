@@ -22,6 +22,9 @@ import java.util.stream.Stream;
  * the middle of any of its operations.
  */
 public final class SimulatedDisk {
+  /** The message of an injected failure. */
+  public static final String ERROR = "Input/output error";
+
   private static final int BLOCK_BYTES = 256;
 
   private final Simulation simulation;
@@ -35,6 +38,7 @@ public final class SimulatedDisk {
   private long capacity;
   private long usedAtMost;
   private int failingPercent;
+  private boolean mayDropCache;
   private int operationsToCrash; // 0 = never
   private Runnable crash;
 
@@ -127,8 +131,13 @@ public final class SimulatedDisk {
     capacity = Math.min(totalBytes, measure() + bytes);
   }
 
-  /** Makes this percentage of all writes and fsyncs fail. */
-  public void fail(int percent) {
+  /**
+   * Makes this percentage of all writes and fsyncs fail.
+   *
+   * @param dropsCache whether a failed fsync may also revert the file to its content on disk
+   */
+  public void fail(int percent, boolean dropsCache) {
+    mayDropCache = dropsCache;
     failingPercent = percent;
   }
 
@@ -193,7 +202,7 @@ public final class SimulatedDisk {
 
     private void beginOrFail() throws IOException {
       if (begin()) {
-        throw new IOException("Input/output error");
+        throw new IOException(ERROR);
       }
     }
 
@@ -253,7 +262,7 @@ public final class SimulatedDisk {
         if (isCommitLog) {
           host.pause(simulation.delay(2000) + host.diskStall());
         }
-        storage.failForces(begin() ? 1 : 0, simulation.random().nextBoolean());
+        storage.failForces(begin() ? 1 : 0, mayDropCache && simulation.random().nextBoolean());
         file.force();
       }
 
