@@ -1,4 +1,4 @@
-.PHONY: lint check run bench house path pictures site notice reference ratis
+.PHONY: lint check run bench house path pictures site notice reference ratis simulate
 
 # The format check and Error Prone, which only sees code as it is compiled, hence the clean build
 lint:
@@ -11,6 +11,11 @@ check:
 ratis:
 	./mvnw -q -Plaunch -pl persistence -am -Dtest='RatisSuitesTest*' -Dsurefire.failIfNoSpecifiedTests=false \
 	  -Dherald.ratis-suites=true test
+
+# The deterministic simulation: a minute of new seeds, or for example JOBS='1:42 3:1000+600s'
+simulate:
+	./mvnw -q -Pall -pl multi-jvm-tests -am -Dtest='SimulationTest#new*' -Dsurefire.failIfNoSpecifiedTests=false \
+	  -Dherald.test-output= -Dmodel.jobs='$(JOBS)' verify
 
 run:
 	./herald start

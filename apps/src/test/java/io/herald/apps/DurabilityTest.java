@@ -2,12 +2,16 @@ package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.config.NodeRuntime;
 import io.herald.testkit.Await;
 import io.herald.testkit.DiskTrace;
 import io.herald.testkit.NsqConnection;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
@@ -20,14 +24,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Isolated // records the fsyncs of the whole JVM
 class DurabilityTest {
   private static final String COMMIT_LOG = "/commit/.+";
-  private static final Duration INTERVAL = Duration.ofMillis(200);
+  private static final Duration INTERVAL = Duration.ofMillis(217);
 
   @TempDir Path data;
+  private final NodeRuntime runtime = NodeRuntime.current();
   private NodeUnderTest node;
 
   @AfterEach
   void stop() throws Exception {
     node.stop();
+    NodeRuntime.install(runtime);
   }
 
   @Test
@@ -62,6 +68,15 @@ class DurabilityTest {
   @ParameterizedTest
   @ValueSource(strings = {"power", "process"})
   void messagesAndFinishesAreFsyncedAtTheSyncInterval(String durability) throws Exception {
+    Set<Duration> delays = ConcurrentHashMap.newKeySet();
+    NodeRuntime.install(
+        new NodeRuntime() {
+          @Override
+          public Future<?> schedule(long delayNanos, Runnable task) {
+            delays.add(Duration.ofNanos(delayNanos));
+            return super.schedule(delayNanos, task);
+          }
+        });
     String interval = "--sync-interval=" + INTERVAL.toMillis() + "ms";
     try (var trace = new DiskTrace()) {
       node = new NodeUnderTest(data, "--durability=" + durability, interval);
@@ -75,11 +90,8 @@ class DurabilityTest {
         NsqConnection consumer = node.consumer("orders", "c", 1)) {
       consumer.fin(NodeUnderTest.next(consumer).id());
       awaitFsync(trace, "cursor");
-      Await.until(
-          "the timer is set to the interval",
-          () -> trace.completed().timeoutsOf("herald-store-sync"),
-          timeouts -> timeouts.stream().anyMatch(timeout -> timeout.compareTo(INTERVAL) <= 0));
     }
+    assertThat(delays).contains(INTERVAL);
   }
 
   private void awaitFsync(DiskTrace trace, String kind) throws IOException {

@@ -8,12 +8,14 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyO
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.name;
+import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.AccessTarget;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
@@ -182,6 +184,51 @@ class ModuleRulesTest {
           .orShould()
           .dependOnClassesThat()
           .areAssignableTo(Thread.class);
+
+  /** The code that the simulation runs, which must not escape it (decision 76). */
+  private static final DescribedPredicate<JavaClass> SIMULATED =
+      resideInAnyPackage(
+              BROKER,
+              PERSISTENCE,
+              HTTP,
+              "io.herald.cluster.routing",
+              "io.herald.cluster.leadership",
+              "io.herald.cluster.node")
+          .and(
+              not(
+                  resideInAnyPackage(
+                      "..auth",
+                      "..tls",
+                      "..statsd",
+                      "..cassandra",
+                      "..replicated..",
+                      "..http.server",
+                      "..http.access")))
+          .and(
+              not(
+                  nameMatching(
+                      ".*\\.(LoopGroup|LoopWatchdog|DebugRoutes|S3Store|DirectoryStore|StoreId)(\\$.*)?")));
+
+  /** The members of the JDK and of Herald that bypass NodeClock, NodeRuntime or the seed. */
+  private static final String NONDETERMINISTIC =
+      String.join(
+          "|",
+          "java\\.lang\\.(System\\.(nanoTime|currentTimeMillis)|Math\\.random|Thread\\.<init>)\\(.*",
+          "java\\.time\\.\\w+\\.(now|system\\w*)\\(.*",
+          "java\\.util\\.(UUID\\.randomUUID|(Splittable)?Random\\.<init>)\\(\\)",
+          "java\\.util\\.concurrent\\.(Executors|\\w*PoolExecutor|ForkJoinPool|locks\\.LockSupport)\\..*",
+          ".*CompletableFuture\\.(orTimeout|completeOnTimeout|delayedExecutor|get)\\(.*",
+          ".*\\.DaemonThread\\..*");
+
+  @ArchTest
+  static final ArchRule SIMULATED_CODE_HAS_ONE_SOURCE_OF_TIME_THREADS_AND_RANDOMNESS =
+      noClasses()
+          .that(SIMULATED)
+          .should()
+          .accessTargetWhere(
+              DescribedPredicate.describe(
+                  "it is not deterministic",
+                  access -> access.getTarget().getFullName().matches(NONDETERMINISTIC)));
 
   /** This keeps auth requests from blocking the node's threads. */
   @ArchTest

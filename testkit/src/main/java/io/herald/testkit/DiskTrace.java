@@ -3,10 +3,8 @@ package io.herald.testkit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import jdk.jfr.Event;
@@ -25,7 +23,7 @@ import jdk.jfr.consumer.RecordingFile;
 public final class DiskTrace implements AutoCloseable {
   private static final String WRITE = "jdk.FileWrite";
   private static final String FSYNC = "jdk.FileForce";
-  private static final String WAIT = "jdk.ThreadPark";
+
   private static final String MARK = "herald.TraceMark";
 
   @Name(MARK)
@@ -35,7 +33,7 @@ public final class DiskTrace implements AutoCloseable {
 
   /** Starts to record. */
   public DiskTrace() {
-    for (String event : List.of(WRITE, FSYNC, WAIT)) {
+    for (String event : List.of(WRITE, FSYNC)) {
       recording.enable(event).withoutThreshold().withoutStackTrace();
     }
     recording.enable(Mark.class);
@@ -99,17 +97,6 @@ public final class DiskTrace implements AutoCloseable {
     /** Flight Recorder sometimes does not know an event's thread; the result is then -1. */
     private static long thread(RecordedEvent event) {
       return event.getThread() == null ? -1 : event.getThread().getJavaThreadId();
-    }
-
-    /** The timeouts that some threads asked for when they waited, not how long they waited. */
-    public List<Duration> timeoutsOf(String threadPrefix) {
-      return events.stream()
-          .filter(event -> is(event, WAIT) && event.getLong("timeout") > 0)
-          .filter(event -> event.getThread() != null)
-          .filter(
-              event -> Objects.toString(event.getThread().getJavaName()).startsWith(threadPrefix))
-          .map(event -> event.getDuration("timeout"))
-          .toList();
     }
   }
 

@@ -915,7 +915,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       channels.with(move.channel(), channel -> seek(channel, move, replyTo), replyTo::refuse);
     }
 
-    private void seek(PartitionChannel channel, MoveChannel move, ReplyTarget replyTo) {
+    /** The start of the log may have moved since a rewind to it was resolved. */
+    private void seek(PartitionChannel channel, MoveChannel wanted, ReplyTarget replyTo) {
+      MoveChannel move = wanted.startingAt(log.firstKept());
       if (move.to().offset() < log.firstKept()) {
         replyTo.refuse(log.positionDeleted());
       } else {

@@ -23,6 +23,15 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
   /** Where a channel continues in one partition. */
   public record Destination(int partition, long offset, Direction direction) {}
 
+  /**
+   * This request for a log that now starts at an offset; only a rewind to its start follows that.
+   */
+  public MoveChannel startingAt(long first) {
+    return to.direction() == Direction.BACKWARD && to.offset() < first
+        ? new MoveChannel(channel, new Destination(to.partition(), first, to.direction()), policy)
+        : this;
+  }
+
   @Override
   public void handle(ChannelAccess access, ReplyTarget replyTo) {
     Seek seek = seekIn(access);

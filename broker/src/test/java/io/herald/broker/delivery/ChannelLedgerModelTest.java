@@ -640,7 +640,11 @@ class ChannelLedgerModelTest {
     assertThat(ledger.expiredCount()).isEqualTo(model.remembered.expired.size());
     assertThat(ledger.skippedCount()).isEqualTo(model.remembered.skipped.size());
     assertThat(ledger.waitingCount())
-        .isEqualTo(model.count(Where.WAITING) + model.count(Where.FETCHING));
+        .isEqualTo(
+            model.count(Where.WAITING)
+                + model.count(Where.FETCHING)
+                + model.count(Where.SPENT)
+                + model.count(Where.DEAD_LETTERING));
   }
 
   /** Checks the state of one message at each step, and of all messages occasionally. */

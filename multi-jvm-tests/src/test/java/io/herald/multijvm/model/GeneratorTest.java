@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -75,23 +76,16 @@ class GeneratorTest {
     return words;
   }
 
-  /** A change of the generator changes the scripts; choose new seeds that restart no node. */
   @Test
-  void theFixedSeedsCoverAllFeaturesButTheSlowOnes() {
+  void theSimulationsFixedSeedsCoverAllFeaturesButThoseOfRealClusters() {
     Set<String> missing =
         new TreeSet<>(Generator.FEATURES.stream().map(Generator.Feature::name).toList());
-    Map.of(
-            Store.EMBEDDED,
-            ModelOnEmbeddedTest.SEEDS,
-            Store.REPLICATED,
-            ModelOnReplicatedTest.SEEDS,
-            Store.CASSANDRA,
-            ModelOnCassandraTest.SEEDS)
-        .forEach(
-            (store, seeds) ->
-                seeds.forEach(seed -> missing.removeAll(Generator.features(seed, store))));
+    LongStream.range(1, 65)
+        .forEach(seed -> missing.removeAll(Generator.features(seed, Store.SIMULATED)));
+    LongStream.range(1, 17)
+        .forEach(seed -> missing.removeAll(Generator.features(seed, Store.SIMULATED_CLUSTER)));
 
-    assertThat(missing).isSubsetOf("crashes", "membership", "private-archives", "small-disk");
+    assertThat(missing).containsOnly("membership", "private-archives");
   }
 
   @Test

@@ -13,7 +13,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class ModelOnCassandraTest extends ModelSuite {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
-  static final List<Long> SEEDS = List.of(624L, 597L);
+  /** The simulation does not cover this store. */
+  private static final List<Long> SEEDS = List.of(624L, 597L);
 
   ModelOnCassandraTest() {
     super(Store.CASSANDRA, CASSANDRA::node, Duration.ofMinutes(20), SEEDS);

@@ -10,9 +10,8 @@ import org.junit.jupiter.api.Tag;
 @Tag("long")
 @StartsCluster
 class ModelOnReplicatedTest extends ModelSuite {
-  static final List<Long> SEEDS = List.of(524L, 993L);
 
   ModelOnReplicatedTest() {
-    super(Store.REPLICATED, LaunchOptions::defaults, Duration.ofMinutes(20), SEEDS);
+    super(Store.REPLICATED, LaunchOptions::defaults, Duration.ofMinutes(20), List.of());
   }
 }

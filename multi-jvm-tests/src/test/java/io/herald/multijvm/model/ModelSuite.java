@@ -92,7 +92,7 @@ abstract class ModelSuite {
    * Creates the tests.
    *
    * @param campaign the time for new seeds with {@code -Dfaults.profile=long}
-   * @param seeds the scripts of every build; GeneratorTest checks that they cover all features
+   * @param seeds the scripts of every build, besides the fixed ones
    */
   ModelSuite(Store store, Callable<LaunchOptions> options, Duration campaign, List<Long> seeds) {
     Duration usual = Volume.isLong() ? campaign : Duration.ZERO;

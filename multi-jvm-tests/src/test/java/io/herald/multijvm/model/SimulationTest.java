@@ -1,0 +1,124 @@
+package io.herald.multijvm.model;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.multijvm.ChildProcess;
+import io.herald.multijvm.HeraldOnly;
+import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.simulation.Determinism;
+import io.herald.testkit.Volume;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Runs the {@link Simulator}, which needs its own JVM. */
+@HeraldOnly("is not written in Java")
+class SimulationTest {
+  private static final String REGRESSIONS = "1:1=src/test/resources/model-regressions.txt";
+
+  /** What the fixed seeds must reach: stored events, and what they overlap with. */
+  private static final List<String> SITUATIONS =
+      List.of(
+          "CarryOverStarted",
+          "SegmentEvicted",
+          "SegmentUnarchived",
+          "MessagesDropped",
+          "PartitionRestored",
+          "OverflowAdded",
+          "crash at a disk operation",
+          "crash during SUB",
+          "election during SUB",
+          "election during power-cut");
+
+  /** What a campaign must reach too. */
+  private static final List<String> RARE_SITUATIONS =
+      List.of(
+          "SegmentsCarriedOver during /channel/seek",
+          "SegmentDeleted during /channel/seek",
+          "SegmentEvicted during /channel/redrive",
+          "SegmentArchived during /topic/delete",
+          "SegmentArchived during power-cut",
+          "SegmentSealed during backup",
+          "MessagesLost",
+          "crash during /channel/redrive",
+          "power-cut during /channel/seek",
+          "election during /topic/delete");
+
+  /** The order differs, so a seed cannot depend on those that ran before it. */
+  @Test
+  void aSeedGivesTheSameTraceInTwoJvms() throws Exception {
+    ChildProcess one = start(false, "1:1+4", "3:1");
+    ChildProcess other = start(false, "3:1", "1:3+2", "1:1+2");
+
+    assertThat(hashes(one)).hasSize(5).doesNotHaveDuplicates().hasSameElementsAs(hashes(other));
+  }
+
+  @Test
+  @Tag("long")
+  void fixedSeedsAndFormerBugsMatchTheModel() throws Exception {
+    assertReached(output(start(false, REGRESSIONS, "1:5+60", "3:2+15")), SITUATIONS);
+  }
+
+  /** Runs the jobs in {@code model.jobs}, as {@code make simulate} does, or else new seeds. */
+  @Test
+  @Tag("long")
+  @Tag("campaign")
+  void newSeedsMatchTheModel() throws Exception {
+    String jobs = System.getProperty("model.jobs", "");
+    long first = new Random().nextInt(1_000_000) * 1_000_000L;
+    long seconds = Long.getLong("model.seconds", Volume.of(60, 3600));
+    if (jobs.isEmpty()) {
+      jobs = "1:%d+%ds 3:%d+%ds".formatted(first, seconds * 2 / 3, first, seconds / 3);
+    }
+    String output = output(start(true, jobs.split(" ", -1)));
+    System.out.println(output);
+    if (Volume.isLong()) {
+      assertReached(output, SITUATIONS);
+      assertReached(output, RARE_SITUATIONS);
+    }
+  }
+
+  private static void assertReached(String output, List<String> situations) {
+    String reached = output.substring(output.lastIndexOf("situations: "));
+    assertThat(situations)
+        .as("the situations that never occurred")
+        .filteredOn(each -> !reached.matches("(?s).*(\\[|, )" + each + " [1-9].*"))
+        .isEmpty();
+  }
+
+  /** Starts a JVM; the optimizing compiler pays off only in a long run. */
+  private static ChildProcess start(boolean isLong, String... jobs) throws IOException {
+    List<String> command = new ArrayList<>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(Determinism.JVM_OPTIONS);
+    command.addAll(List.of("-ea", "-XX:+UseSerialGC", "-XX:ReservedCodeCacheSize=240m"));
+    command.addAll(List.of("-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"));
+    command.add("-XX:TieredStopAtLevel=" + (isLong ? 4 : 1));
+    Stream.of("model.features", "model.shrink-seconds", "model.log", "model.continue")
+        .filter(System.getProperties()::containsKey)
+        .forEach(name -> command.add("-D" + name + "=" + System.getProperty(name)));
+    command.addAll(
+        List.of("-cp", System.getProperty("java.class.path"), Simulator.class.getName()));
+    command.addAll(List.of(jobs));
+    return ChildProcess.start(command, WorkDirectory.newLog("simulation"));
+  }
+
+  private static String output(ChildProcess simulator) {
+    int exitCode = simulator.awaitEnd(Duration.ofDays(1)); // it detects a hang by itself
+    String output = simulator.output();
+    assertThat(exitCode)
+        .withFailMessage(output.replaceAll("(?m)^(steps:|situations:|\\S+ hash) .*\\n", ""))
+        .isZero();
+    return output;
+  }
+
+  private static List<String> hashes(ChildProcess simulator) {
+    return output(simulator).lines().filter(line -> line.contains(" hash ")).toList();
+  }
+}
