@@ -79,7 +79,9 @@ final class ReadMemory {
   CompletionStage<Permit> reserve(ReadReply.Stored stored) {
     // Frame headers make an event of small messages many times larger than the original publish.
     long headerBytes = stored.eventMessagesMax() * MessageFrame.HEADER_BYTES;
-    long bytes = Math.max(STREAM_BYTES, STREAM_EVENTS * headerBytes);
+    // Even a small heap admits two streams, or one that hangs on the archive would block the disk.
+    long bytes =
+        Math.max(Math.min(STREAM_BYTES, budget.bytesMax() / 2), STREAM_EVENTS * headerBytes);
     return stored.isEvicted()
         ? enter(archiveReads, bytes).thenCompose(slot -> enterWith(slot, bytes))
         : enter(line, bytes);

@@ -60,14 +60,13 @@ public interface Change extends TopicRequest {
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       List<CompletableFuture<StatusReply<Done>>> parts = new ArrayList<>();
-      parts.add(partition.dropHeld());
+      long tail = partition.tail();
       for (ChannelName name : partition.channels()) {
         parts.add(
             partition.visit(
-                name,
-                replyTo,
-                (channel, emptied) -> channel.empty(Long.MAX_VALUE, emptied::complete)));
+                name, replyTo, (channel, emptied) -> channel.empty(tail, emptied::complete)));
       }
+      parts.add(partition.dropHeld()); // last, or the channels would deliver them
       partition.when(
           CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
           replyTo,
@@ -91,7 +90,7 @@ public interface Change extends TopicRequest {
   record EmptyChannel(ChannelName channel) implements ChannelRequest, Change {
     @Override
     public void handle(ChannelAccess access, ReplyTarget replyTo) {
-      access.empty(Long.MAX_VALUE, replyTo::settle);
+      access.empty(0, replyTo::settle);
     }
   }
 

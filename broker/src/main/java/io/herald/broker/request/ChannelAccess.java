@@ -67,9 +67,10 @@ public interface ChannelAccess {
   void stored(Consumer<StoredCursor> then);
 
   /**
-   * Drops all readable messages below {@code upTo}. {@code done} runs once the change is persisted.
+   * Drops all readable messages, and the held ones below {@code heldTo}. {@code done} runs once the
+   * change is persisted.
    */
-  void empty(long upTo, Consumer<StatusReply<Done>> done);
+  void empty(long heldTo, Consumer<StatusReply<Done>> done);
 
   /**
    * Removes a deferred message from the channel.

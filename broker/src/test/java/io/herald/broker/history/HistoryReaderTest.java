@@ -34,6 +34,8 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import scala.jdk.javaapi.FutureConverters;
 
 /** Many readers share the memory for two streams. */
@@ -144,9 +146,10 @@ class HistoryReaderTest {
     }
   }
 
-  @Test
-  void readsFromTheArchiveLeaveMemoryForLocalReads() throws Exception {
-    ReadMemory memory = new ReadMemory(budget);
+  @ParameterizedTest
+  @ValueSource(longs = {1 << 20, 2 * ReadMemory.STREAM_BYTES})
+  void readsFromTheArchiveLeaveMemoryForLocalReads(long bytes) throws Exception {
+    ReadMemory memory = new ReadMemory(new HeapBudget("reads", bytes));
     ReadMemory.Permit hanging = result(memory.reserve(evicted()));
     CompletionStage<ReadMemory.Permit> waiting = memory.reserve(evicted());
     assertThat(waiting).isNotDone();

@@ -160,12 +160,19 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     run = begun;
     run.note("scale " + scale + ", " + tuning);
     world.raft.ifPresent(raft -> raft.onElection = this::onElection);
+    world.raft.ifPresent(
+        raft ->
+            raft.onStaleLeader =
+                since -> run.history.staleLeader(millisAt(since), millis() + LATE.toMillis()));
     startAll();
   }
 
+  private long millisAt(long nanos) {
+    return millis() - TimeUnit.NANOSECONDS.toMillis(simulation.nanos() - nanos);
+  }
+
   private void onElection(long sinceNanos) {
-    long since = millis() - TimeUnit.NANOSECONDS.toMillis(simulation.nanos() - sinceNanos);
-    run.history.moved(since, millis() + AFTERMATH_MILLIS);
+    run.history.moved(millisAt(sinceNanos), millis() + AFTERMATH_MILLIS);
     disturbedUntil = Math.max(disturbedUntil, millis() + AFTERMATH_MILLIS);
     occurred("election");
   }

@@ -48,6 +48,11 @@ public final class SimulatedRaft {
   /** Receives the time at which a group's previous leader was last in contact, at each election. */
   public LongConsumer onElection = sinceNanos -> {};
 
+  /**
+   * Receives the last contact of a leader that was replaced, several times a second until it knows.
+   */
+  public LongConsumer onStaleLeader = sinceNanos -> {};
+
   private final Host network = Host.running();
   private final Simulation simulation = network.simulation();
   private final Set<Integer> isolated;
@@ -122,6 +127,15 @@ public final class SimulatedRaft {
       } else if (!candidates.isEmpty()
           && simulation.nanos() - heardNanos > simulation.oneOf(200, 1500) * MILLI) {
         elect(candidates.get(simulation.random().nextInt(candidates.size())));
+      }
+      for (Member each : members) {
+        Replica replica = each != null && each.host.isAlive() ? each.replicas.get(number) : null;
+        if (replica != null
+            && replica.leadingTerm != 0
+            && replica.leadingTerm < term
+            && !voters.contains(each)) {
+          onStaleLeader.accept(replica.contactNanos);
+        }
       }
       notifyMembers();
     }

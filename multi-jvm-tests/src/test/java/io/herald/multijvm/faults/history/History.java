@@ -52,6 +52,7 @@ public final class History implements AutoCloseable {
   private final Queue<Send> sends = new ConcurrentLinkedQueue<>();
   private final List<FaultWindow> windows = new CopyOnWriteArrayList<>();
   private final List<HandOver> handOvers = new CopyOnWriteArrayList<>();
+  private final List<Call> staleLeaders = new CopyOnWriteArrayList<>();
   private final List<Call> troubles = new CopyOnWriteArrayList<>();
   private final Queue<String> errorFrames = new ConcurrentLinkedQueue<>();
   private final Queue<Finding> findings = new ConcurrentLinkedQueue<>();
@@ -241,6 +242,21 @@ public final class History implements AutoCloseable {
   void handedOver(String topic, long from) {
     handOvers.add(new HandOver(topic, from, now()));
     file.add(now(), "handed over", topic);
+  }
+
+  /** A replaced leader knows nothing of what happened since {@code from}, and may still deliver. */
+  public void staleLeader(long from, long to) {
+    staleLeaders.add(between(from, to));
+    file.add(from, "stale leader until", to);
+  }
+
+  /** The oldest state that a delivery at this time can be based on. */
+  long knownAt(long at) {
+    return staleLeaders.stream()
+        .filter(each -> each.overlaps(at, at))
+        .mapToLong(each -> each.begin)
+        .min()
+        .orElse(at);
   }
 
   /** Partitions of any topic may have moved during this interval. */

@@ -41,7 +41,8 @@ final class StoredOnce {
         violations.add(
             I12_ATOMIC, "also stored as " + MessageId.toString(message.id) + ": " + receipt);
       }
-    } else if (!channel.mayBeUnfinished(message, receipt.sentAfter(), at)) {
+    } else if (!channel.mayBeUnfinished(
+        message, Math.min(receipt.sentAfter(), channel.topic.history.knownAt(at)), at)) {
       violations.add(I2_EXPECTED, "finished, removed or older than its channel: " + receipt);
     } else if (channel.settings.constant("skip", message.publish.begin, at).equals("true")) {
       violations.add(I2_EXPECTED, "the channel skips all messages: " + receipt);

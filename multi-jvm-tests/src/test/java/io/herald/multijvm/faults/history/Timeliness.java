@@ -29,7 +29,8 @@ final class Timeliness {
       if (send.dueAt - at > limits.inexactMillis()) {
         violations.add(I6_TIMELY, (send.dueAt - at) + " ms early: " + receipt + "; " + send);
       }
-      if (!channel.isPaused.mayBe(false, Math.min(at, receipt.sentAfter()), at)
+      if (!channel.isPaused.mayBe(
+              false, Math.min(topic.history.knownAt(at), receipt.sentAfter()), at)
           || !topic.isPaused.mayBe(false, send.begin, at)) {
         violations.add(I5_WITHHELD, "delivered during a pause: " + receipt);
       }
