@@ -112,6 +112,11 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
     return false;
   }
 
+  /** Whether a disk may have too little space for the next dead letters. */
+  boolean mayLackRoomForDeadLetters() {
+    return true;
+  }
+
   /** Whether another script may follow. */
   abstract boolean isReusable();
 

@@ -285,7 +285,7 @@ final class Faults {
 
   private static byte[] damaged(byte[] bytes, String how) {
     byte[] flipped = bytes.clone();
-    flipped[bytes.length / 2] ^= 1;
+    flipped[bytes.length * 2 / 5] ^= 1; // the middle may be between two files
     return switch (how) {
       case "flip" -> flipped;
       case "truncate" -> Arrays.copyOf(bytes, bytes.length / 2);

@@ -3,6 +3,7 @@ package io.herald.multijvm.model;
 import static java.util.stream.Collectors.joining;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
@@ -37,6 +38,13 @@ final class Generator {
   private static final String SUB = "SUB T/C rdy={1|4|100|100} {stay=true||}";
   private static final String FLOOD =
       "{MPUB|/mpub} T batches={3|5} count=8 size=65000 {compressible=true|} " + KEY + " " + POISON;
+
+  /** Shows what a change has done, before another step undoes or excuses it. */
+  private static final String OBSERVATION =
+      "{inspect T/C|inspect T/C|probe T/C|/pub T partition=0;/pub T partition=1;/pub T partition=2;SUB T/C poison=hold}";
+
+  /** Lets backoffs and timeouts run out, and empties the caches before the channels drain. */
+  private static final String ENDING = "inspect a/c;{wait millis=20000||};{crash|restart||}";
 
   /**
    * Steps that belong together.
@@ -272,16 +280,22 @@ final class Generator {
 
   private Script generate(Set<String> only) {
     List<String> lines = new ArrayList<>(expand("{/channel/create a/c|/channel/create a/c|}"));
+    // Half of the simulated scripts have twice the features, for rarer combinations.
+    int density = store.isSimulated() ? 1 + random.nextInt(2) : 1;
     for (Feature feature : FEATURES) {
       boolean isChosen =
           (only.isEmpty() || feature.share() == 100)
-              ? random.nextInt(100) < feature.share()
+              ? random.nextInt(100) < feature.share() * density
               : only.contains(feature.name());
       if (isChosen && feature.stores().test(store)) {
         lines.addAll(expand(feature.setup()));
         templates.addAll(feature.steps());
         chosen.add(feature.name());
       }
+    }
+    boolean beginsWithAll = store.isSimulated() && random.nextInt(3) == 0;
+    if (beginsWithAll) {
+      lines.addAll(allAtOnce());
     }
     for (int end = lines.size() + LINES; lines.size() < end; ) {
       List<String> next = expand(pick(templates));
@@ -291,8 +305,33 @@ final class Generator {
         lines.set(lines.size() - 1, (previous + Script.AND + next.remove(0) + delay).strip());
       }
       lines.addAll(next);
+      if (store.isSimulated() && isChange(next) && random.nextBoolean()) {
+        List<String> observation = expand(OBSERVATION);
+        lines.addAll(observation);
+        end += observation.size();
+      }
+    }
+    if (store.isSimulated()) {
+      lines.addAll(beginsWithAll ? List.of() : allAtOnce());
+      lines.addAll(expand(ENDING));
     }
     return new Script(lines);
+  }
+
+  /** The first step of each feature, in random order, so that their lasting effects overlap. */
+  private List<String> allAtOnce() {
+    List<String> lines = new ArrayList<>();
+    for (Feature feature : FEATURES) {
+      if (chosen.contains(feature.name())) {
+        expand(feature.steps().get(0)).stream().limit(1).forEach(lines::add);
+      }
+    }
+    Collections.shuffle(lines, random);
+    return lines;
+  }
+
+  private static boolean isChange(List<String> lines) {
+    return lines.stream().anyMatch(line -> line.matches("/(topic|channel)/.*"));
   }
 
   /** Most crashes happen in the middle of another step. */

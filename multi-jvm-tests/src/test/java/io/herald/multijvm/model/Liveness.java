@@ -55,6 +55,10 @@ final class Liveness {
     faults.end();
     done.clear();
     if (mayDeadLettersFillDisk()) {
+      run.await(
+          () -> "a channel does not drain, although its dead letters have room: " + state,
+          () -> run.deployment.mayLackRoomForDeadLetters() || isDrained(true));
+      closeConsumers(false);
       finishEverything();
     }
     run.await(() -> "a channel does not drain: " + state, () -> isDrained(true));
@@ -67,7 +71,7 @@ final class Liveness {
       }
     }
     run.await(() -> "a channel does not drain: " + state, () -> isDrained(true));
-    closeConsumers();
+    closeConsumers(true);
     finishEverything();
   }
 
@@ -90,16 +94,16 @@ final class Liveness {
           call[0] = run.history.begin();
           return isDrained(false) && areDeadLettersGone() && isVerified() && isDrained(false);
         });
-    closeConsumers();
+    closeConsumers(true);
     run.check();
     run.end(call[0], Outcome.OK);
     run.topics.forEach(topic -> topic.channels.forEach(each -> each.drained(call[0])));
     Await.pass(Duration.ofMillis(2)); // so that the next step begins after the drain
   }
 
-  private void closeConsumers() throws InterruptedException {
+  private void closeConsumers(boolean isDrained) throws InterruptedException {
     for (Consumer consumer : consumers.values()) {
-      consumer.close(true);
+      consumer.close(isDrained);
     }
     consumers.clear();
   }

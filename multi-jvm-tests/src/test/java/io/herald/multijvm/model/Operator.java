@@ -80,8 +80,7 @@ final class Operator {
     boolean isUnconditional =
         step.verb().matches("/(topic|channel)/(pause|unpause|empty|delete)")
             || (step.verb().equals("/channel/seek")
-                && step.is("confirm")
-                && step.text("to").matches("beginning|end"));
+                && step.text("to").matches(step.is("confirm") ? "beginning|end" : "beginning"));
     if (!isUnconditional || !run.isStepAlone || !run.deployment.isComplete()) {
       return false;
     }
@@ -291,6 +290,12 @@ final class Operator {
         JsonNode shown = find(reply.json(), channel);
         expect(channel.exists, !shown.isMissingNode(), from, channel + " exists");
         expect(channel.isPaused, shown.path("paused").asBoolean(), from, channel + " is paused");
+        for (JsonNode partition : reply.json().path("partitions")) {
+          // A partition also reports a pause while it does not deliver for other reasons.
+          if (!find(partition, channel).path("paused").asBoolean(true)) {
+            expect(channel.isPaused, false, from, channel + " is paused in every partition");
+          }
+        }
       }
     }
     return reply;
@@ -318,6 +323,15 @@ final class Operator {
         run.get(run.node(step), path);
       }
       run.get(run.node(step), "/message/search" + Run.query(channel.topic) + "&body=none&limit=3");
+      previewRewind(step);
+    }
+  }
+
+  private void previewRewind(Step step) throws InterruptedException {
+    String path = "/channel/seek" + Run.query(run.channel(step)) + "&to=beginning&dry_run=true";
+    JsonNode effect = run.post(run.node(step), path, "").json();
+    if (effect.path("skipped").asLong() > 0) {
+      throw new Finding(Invariant.I1_KEPT, "a rewind would discard messages: " + effect);
     }
   }
 

@@ -290,6 +290,12 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     return disturbedUntil < millis && bucket.faults().isEmpty() && isComplete();
   }
 
+  /** Publishes stop at half of the reserve. Above 7/16, the largest batch of letters still fits. */
+  @Override
+  boolean mayLackRoomForDeadLetters() {
+    return nodes.stream().anyMatch(each -> each.disk.freeBytes() < (7L << 20) / scale);
+  }
+
   @Override
   boolean isReusable() {
     return false;

@@ -131,6 +131,10 @@ public final class SimulatedDisk {
     capacity = Math.min(totalBytes, measure() + bytes);
   }
 
+  public long freeBytes() {
+    return capacity - measure();
+  }
+
   /**
    * Makes this percentage of all writes and fsyncs fail.
    *
