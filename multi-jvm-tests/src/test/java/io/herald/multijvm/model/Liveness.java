@@ -127,7 +127,8 @@ final class Liveness {
     boolean isDrained =
         isDone(topic.isPaused.mayBe(true, now, now), "/topic/unpause " + name(topic));
     if (topic.mayHaveLostSegments) {
-      isDrained &= isDone(true, "/topic/skip-lost %s confirm=true".formatted(name(topic)));
+      isDrained &=
+          isDone(true, "/topic/skip-lost %s confirm=true archive_lost=true".formatted(name(topic)));
     }
     if (topic.channels.stream()
         .allMatch(each -> Operator.find(description, each).isMissingNode())) {
