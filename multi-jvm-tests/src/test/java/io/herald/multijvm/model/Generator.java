@@ -314,6 +314,10 @@ final class Generator {
     if (store.isSimulated()) {
       lines.addAll(beginsWithAll ? List.of() : allAtOnce());
       lines.addAll(expand(ENDING));
+      if (chosen.contains(
+          "archive-faults")) { // with empty caches, an outage affects the most reads
+        lines.addAll(expand("archive faults={down|GET|hang};probe a/c"));
+      }
     }
     return new Script(lines);
   }
