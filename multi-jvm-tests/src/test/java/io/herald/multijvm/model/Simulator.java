@@ -176,6 +176,7 @@ final class Simulator {
                   deployment = null;
                 }
               });
+      failure.ifPresent(each -> simulation.failures().forEach(each.finding()::addSuppressed));
       WorkDirectory.delete(directory);
       Files.createDirectory(directory);
       return new Result(
