@@ -14,14 +14,16 @@ nav:
   - Home: README.md
   - Concepts: docs/concepts.md
   - Guarantees: docs/guarantees.md
-  - Guides:
-      - Overview: docs/guide/README.md
+  - All guides: docs/guide/README.md
+  - Get started:
       - docs/guide/installing.md
       - docs/guide/containers.md
       - docs/guide/kubernetes.md
       - docs/guide/autoscaling.md
-      - docs/guide/versions.md
       - docs/guide/switching-from-nsqd.md
+      - docs/guide/configuration.md
+      - docs/guide/versions.md
+  - Write applications:
       - docs/guide/go.md
       - docs/guide/python.md
       - docs/guide/node.md
@@ -29,36 +31,42 @@ nav:
       - docs/guide/spring.md
       - docs/guide/http.md
       - docs/guide/tools.md
-      - docs/guide/configuration.md
+      - docs/guide/topics.md
+      - docs/guide/testing.md
+      - docs/guide/idempotent-publishing.md
+      - docs/guide/headers.md
+      - docs/guide/youzan.md
+      - docs/guide/cloudevents.md
+  - Control delivery:
+      - docs/guide/order.md
+      - docs/guide/delay.md
+      - docs/guide/dead-letters.md
+      - docs/guide/replay.md
+      - docs/guide/retention.md
+      - docs/guide/publish-limits.md
+      - docs/guide/tiered-storage.md
+      - docs/guide/settings.md
+  - Run in production:
       - docs/guide/replication.md
       - docs/guide/scaling.md
       - docs/guide/capacity.md
       - docs/guide/clusters.md
       - docs/guide/security.md
-      - docs/guide/idempotent-publishing.md
-      - docs/guide/verify.md
       - docs/guide/operating.md
-      - docs/guide/log-storms.md
       - docs/guide/backup.md
       - docs/guide/removing-a-node.md
-      - docs/guide/logging.md
       - docs/guide/proxy.md
+      - docs/guide/logging.md
       - docs/guide/clocks.md
+      - docs/guide/log-storms.md
+      - docs/guide/monitoring.md
+      - docs/guide/console.md
+  - Troubleshoot:
       - docs/guide/trace.md
       - docs/guide/timeline.md
-      - docs/guide/replay.md
-      - docs/guide/dead-letters.md
-      - docs/guide/retention.md
-      - docs/guide/publish-limits.md
-      - docs/guide/tiered-storage.md
-      - docs/guide/order.md
-      - docs/guide/delay.md
-      - docs/guide/headers.md
-      - docs/guide/youzan.md
-      - docs/guide/cloudevents.md
-      - docs/guide/topics.md
-      - docs/guide/testing.md
-      - docs/guide/settings.md
+      - docs/guide/verify.md
+      - docs/guide/errors.md
+  - Connect other systems:
       - docs/guide/moving-logs.md
       - docs/guide/pipe-inputs.md
       - docs/guide/pipe-steps.md
@@ -68,9 +76,6 @@ nav:
       - docs/guide/opentelemetry.md
       - docs/guide/flume.md
       - docs/guide/spark.md
-      - docs/guide/console.md
-      - docs/guide/monitoring.md
-      - docs/guide/errors.md
   - Reference:
       - docs/reference/settings.md
       - docs/reference/commands.md
