@@ -174,7 +174,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       new Backoff(Duration.ofSeconds(3), Duration.ofSeconds(30));
 
   /** The first pause between attempts to passivate a topic that no client has used. */
-  private static final Duration IDLE_RETRY_DELAY = Duration.ofMillis(100);
+  private static final Duration IDLE_RETRY_DELAY = Duration.ofMillis(200);
 
   private static final Duration RECONCILE_RETRY_DELAY = Duration.ofSeconds(1);
 
@@ -1027,8 +1027,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     private final List<ActorRef<Done>> callers = new ArrayList<>(0);
     private Cancellable tick =
         getContext().scheduleOnce(timeout, getContext().getSelf(), IdleTick.INSTANCE);
-    private Duration pause =
-        IDLE_RETRY_DELAY; // until the next attempt, if no client has used the topic
+    private int retries;
     private OptionalLong usedNanos = OptionalLong.empty();
     private Step step = Step.NONE;
     private long round;
@@ -1159,12 +1158,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       step = Step.NONE;
       round++;
       answerCallers();
-      Duration longest = timeout.dividedBy(2);
-      pause =
-          usedNanos.isEmpty() && pause.compareTo(longest.dividedBy(2)) < 0
-              ? pause.multipliedBy(2)
-              : longest;
-      tickAfter(pause);
+      var backoff = new Backoff(IDLE_RETRY_DELAY, timeout.dividedBy(2));
+      tickAfter(usedNanos.isEmpty() ? backoff.exactDelay(retries++) : backoff.max());
     }
 
     private void tickAfter(Duration delay) {

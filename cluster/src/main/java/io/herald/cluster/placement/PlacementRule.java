@@ -1,5 +1,7 @@
 package io.herald.cluster.placement;
 
+import io.herald.protocol.retry.Backoff;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -43,14 +45,14 @@ import java.util.function.Predicate;
 public final class PlacementRule {
   private static final double GAIN_PER_LOAD_MIN = 0.25;
 
-  /** The longest pause before a move that keeps failing is tried again. */
-  private static final int RETRY_ROUNDS_MAX = 64;
+  /** The pause before a failed move is tried again; a second stands for a round. */
+  private static final Backoff RETRY = new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(64));
 
   private record Destination(int shard, String node) {}
 
   private record Cooldown(String node, long lastRound) {}
 
-  private record Failure(String from, int pauseRounds, long retryRound) {}
+  private record Failure(String from, int retries, long retryRound) {}
 
   private final Limits limits;
   private final Map<Integer, Cooldown> cooldowns = new HashMap<>(); // by shard
@@ -114,8 +116,9 @@ public final class PlacementRule {
   private void onFailed(Move move) {
     var destination = new Destination(move.shard(), move.to());
     Failure before = failures.get(destination);
-    int pause = before == null ? 1 : Math.min(RETRY_ROUNDS_MAX, 2 * before.pauseRounds());
-    failures.put(destination, new Failure(move.from(), pause, round + pause));
+    int retries = before == null ? 0 : before.retries() + 1;
+    long retryRound = round + RETRY.exactDelay(retries).toSeconds();
+    failures.put(destination, new Failure(move.from(), retries, retryRound));
   }
 
   /** The placement while a round is being calculated. */
