@@ -346,12 +346,18 @@ public final class Pipe implements AutoCloseable {
   }
 
   private CompletionStage<Done> write(List<Item> items, int retries) {
+    List<Item> failed = new ArrayList<>();
+    return write(items, retries, failed).thenCompose(done -> setAside(items, failed, retries));
+  }
+
+  /** Adds to {@code failed} the items that cause a server error alone. */
+  private CompletionStage<Done> write(List<Item> items, int retries, List<Item> failed) {
     stallDetector.requestSent(System.nanoTime());
     return written(items)
         .handle(
             (refusals, failure) -> {
               stallDetector.responseReceived(System.nanoTime());
-              return settled(items, refusals, failure, retries);
+              return settled(items, refusals, failure, retries, failed);
             })
         .thenCompose(next -> next);
   }
@@ -365,36 +371,42 @@ public final class Pipe implements AutoCloseable {
   }
 
   /** Bisects a failed batch to find the items that cause the failure. */
-  private CompletionStage<Done> isolate(List<Item> items, Throwable failure, int retries) {
+  private CompletionStage<Done> isolate(
+      List<Item> items, Throwable failure, int retries, List<Item> failed) {
     if (items.size() == 1) {
       if (failure instanceof Output.ServerErrorException) {
-        return setAside(items.get(0), failure.getMessage(), retries);
+        refused.increment();
+        warn(failure.getMessage() + "; retrying the message later");
+        failed.addAll(items);
+        return CompletableFuture.completedStage(Done.getInstance());
       }
       String reason =
           failure instanceof Output.RejectedException
               ? failure.getMessage()
               : MessageFault.reason(output, failure);
-      return settled(items, List.of(new Output.Failure(items.get(0), reason, true)), null, retries);
+      return settled(
+          items, List.of(new Output.Failure(items.get(0), reason, true)), null, retries, failed);
     }
     int middle = items.size() / 2;
-    return write(items.subList(0, middle), 0)
-        .thenCompose(done -> write(items.subList(middle, items.size()), 0));
+    return write(items.subList(0, middle), 0, failed)
+        .thenCompose(done -> write(items.subList(middle, items.size()), 0, failed));
   }
 
   /**
-   * Retries an item later, without holding up the others. Only its first failure suggests an
-   * outage; otherwise, the retries of a few bad items would pause the pipe again and again.
+   * Retries the failed items of a batch later, without holding up the others. Only new items can
+   * begin an outage; otherwise, the retries of a few bad ones would pause the pipe again and again.
    */
-  private CompletionStage<Done> setAside(Item item, String reason, int retries) {
-    refused.increment();
-    warn(reason + "; retrying the message later");
-    if (!giveBack(item)) {
+  private CompletionStage<Done> setAside(List<Item> batch, List<Item> failed, int retries) {
+    List<Item> held = failed.stream().filter(item -> !giveBack(item)).toList();
+    if (!held.isEmpty()) {
       setAside.removeIf(Pipe::hasSucceeded);
-      setAside.add(again(List.of(item), retries, Duration.ZERO).toCompletableFuture());
+      setAside.add(again(held, retries, Duration.ZERO).toCompletableFuture());
     }
-    return item.attempts() > 1 || retries > 0
-        ? CompletableFuture.completedStage(Done.getInstance())
-        : rest();
+    boolean isOutage =
+        retries == 0
+            && failed.size() == batch.size()
+            && (refusesSince != 0 || failed.stream().anyMatch(item -> item.attempts() <= 1));
+    return isOutage ? rest() : CompletableFuture.completedStage(Done.getInstance());
   }
 
   /** Returns whether the input will offer the item again. */
@@ -420,7 +432,11 @@ public final class Pipe implements AutoCloseable {
   }
 
   private CompletionStage<Done> settled(
-      List<Item> items, List<Output.Failure> refusals, Throwable failure, int retries) {
+      List<Item> items,
+      List<Output.Failure> refusals,
+      Throwable failure,
+      int retries,
+      List<Item> failed) {
     if (failure != null) {
       Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
       if (reason instanceof Output.GoneException) {
@@ -428,7 +444,7 @@ public final class Pipe implements AutoCloseable {
       }
       if (MessageFault.is(reason)
           || (reason instanceof Output.ServerErrorException && !isStopping)) {
-        return isolate(items, reason, retries);
+        return isolate(items, reason, retries, failed);
       }
       refused.add(items.size());
       if (warn(explained(reason) + "; retrying")) {

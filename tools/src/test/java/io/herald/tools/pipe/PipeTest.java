@@ -208,6 +208,31 @@ class PipeTest {
     }
   }
 
+  /** With a pause after each bad item, this would take hours. */
+  @Test
+  void aRunOfItemsThatCauseServerErrorsDoesNotStopTheRest() throws Exception {
+    Output picky =
+        new Output() {
+          @Override
+          public CompletionStage<List<Failure>> write(List<Item> items) {
+            return items.get(0).body().length < 4 // the first 1,000
+                ? CompletableFuture.failedStage(new ServerErrorException("broken"))
+                : CompletableFuture.completedStage(List.of());
+          }
+        };
+    Receipt requeued =
+        new Receipt() {
+          @Override
+          public boolean retry(Duration delay) {
+            return true;
+          }
+        };
+    try (Pipe pipe = Pipe.start(system, new Some(0, "", 1500, requeued), List.of(), picky)) {
+      Await.until("the good items are stored", () -> pipe.stats().stored() == 500);
+      assertThat(pipe.stats().refused()).isEqualTo(1000);
+    }
+  }
+
   /** The items date from 1970: a pipe lags while they are waiting, but not when it is idle. */
   @Test
   void aPipeIsBehindOnlyWhileSomethingWaits() throws Exception {
