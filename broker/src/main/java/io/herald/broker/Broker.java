@@ -74,6 +74,7 @@ public interface Broker {
    * batch is being paid off. Otherwise, such a request could never complete.
    *
    * @param partition as for {@link #publishTo}; if negative, the key applies as in {@link #publish}
+   * @param isAdmitted whether the request's largest part is stored; the limit then rejects no other
    */
   default CompletionStage<Published> publishRest(
       TopicName topic,
@@ -82,6 +83,7 @@ public interface Broker {
       List<byte[]> bodies,
       long deferMillis,
       PublishMetadata metadata,
+      boolean isAdmitted,
       Cancellation cancellation) {
     return partition < 0
         ? publish(topic, key, bodies, deferMillis, metadata, cancellation)

@@ -605,10 +605,12 @@ public final class LocalBroker implements Broker {
       List<byte[]> bodies,
       long deferMillis,
       PublishMetadata metadata,
+      boolean isAdmitted,
       Cancellation cancellation) {
     PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
     FramedMessages layout = FramedMessages.of(bodies, deferMillis, keyed);
-    return publisher.publish(topic, key, partition, layout, Waiting.TOO_LATE, cancellation);
+    Waiting waiting = isAdmitted ? Waiting.ADMITTED : Waiting.TOO_LATE;
+    return publisher.publish(topic, key, partition, layout, waiting, cancellation);
   }
 
   @Override

@@ -86,7 +86,7 @@ final class OtlpRoute {
                 413,
                 "BODY_TOO_BIG",
                 "the body exceeds " + bytesMax + " bytes; send smaller batches");
-    long expected = exchange.expectedBytes(bytesMax);
+    long expected = exchange.expectedBytes(bytesMax, Exchange.EXPECTED_CHUNKED_BYTES);
     if (expected > bytesMax) {
       throw tooBig;
     }
@@ -229,7 +229,8 @@ final class OtlpRoute {
       String partitionKey = DedupKey.isValid(service) ? service : "";
       return isFirst
           ? broker.publish(topic, partitionKey, batch, 0, from, exchange.cancellation())
-          : broker.publishRest(topic, partitionKey, -1, batch, 0, from, exchange.cancellation());
+          : broker.publishRest(
+              topic, partitionKey, -1, batch, 0, from, false, exchange.cancellation());
     }
 
     private synchronized Void onSent(

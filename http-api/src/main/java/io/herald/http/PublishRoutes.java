@@ -1,6 +1,7 @@
 package io.herald.http;
 
 import static io.herald.protocol.command.PublishParameters.SKIP_OVERSIZED;
+import static java.util.Comparator.comparingLong;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
@@ -170,7 +171,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
     CompletionStage<Published> publishRest(Broker broker, TopicName topic, List<byte[]> bodies) {
       PublishMetadata ofAll = metadata.with(Headers.ofAll(headers, bodies.size()));
-      return broker.publishRest(topic, key, partition, bodies, deferMillis, ofAll, cancellation);
+      return broker.publishRest(
+          topic, key, partition, bodies, deferMillis, ofAll, true, cancellation);
     }
   }
 
@@ -548,7 +550,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       isReordered = byPartition.size() > 1;
       Options ofRequest = options;
       CompletionStage<Done> all = DONE;
-      for (List<Integer> indexes : byPartition.values()) {
+      List<List<Integer>> largestFirst = new ArrayList<>(byPartition.values()); // for the limit
+      largestFirst.sort(
+          comparingLong(part -> -part.stream().mapToLong(n -> bodies.get(n).length).sum()));
+      for (List<Integer> indexes : largestFirst) {
         String own = events.keys.get(indexes.get(0));
         String key = own.isEmpty() ? firstKey : own;
         for (List<Integer> part : whole ? List.of(indexes) : pieces(indexes, bodies)) {
@@ -556,6 +561,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
               all.thenCompose(
                   done -> {
                     options = ofPart(ofRequest, key, events, part);
+                    first = part.get(0) == 0 ? null : first; // the response has this part's ID
                     return refusal != null
                         ? DONE
                         : publish(part.stream().map(bodies::get).toList());

@@ -12,6 +12,7 @@ import io.herald.testkit.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -222,6 +223,18 @@ class CompressedBodiesTest {
 
       expect(first.get(), 200, "OK");
       second.close();
+    }
+  }
+
+  /** If many such requests had to grow at once, some would be rejected after their admission. */
+  @Test
+  void aChunkedPublishReservesItsMaximum() throws Exception {
+    try (TestNode own = TestNode.start();
+        Socket client = own.probe().connect()) {
+      String head = "POST " + MPUB + " HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
+      client.getOutputStream().write(bytes(head + "1\r\na\r\n"));
+
+      Await.until("5 MiB are reserved", () -> own.runtime.memory().bytes() >= 5 << 20);
     }
   }
 

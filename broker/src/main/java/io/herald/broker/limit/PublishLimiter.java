@@ -3,6 +3,7 @@ package io.herald.broker.limit;
 import static java.util.stream.Collectors.groupingBy;
 
 import io.herald.broker.limit.Demand.Part;
+import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.cluster.membership.PublishUsage;
 import io.herald.config.ByteSize;
 import io.herald.config.HeapBudget;
@@ -80,11 +81,13 @@ final class PublishLimiter {
   }
 
   /**
-   * Counts the publish and returns 0 if it is allowed; otherwise, the milliseconds to wait.
-   *
-   * @param isRest whether it is a later part of a request, which does not wait for the earlier ones
+   * Counts the publish and returns 0 if it is allowed; otherwise, the milliseconds to wait. A later
+   * part of a request does not wait for the earlier ones, unless it can go to the overflow.
    */
-  long tryUse(Demand demand, boolean isRest, long now) {
+  long tryUse(Demand demand, Waiting waiting, long now) {
+    boolean isRest =
+        (waiting == Waiting.TOO_LATE || waiting == Waiting.ADMITTED)
+            && rule.whenLimited() != WhenLimited.OVERFLOW;
     if (!elsewhere.isEmpty() && now - elsewhereMillis > USAGE_VALID_MILLIS) {
       elsewhere = Map.of();
     }
@@ -95,7 +98,7 @@ final class PublishLimiter {
       claims[n] = claim(parts.get(n), demand, now);
       wait = Math.max(wait, millisUntil(claims[n], isRest, now));
     }
-    if (wait > 0) {
+    if (wait > 0 && !(isRest && waiting == Waiting.ADMITTED)) {
       return wait;
     }
     for (Claim claim : claims) {

@@ -39,7 +39,9 @@ public final class TopicTraffic {
     /** It must reject the publish. */
     IMPOSSIBLE,
     /** It must reject the publish, of which an earlier part is stored. */
-    TOO_LATE
+    TOO_LATE,
+    /** It can neither hold nor reject the publish, of which the largest part is stored. */
+    ADMITTED
   }
 
   /** The messages above the limit since this node started, by what happened to them. */
@@ -98,11 +100,7 @@ public final class TopicTraffic {
    */
   public synchronized Verdict admit(Demand demand, String address, Waiting waiting) {
     long now = millis.getAsLong();
-    boolean isRest =
-        waiting == Waiting.TOO_LATE
-            && limiter != null
-            && limiter.rule().whenLimited() != WhenLimited.OVERFLOW;
-    long wait = limiter == null ? 0 : limiter.tryUse(demand, isRest, now);
+    long wait = limiter == null ? 0 : limiter.tryUse(demand, waiting, now);
     if (wait == 0) {
       return Verdict.ADMIT;
     }

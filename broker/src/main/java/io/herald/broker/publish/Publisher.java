@@ -118,7 +118,7 @@ public final class Publisher {
    * Admits and publishes messages. Those without a publisher, which are redriven, are not limited.
    *
    * @param partition takes precedence over the key; see {@link TopicsProtocol.Publish}
-   * @param waiting {@code IMPOSSIBLE} or {@code TOO_LATE}, because a request cannot be held
+   * @param waiting neither {@code POSSIBLE} nor {@code BEGUN}, because a request cannot be held
    * @return completes on the thread that receives the replies, or as the {@link Detour} does; fails
    *     with a {@link PublishLimitException} or a {@link BrokerException}
    */

@@ -195,6 +195,9 @@ class PublishTrafficTest {
     rests.add(topic.admit(demand("a", 5000, Headers.NONE), "h:1", Waiting.TOO_LATE).kind());
 
     assertThat(rests).containsExactly(Kind.ADMIT, Kind.REFUSE, Kind.REFUSE, Kind.ADMIT);
+    assertThat(topic.admit(demand("b", 5000, Headers.NONE), "h:1", Waiting.ADMITTED).kind())
+        .as("after its largest part")
+        .isEqualTo(Kind.ADMIT);
   }
 
   @Test

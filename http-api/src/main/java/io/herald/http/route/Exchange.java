@@ -74,7 +74,7 @@ public final class Exchange {
   private static final int EXPECTED_RATIO = 20;
 
   /** The size that a reservation assumes for a chunked body, until more has arrived. */
-  private static final int EXPECTED_CHUNKED_BYTES = 256 << 10;
+  public static final int EXPECTED_CHUNKED_BYTES = 256 << 10;
 
   private static final LongUnaryOperator AS_PUBLISH = bytes -> ClientMemory.ofPublish(bytes, 1);
   private static final CompletionStage<Done> DONE =
@@ -299,13 +299,21 @@ public final class Exchange {
   }
 
   /**
-   * The body size for which to reserve memory: the declared length, or an estimate of at most
-   * {@code bytesMax} for a compressed body or a chunked one.
+   * The body size for which to reserve memory: the declared length, {@code bytesMax} for a chunked
+   * body, or an estimate of at most that for a compressed one.
    *
    * @throws HttpError as for {@link #isCompressed}
    */
   public long expectedBytes(long bytesMax) {
-    long sent = contentLength().orElse(Math.min(bytesMax, EXPECTED_CHUNKED_BYTES));
+    return expectedBytes(bytesMax, bytesMax);
+  }
+
+  /**
+   * Like {@link #expectedBytes(long)}, with an estimate for a chunked body. A request that may have
+   * to {@link #grow} must reserve over four times what it holds by then, or it can be rejected.
+   */
+  public long expectedBytes(long bytesMax, long chunkedBytes) {
+    long sent = contentLength().orElse(Math.min(bytesMax, chunkedBytes));
     return isCompressed() ? Math.min(bytesMax, EXPECTED_RATIO * Math.min(sent, bytesMax)) : sent;
   }
 
@@ -352,7 +360,7 @@ public final class Exchange {
     if (reservation == null) {
       return spend(
           runtime.memory().publishes(),
-          heapBytes.applyAsLong(expected),
+          heapBytes.applyAsLong(Math.min(contentLength().orElse(bytesMax), bytesMax)),
           place -> bodyAsSent(bytesMax, tooLong, heapBytes));
     }
     BodyBuffer buffer = new BodyBuffer(contentLength().isPresent() ? (int) expected : 0);
