@@ -117,6 +117,11 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
     return true;
   }
 
+  /** Whether a failed fsync has destroyed cursor events that a running channel takes for stored. */
+  boolean hasDamagedCursor() {
+    return false;
+  }
+
   /** Whether another script may follow. */
   abstract boolean isReusable();
 

@@ -213,7 +213,9 @@ final class Liveness {
       Reply reply = run.get(run.deployment.node(0), "/verify" + Run.query(topic));
       state = reply.json().toString();
       boolean isCurrent = !reply.json().findValuesAsText("cursor").contains("behind");
-      if (reply.status() != 404 && !(reply.json().path("consistent").asBoolean() && isCurrent)) {
+      boolean isExpected =
+          reply.json().path("consistent").asBoolean() || run.deployment.hasDamagedCursor();
+      if (reply.status() != 404 && !(isExpected && isCurrent)) {
         return false;
       }
     }

@@ -39,7 +39,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   /** A FIN is stored within 100 ms; the rest is for the delays of the simulated threads. */
   private static final Duration SETTLE = Duration.ofMillis(150);
 
-  private static final Duration LATE = Duration.ofMillis(250);
+  private static final Duration LATE = Duration.ofMillis(150);
 
   /** The default {@code --sync-interval}, and the time for one round. */
   private static final long UNSYNCED_MILLIS = 1100;
@@ -57,6 +57,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   private final List<String> stackTraces = new ArrayList<>();
   private CompletableFuture<Void> segmentChanged = new CompletableFuture<>();
   private long disturbedUntil;
+  private boolean hasDiskFailed; // since the node started
+  private boolean hasDamagedCursor;
   private Run run; // null until the script begins
 
   /** A node's disk, and its process if it has one. */
@@ -160,10 +162,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     run = begun;
     run.note("scale " + scale + ", " + tuning);
     world.raft.ifPresent(raft -> raft.onElection = this::onElection);
-    world.raft.ifPresent(
-        raft ->
-            raft.onStaleLeader =
-                since -> run.history.staleLeader(millisAt(since), millis() + LATE.toMillis()));
+    world.raft.ifPresent(raft -> raft.onStaleLeader = this::onStaleLeader);
     startAll();
   }
 
@@ -172,9 +171,14 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   }
 
   private void onElection(long sinceNanos) {
-    run.history.moved(millisAt(sinceNanos), millis() + AFTERMATH_MILLIS);
+    run.history.moved(millisAt(sinceNanos), millis() + LATE.toMillis());
     disturbedUntil = Math.max(disturbedUntil, millis() + AFTERMATH_MILLIS);
     occurred("election");
+  }
+
+  private void onStaleLeader(long sinceNanos) {
+    run.history.staleLeader(millisAt(sinceNanos), millis() + LATE.toMillis());
+    run.history.moved(millisAt(sinceNanos), millis() + LATE.toMillis());
   }
 
   private void onStored(Object record) {
@@ -204,6 +208,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
         stackTraces.add(line);
       }
     }
+    hasDamagedCursor |= hasDiskFailed && line.matches(".*Found damaged data: .*\\(cursor\\|.*");
     run.history.note(line);
   }
 
@@ -239,6 +244,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
         }
       }
       case "fail-disk" -> {
+        hasDiskFailed = true;
         machine.disk.fail(step.number("percent", 100), !tuning.acknowledgesBeforeFsync());
         repairLater(step, () -> machine.disk.fail(0, false));
       }
@@ -304,6 +310,11 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   }
 
   @Override
+  boolean hasDamagedCursor() {
+    return hasDamagedCursor;
+  }
+
+  @Override
   boolean isReusable() {
     return false;
   }
@@ -331,6 +342,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     for (Machine machine : nodes) {
       if (machine.process == null) {
         machine.disk.fail(0, false);
+        hasDiskFailed = false;
+        hasDamagedCursor = false;
         machine.process = new SimulatedNode(world, machine.index, machine.disk, tuning);
       }
     }
