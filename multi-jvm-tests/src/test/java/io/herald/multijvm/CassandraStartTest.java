@@ -76,13 +76,16 @@ class CassandraStartTest {
       assertThatThrownBy(() -> schema.apply(1)).hasMessageEndingWith(newer);
 
       setVersion(session, "herald", 1);
-      setVersion(session, "events", 2);
-      assertThatThrownBy(checks::run)
-          .hasMessageContaining(" has data in format 2, but this release reads format 1: start");
+      for (int format : new int[] {1, 3}) {
+        setVersion(session, "events", format);
+        String other = " has data in format " + format + ", but this release reads format 2: start";
+        assertThatThrownBy(() -> schema.apply(1)).hasMessageContaining(other);
+        assertThatThrownBy(checks::run).hasMessageContaining(other);
+      }
       session.execute("DELETE FROM " + keyspace + ".schema_version WHERE part = 'events'");
-      String development = " has data from a development version, but this release reads format 1";
-      assertThatThrownBy(checks::run).hasMessageContaining(development);
-      assertThatThrownBy(() -> schema.apply(1)).hasMessageContaining(development);
+      String unnumbered = " has data without a format number, but this release reads format 2";
+      assertThatThrownBy(checks::run).hasMessageContaining(unnumbered);
+      assertThatThrownBy(() -> schema.apply(1)).hasMessageContaining(unnumbered);
     }
   }
 

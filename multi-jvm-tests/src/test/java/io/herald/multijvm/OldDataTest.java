@@ -164,23 +164,6 @@ class OldDataTest {
     verifyAndRestart(data.atItsTime(onKeyspace(keyspace)));
   }
 
-  /** Development versions stored a channel's pause in its cursors. */
-  @Test
-  void aPauseInACursorIsKeptUntilItEnds() throws Exception {
-    Path archive = StoredData.RESOURCES.resolve("paused-in-cursor.zip");
-    LaunchOptions node = StoredData.unpack(archive, dataPath(0)).atItsTime(embedded());
-    for (String paused : List.of("true", "false")) {
-      start(node);
-      http.awaitStoredCursors();
-      Await.until(
-          "paused is " + paused,
-          () -> http.channelStats("orders", "archive").path("paused").asText(),
-          paused::equals);
-      http.change("/channel/unpause?topic=orders&channel=archive");
-      stopLast();
-    }
-  }
-
   private void verify(LaunchOptions... nodes) throws Exception {
     start(nodes);
     features.verify(directory);

@@ -21,10 +21,15 @@ public final class ClusterAgreement {
   private static final String PATH = "herald.cluster-agreement.";
   private static final String WITHOUT = "without";
   private static final String VERSION = "version";
+
+  /** The oldest data format that a node reads. A replica must not copy data in an older one. */
+  private static final String FORMAT = "oldest-data-format";
+
   private static final List<String> POINTS =
       List.of(
           "cluster-name",
           VERSION,
+          FORMAT,
           "store",
           "cassandra-keyspace",
           "lease-duration",
@@ -48,6 +53,7 @@ public final class ClusterAgreement {
     Map<String, Object> values = new LinkedHashMap<>();
     values.put(PATH + "cluster-name", settings.cluster().clusterName());
     values.put(PATH + VERSION, series(HeraldVersion.HERALD_VERSION));
+    values.put(PATH + FORMAT, "3");
     values.put(PATH + "store", settings.store().store().name().toLowerCase(Locale.ROOT));
     shared(settings).forEach((point, value) -> values.put(PATH + point, value));
     values.put(

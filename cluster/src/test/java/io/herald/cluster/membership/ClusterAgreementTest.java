@@ -77,6 +77,13 @@ class ClusterAgreementTest {
     assertThat(joins(newer, same)).as("of one version").isFalse();
   }
 
+  @Test
+  void aNodeThatMayHaveDataInAnotherFormatIsRefused() {
+    Config other = replica("").withoutPath("herald.cluster-agreement.oldest-data-format");
+    assertThat(joins(replica(""), other)).isFalse();
+    assertThat(told).containsExactly("oldest-data-format is 3 here and unknown");
+  }
+
   private static Config ofVersion(String series) {
     return ConfigFactory.parseMap(Map.of("herald.cluster-agreement.version", series))
         .withFallback(node(""));

@@ -80,7 +80,7 @@ final class PowerFaults {
     return stage -> {
       try (ChannelChanges changes = ChannelChanges.begin(stage)) {
         Path format = node(stage).dataPath().resolve("format");
-        Await.until("a segment is compressed", () -> Files.readString(format), "2\n"::equals);
+        Await.until("a segment is compressed", () -> Files.readString(format), "4\n"::equals);
         stage.go(200, 1500);
         stage.during(
             "power cut after " + name,

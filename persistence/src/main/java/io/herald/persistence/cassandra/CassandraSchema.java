@@ -28,7 +28,7 @@ public final class CassandraSchema {
    * The version of the event format. It increases when a release cannot read the previous release's
    * events.
    */
-  private static final int EVENT_FORMAT = 1;
+  private static final int EVENT_FORMAT = 2;
 
   private static final String VERSION_TABLE = "schema_version";
   private static final String TABLES = "herald";
@@ -176,7 +176,7 @@ public final class CassandraSchema {
               + keyspace
               + " has "
               + (found.isEmpty()
-                  ? "data from a development version"
+                  ? "data without a format number"
                   : "data in format " + found.getAsInt())
               + ", but this release reads format "
               + EVENT_FORMAT

@@ -44,13 +44,13 @@ public final class DataDirectory implements AutoCloseable {
    * The data format. It changes when a release can no longer read the data of the previous one. New
    * events and new components do not change it; see {@link io.herald.persistence.RecordSerializer}.
    */
-  static final int FORMAT = 2;
+  static final int FORMAT = 4;
 
   /**
-   * The format of a directory until its first log file is compressed. A release that knows only
-   * this format would truncate a compressed file as a torn write.
+   * The format of a directory until its first log file is compressed. A process that cannot load
+   * zstd opens only this format.
    */
-  static final int UNCOMPRESSED_FORMAT = 1;
+  static final int UNCOMPRESSED_FORMAT = 3;
 
   private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
 
@@ -209,7 +209,7 @@ public final class DataDirectory implements AutoCloseable {
           path,
           format
               .map(text -> isNumbered ? "format " + text : "a damaged format file")
-              .orElse("data from a development version"));
+              .orElse("data without a format number"));
     }
   }
 

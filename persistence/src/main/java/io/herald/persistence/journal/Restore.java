@@ -159,7 +159,7 @@ public final class Restore {
         throw new IOException("this is not a Herald backup");
       }
       int format = in.readInt();
-      if (format != DataDirectory.FORMAT && format != DataDirectory.UNCOMPRESSED_FORMAT) {
+      if (format != DataDirectory.FORMAT) {
         throw new IOException(
             ("the backup has data format %d, but this release reads %d: use the release"
                     + " that created it")

@@ -206,6 +206,18 @@ class BackupTest {
   }
 
   @Test
+  void aBackupInAnotherFormatIsRejected() throws Exception {
+    Path target = Files.createDirectory(directory.resolve("target"));
+    for (int format : new int[] {1, 2, 5}) {
+      byte[] header = ByteBuffer.allocate(12).putLong(Backup.MAGIC).putInt(format).array();
+      assertThatThrownBy(() -> restore(header, "target"))
+          .hasMessageStartingWith(
+              "the backup has data format %d, but this release reads 4", format);
+      assertThat(target).isEmptyDirectory();
+    }
+  }
+
+  @Test
   void aDamagedOrTruncatedBackupIsRejectedAndLeavesNothing() throws Exception {
     byte[] saved;
     try (RawStore store = open("data", Durability.PROCESS)) {

@@ -95,7 +95,7 @@ final class DataDirectoryTest {
             + path
             + " has "
             + found
-            + ", but this release reads formats 1 and 2: start with an empty --data-path, or with the"
+            + ", but this release reads formats 3 and 4: start with an empty --data-path, or with the"
             + " release that wrote it";
     assertThatThrownBy(() -> DataDirectory.open(path))
         .isInstanceOf(DataDirectoryException.class)
@@ -110,23 +110,25 @@ final class DataDirectoryTest {
   @Test
   void aDirectoryInThisFormatCanBeReopened() {
     Path path = written();
-    assertThat(path.resolve("format")).hasContent("1\n");
+    assertThat(path.resolve("format")).hasContent("3\n");
     try (var store = RawStore.withoutForce(RawStore.settings(path, Durability.PROCESS))) {
       assertThat(store.highest("p")).isEqualTo(1);
     }
   }
 
-  @Test
-  void aDirectoryInAnotherFormatIsRejected() throws Exception {
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 5})
+  void aDirectoryInAnotherFormatIsRejected(int format) throws Exception {
     Path path = written();
-    Files.writeString(path.resolve("format"), "3\n");
-    assertRefused(path, "format 3");
+    Files.writeString(path.resolve("format"), format + "\n");
+    assertRefused(path, "format " + format);
+    assertThat(path.resolve("format")).hasContent(format + "\n");
   }
 
   @Test
   void aLaterFormatIsNotMistakenForAnEmptyDirectory() throws Exception {
-    Files.writeString(root.resolve("format"), "3\n");
-    assertRefused(root.toRealPath(), "format 3");
+    Files.writeString(root.resolve("format"), "5\n");
+    assertRefused(root.toRealPath(), "format 5");
   }
 
   /** A damaged file may contain part of another file, so the log must not quote it. */
@@ -151,10 +153,10 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aDirectoryThatPredatesFormatsIsRejected() throws Exception {
+  void aDirectoryWithoutAFormatIsRejected() throws Exception {
     Path path = written();
     Files.delete(path.resolve("format"));
-    assertRefused(path, "data from a development version");
+    assertRefused(path, "data without a format number");
   }
 
   @Test
@@ -163,7 +165,7 @@ final class DataDirectoryTest {
     Files.createDirectories(path.resolve("journal"));
     Files.createFile(path.resolve("lock"));
     Files.createFile(path.resolve("format")); // power failed right after it was created
-    assertThat(written().resolve("format")).hasContent("1\n");
+    assertThat(written().resolve("format")).hasContent("3\n");
   }
 
   @Test

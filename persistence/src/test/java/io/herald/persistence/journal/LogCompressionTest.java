@@ -128,7 +128,7 @@ class LogCompressionTest {
       cut.run();
     }
     assertThat(lengths).containsOnly(2L, (long) EVENTS).endsWith((long) EVENTS);
-    assertThat(root.resolve("data").resolve("format")).hasContent("2\n");
+    assertThat(root.resolve("data").resolve("format")).hasContent("4\n");
   }
 
   @Test
@@ -154,7 +154,7 @@ class LogCompressionTest {
     assertThat(isCompressed(images.get(images.size() - 1))).isTrue();
     for (String image : images) {
       if (isCompressed(image)) {
-        assertThat(root.resolve(image).resolve("format")).hasContent("2\n");
+        assertThat(root.resolve(image).resolve("format")).hasContent("4\n");
       }
       try (RawStore store = open(image)) {
         assertThat(root.resolve(image).resolve("trash")).isEmptyDirectory();
@@ -349,7 +349,7 @@ class LogCompressionTest {
         assertThat(compressor.diskBytes(ID)).hasValue(Files.size(file("data")));
       }
     }
-    assertThat(root.resolve("data/format")).hasContent("1\n");
+    assertThat(root.resolve("data/format")).hasContent("3\n");
   }
 
   @Test
