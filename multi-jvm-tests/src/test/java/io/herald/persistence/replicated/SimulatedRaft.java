@@ -9,7 +9,6 @@ import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
-import io.herald.persistence.replicated.raft.GroupState;
 import io.herald.persistence.replicated.raft.Proposal;
 import io.herald.persistence.replicated.raft.ProposalQueue;
 import io.herald.persistence.replicated.status.PeerArchives;
@@ -318,7 +317,6 @@ public final class SimulatedRaft {
     final Group group;
     final ProposalQueue queue;
     final LeaderRules rules;
-    final GroupState state = new GroupState();
     final int committedAtStart;
     CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
     Optional<Leadership.Leader> known = Optional.empty();
@@ -378,7 +376,7 @@ public final class SimulatedRaft {
       List<CompletableFuture<?>> results =
           proposal == null
               ? List.of()
-              : state.apply(
+              : Proposal.apply(
                   entry.term(),
                   proposal.getContent().asReadOnlyByteBuffer(),
                   member.store::apply,

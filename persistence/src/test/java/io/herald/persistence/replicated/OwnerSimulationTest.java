@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Ownership;
-import io.herald.persistence.replicated.raft.GroupState;
 import io.herald.persistence.replicated.raft.Proposal;
 import io.herald.persistence.replicated.raft.ProposalQueue;
 import io.herald.testkit.Volume;
@@ -30,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Runs the real {@link LeaderRules}, {@link ProposalQueue} and fence ({@link GroupState}) on a
+ * Runs the real {@link LeaderRules}, {@link ProposalQueue} and fence ({@link Proposal#apply}) on a
  * model of Raft. Any thread may pause, so deposed leaders keep writing, and proposals arrive late,
  * time out, or reach Raft after their node has been elected again. Transfers fail, and the topic is
  * restarted, deleted and re-created. Nothing acknowledged may be lost, no write may be out of
@@ -225,7 +224,6 @@ class OwnerSimulationTest {
   /** A store with one log, whose events have sequence numbers. */
   private static final class Replica {
     final World world;
-    final GroupState state = new GroupState();
     final List<String> messages = new ArrayList<>();
 
     Replica(World world) {
@@ -237,7 +235,7 @@ class OwnerSimulationTest {
         return List.of();
       }
       long term = world.omitted == Rule.EPOCH_CHECK ? entry.proposal().term() : entry.term();
-      return state.apply(
+      return Proposal.apply(
           term, entry.proposal().getContent().asReadOnlyByteBuffer(), this::store, map -> {});
     }
 

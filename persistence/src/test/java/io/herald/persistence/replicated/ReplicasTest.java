@@ -340,7 +340,7 @@ class ReplicasTest extends ThreeMachines {
             new byte[] {42, 0, 0}, // no such kind
             new byte[] {0, 0, 1, 'a'}, // no event
             new byte[] {3, 0, 9, 'a'}, // half of a name
-            new byte[] {-1, 0, 1, 'a'}); // a lease operation of an earlier version
+            new byte[] {-1, 0, 1, 'a'}); // a map that is not JSON
     for (byte[] change : malformed) {
       assertThat(machines[home(ID)].replicas().replicate(ID, ByteBuffer.wrap(change)))
           .failsWithin(60, TimeUnit.SECONDS);

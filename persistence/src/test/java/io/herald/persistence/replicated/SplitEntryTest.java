@@ -8,7 +8,6 @@ import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.GroupKeys;
-import io.herald.persistence.replicated.raft.GroupState;
 import io.herald.persistence.replicated.raft.Proposal;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
@@ -72,7 +71,7 @@ class SplitEntryTest {
   }
 
   private static void apply(ReplicaStateMachine machine, ClusterMap map) {
-    var change = new Proposal.Change(1, GroupState.mapChange(map), 0, new CompletableFuture<>());
+    var change = new Proposal.Change(1, Proposal.mapChange(map), 0, new CompletableFuture<>());
     var content =
         StateMachineLogEntryProto.newBuilder()
             .setLogData(new Proposal(1, List.of(change)).getContent());

@@ -11,7 +11,7 @@ import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.AppliedState;
 import io.herald.persistence.replicated.raft.GroupKeys;
-import io.herald.persistence.replicated.raft.GroupState;
+import io.herald.persistence.replicated.raft.Proposal;
 import io.herald.persistence.replicated.raft.StoredEntry;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
@@ -307,7 +307,7 @@ public final class Detachment {
         applied,
         entry -> {
           if (entry.index() > applied.index() && entry.proposal().isPresent()) {
-            apply(entry, applied.state(), new GroupKeys(identity, group));
+            apply(entry, new GroupKeys(identity, group));
           }
         });
   }
@@ -343,12 +343,12 @@ public final class Detachment {
     }
   }
 
-  private void apply(StoredEntry entry, GroupState state, GroupKeys keys) {
+  private void apply(StoredEntry entry, GroupKeys keys) {
     ByteBuffer content = entry.proposal().orElseThrow();
     try {
       // Maps are skipped, because they may not have been committed.
       List<CompletableFuture<?>> all =
-          state.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
+          Proposal.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
       changes += all.size();
       CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
           .exceptionally(refused -> null) // duplicates; the store records all other failures

@@ -23,24 +23,19 @@ import org.apache.ratis.server.storage.RaftStorageDirectory;
  *  0  checksum  8  CRC32C of the rest
  *  8  term      8
  * 16  index     8
- * 24  {@link GroupState}, {@link Lengths}, and the catch-up index (8; absent in older files)
+ * 24  {@link Lengths}, and the catch-up index (8)
  * </pre>
  *
  * @param term the term of the last entry that is durable in the store
  * @param index the index of that entry; −1 if there is none
- * @param state the state after that entry
  * @param lengths the minimum expected highest sequence number of each log, by persistence ID
  * @param catchUpIndex the target index of the latest {@link CatchUp}; −1 if there was none
  */
-public record AppliedState(
-    long term, long index, GroupState state, Map<String, Long> lengths, long catchUpIndex) {
+public record AppliedState(long term, long index, Map<String, Long> lengths, long catchUpIndex) {
   private static final String FILE = "applied";
 
-  /** Earlier versions deleted their data before a catch-up and kept this file until it finished. */
-  private static final String LEGACY_CATCH_UP = "copying";
-
   public static AppliedState initial() {
-    return new AppliedState(0, -1, new GroupState(), Map.of(), -1);
+    return new AppliedState(0, -1, Map.of(), -1);
   }
 
   /**
@@ -50,9 +45,7 @@ public record AppliedState(
    */
   public static AppliedState read(Path group) throws IOException {
     Path file = file(group);
-    if (Files.exists(file.resolveSibling(LEGACY_CATCH_UP))) {
-      throw new DamagedException("an earlier version was stopped while replacing " + group);
-    } else if (Files.notExists(file)) {
+    if (Files.notExists(file)) {
       return initial();
     }
     byte[] content = Files.readAllBytes(file);
@@ -63,18 +56,16 @@ public record AppliedState(
       in.skipNBytes(Long.BYTES);
       long term = in.readLong();
       long index = in.readLong();
-      GroupState state = GroupState.read(in);
       Map<String, Long> lengths = Lengths.from(in).byId();
-      return new AppliedState(term, index, state, lengths, in.available() > 0 ? in.readLong() : -1);
+      return new AppliedState(term, index, lengths, in.readLong());
     }
   }
 
   /** Replaces the state in a group's directory, atomically and durably. */
   public void write(Path group) throws IOException {
-    byte[] bytes = state.toBytes();
     byte[] logs = new Lengths(index, lengths).toBytes();
-    ByteBuffer content = ByteBuffer.allocate(4 * Long.BYTES + bytes.length + logs.length);
-    content.putLong(0).putLong(term).putLong(index).put(bytes).put(logs).putLong(catchUpIndex);
+    ByteBuffer content = ByteBuffer.allocate(4 * Long.BYTES + logs.length);
+    content.putLong(0).putLong(term).putLong(index).put(logs).putLong(catchUpIndex);
     content.putLong(0, checksum(content.array()));
     Path file = file(group);
     Files.createDirectories(file.getParent());
@@ -100,7 +91,7 @@ public record AppliedState(
   AppliedState catchingUp(long toIndex, Collection<String> obsolete) {
     Map<String, Long> kept = new HashMap<>(lengths);
     obsolete.forEach(kept::remove);
-    return new AppliedState(term, index, state, kept, toIndex);
+    return new AppliedState(term, index, kept, toIndex);
   }
 
   /**

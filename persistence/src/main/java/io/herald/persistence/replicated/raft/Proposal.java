@@ -2,11 +2,18 @@ package io.herald.persistence.replicated.raft;
 
 import akka.Done;
 import io.herald.persistence.journal.StoreChange;
+import io.herald.persistence.journal.StoreChange.UnreadableException;
+import io.herald.persistence.replicated.membership.ClusterMap;
+import io.herald.persistence.replicated.membership.Json;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
@@ -16,15 +23,16 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * each.
  *
  * <pre>
- *  0  term     8  in which the changes were made; see {@link GroupState#apply}
- *  8  number   8  negated; of the first change, counted since the proposing node started
+ *  0  term     8  in which the changes were made; see {@link #apply}
+ *  8  number   8  of the first change, counted since the proposing node started
  * 16  changes: length 4, then a store change or a cluster map
  * </pre>
- *
- * <p>Earlier versions wrote a process ID and a positive number instead ({@link LegacyLeases}).
  */
 public final class Proposal implements Message {
   static final int HEADER_BYTES = 16;
+
+  /** The first byte of a map change. Store changes start with 0 or more. */
+  private static final byte MAP = -1;
 
   private final long term;
   private final List<Change> changes;
@@ -42,7 +50,7 @@ public final class Proposal implements Message {
     this.term = term;
     this.changes = List.copyOf(changes);
     int size = HEADER_BYTES + changes.stream().mapToInt(Change::size).sum();
-    ByteBuffer all = ByteBuffer.allocate(size).putLong(term).putLong(-number());
+    ByteBuffer all = ByteBuffer.allocate(size).putLong(term).putLong(number());
     for (Change change : changes) {
       all.putInt(change.bytes().remaining()).put(change.bytes().duplicate());
     }
@@ -58,15 +66,11 @@ public final class Proposal implements Message {
   }
 
   static long number(ByteBuffer entry) {
-    return -entry.getLong(Long.BYTES);
+    return entry.getLong(Long.BYTES);
   }
 
   long number() {
     return changes.get(0).number();
-  }
-
-  static boolean isLegacy(ByteBuffer entry) {
-    return number(entry) <= 0;
   }
 
   static List<ByteBuffer> changes(ByteBuffer entry) {
@@ -75,6 +79,56 @@ public final class Proposal implements Message {
 
   List<Change> changes() {
     return changes;
+  }
+
+  /** A change that commits a new map: an assignment of the controller, or a split of this group. */
+  public static ByteBuffer mapChange(ClusterMap map) {
+    byte[] json = Json.write(map);
+    return ByteBuffer.allocate(1 + json.length).put(MAP).put(json).flip();
+  }
+
+  /**
+   * Applies a Raft log entry, with the same result on every replica. This is the fence: a proposal
+   * has no effect unless Raft appended it in the term in which it was made. Otherwise another
+   * leader may have written in between, even if the same node leads again.
+   *
+   * @param term the term of the Raft log entry
+   * @param store applies a store change
+   * @param maps applies a {@link #mapChange}
+   * @return the result of each change; one that is rejected or unreadable fails on all nodes
+   * @throws BufferUnderflowException if the entry cannot be read; likewise {@link
+   *     IndexOutOfBoundsException}
+   */
+  public static List<CompletableFuture<?>> apply(
+      long term,
+      ByteBuffer entry,
+      Function<ByteBuffer, CompletableFuture<?>> store,
+      Consumer<ClusterMap> maps) {
+    Function<ByteBuffer, CompletableFuture<?>> action =
+        term(entry) == term ? change -> applyChange(change, store, maps) : change -> fenced();
+    return changes(entry).stream().map(action).toList();
+  }
+
+  private static CompletableFuture<?> applyChange(
+      ByteBuffer change,
+      Function<ByteBuffer, CompletableFuture<?>> store,
+      Consumer<ClusterMap> maps) {
+    byte kind = change.hasRemaining() ? change.get(0) : 0;
+    if (kind != MAP) {
+      return store.apply(change);
+    }
+    try {
+      maps.accept(Json.read(change.position(1), ClusterMap.class));
+      return CompletableFuture.completedFuture(Done.getInstance());
+    } catch (IOException malformed) {
+      return CompletableFuture.failedFuture(
+          new UnreadableException(new UncheckedIOException(malformed)));
+    }
+  }
+
+  private static CompletableFuture<?> fenced() {
+    return CompletableFuture.failedFuture(
+        new IOException("the change was rejected because it comes from a former leader"));
   }
 
   /** The persistence IDs that a Raft log entry purges; empty if the entry is unreadable. */

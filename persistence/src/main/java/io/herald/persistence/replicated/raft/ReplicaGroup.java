@@ -277,8 +277,7 @@ public final class ReplicaGroup {
    */
   public CompletableFuture<Done> commit(long term, ClusterMap map) {
     var change =
-        new Proposal.Change(
-            Long.MAX_VALUE, GroupState.mapChange(map), 0, new CompletableFuture<>());
+        new Proposal.Change(Long.MAX_VALUE, Proposal.mapChange(map), 0, new CompletableFuture<>());
     return CompletableFuture.completedFuture(new Proposal(term, List.of(change)))
         .thenComposeAsync(
             proposal -> submit(RaftClientRequest.writeRequestType(), proposal), proposer)

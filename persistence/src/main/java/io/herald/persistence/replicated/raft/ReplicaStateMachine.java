@@ -104,7 +104,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private final Consumer<Throwable> diskHasFailed;
   private final RaftBudget budget;
   private final List<RaftMember> founders;
-  private volatile GroupState state = new GroupState();
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final Object marking = new Object();
   private volatile RaftServer.Division started; // null until Raft has started it
@@ -163,7 +162,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         && AppliedState.read(directory).index() < 0) {
       // Start the Raft log after the existing data, so that other nodes fetch that data as a
       // snapshot.
-      new AppliedState(0, 0, state, lengths().byId(), -1).write(directory);
+      new AppliedState(0, 0, lengths().byId(), -1).write(directory);
     }
     getLifeCycle().startAndTransition(this::readMark, IOException.class);
     group.onStarted(started);
@@ -185,7 +184,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       AppliedState stored = AppliedState.read(directory);
       catchUpIndex = stored.catchUpIndex();
       if (stored.index() >= 0) {
-        state = stored.state();
         durable = TermIndex.valueOf(stored.term(), stored.index());
         setLastAppliedTermIndex(durable);
       }
@@ -209,7 +207,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     try {
       own = group.queue().proposalOf(content);
       all =
-          state.apply(entry.getTerm(), content, change -> isMine.apply(store, change), this::onMap);
+          Proposal.apply(
+              entry.getTerm(), content, change -> isMine.apply(store, change), this::onMap);
       for (int i = 0; i < all.size(); i++) {
         var unused = all.get(i).whenComplete(this::logUnreadable);
         if (own != null) {
@@ -307,11 +306,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /** The state after a Raft log entry. The store reaches it when {@code applying} completes. */
-  private record State(
-      TermIndex applied, CompletableFuture<?> applying, byte[] group, long bytes) {}
+  private record State(TermIndex applied, CompletableFuture<?> applying, long bytes) {}
 
   private synchronized State state() {
-    return new State(getLastAppliedTermIndex(), applying, state.toBytes(), bytes.get());
+    return new State(getLastAppliedTermIndex(), applying, bytes.get());
   }
 
   /** Fsyncs the store and records the last entry that it contains. */
@@ -334,7 +332,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     synchronized (marking) {
       // A catch-up may have deleted some of these logs in the meantime.
       if (isInLog && !isClosed && isIntact() && !isCopying && catchUpIndex == before) {
-        writeMark(applied, now.group(), lengths);
+        writeMark(applied, lengths);
         bytesDurable = now.bytes();
       }
     }
@@ -349,16 +347,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /** Does nothing if a catch-up has advanced further in the meantime. */
-  private void writeMark(TermIndex applied, byte[] serialized, Map<String, Long> lengths)
-      throws IOException {
+  private void writeMark(TermIndex applied, Map<String, Long> lengths) throws IOException {
     synchronized (marking) {
       if (durable == null || applied.compareTo(durable) >= 0) {
-        new AppliedState(
-                applied.getTerm(),
-                applied.getIndex(),
-                GroupState.of(serialized),
-                lengths,
-                catchUpIndex)
+        new AppliedState(applied.getTerm(), applied.getIndex(), lengths, catchUpIndex)
             .write(directory);
         durable = applied;
       }
@@ -437,22 +429,14 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    * @param term the term of the last entry known to be in the store
    * @param index the index of that entry
    * @param bytes the approximate size of the group's logs before compression
-   * @param state the {@link GroupState} after that entry
    * @param ids the persistence IDs of the group
    * @param groups the source's {@link GroupKeys#groups}
    * @param map includes all maps up to that entry
    */
   public record Snapshot(
-      long term,
-      long index,
-      long bytes,
-      ByteBuffer state,
-      List<String> ids,
-      int groups,
-      ClusterMap map) {
+      long term, long index, long bytes, List<String> ids, int groups, ClusterMap map) {
     Snapshot only(Predicate<String> keys) {
-      return new Snapshot(
-          term, index, bytes, state, ids.stream().filter(keys).toList(), groups, map);
+      return new Snapshot(term, index, bytes, ids.stream().filter(keys).toList(), groups, map);
     }
   }
 
@@ -472,7 +456,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         now.applied().getTerm(),
         now.applied().getIndex(),
         StoreCopy.originalBytes(store, ids),
-        ByteBuffer.wrap(now.group()),
         List.copyOf(ids),
         isMine.groups(),
         identity.map());
@@ -650,7 +633,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       throw new IOException("this node's disk failed during the catch-up");
     }
     var reached = TermIndex.valueOf(snapshot.term(), snapshot.index());
-    writeMark(reached, snapshot.state().array(), lengths);
+    writeMark(reached, lengths);
     failedCatchUps.set(0);
     LOG.info("Raft group {} has caught up: fetched {} bytes", group.number(), catchUp.bytes());
     return reached;

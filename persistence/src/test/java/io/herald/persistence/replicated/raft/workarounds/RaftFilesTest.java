@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.persistence.replicated.raft.AppliedState;
-import io.herald.persistence.replicated.raft.GroupState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -131,7 +130,7 @@ class RaftFilesTest {
 
   private List<Long> read(long durable, long catchUpIndex) throws IOException {
     List<Long> entries = new ArrayList<>();
-    var applied = new AppliedState(1, durable, new GroupState(), Map.of(), catchUpIndex);
+    var applied = new AppliedState(1, durable, Map.of(), catchUpIndex);
     RaftFiles.read(
         group, applied.index(), applied.isFromCatchUp(), (index, entry) -> entries.add(index));
     return entries;
